@@ -1,6 +1,6 @@
 /**
  * Admission control for client writes. A write passes at once, unless the quota is exceeded or the disks are under
- * pressure. Then its disk cost (its price) is estimated, and it is queued as long as space may become free.
+ * pressure. Then its disk usage is estimated, and it is queued as long as space may become free.
  */
 
 import { sizeText } from '../../../common/size-text.ts';
@@ -27,7 +27,7 @@ export interface AdmissionOptions {
 
 export class Admission {
   readonly #options: AdmissionOptions;
-  /** Reads that compute a price have their own slots, so that no write waits for a client's long read. */
+  /** Reads that estimate disk usage have their own slots, so that no write waits for a client's long read. */
   readonly #reads: Reads;
   /** One callback for each waiting call, oldest first. Each checks whether its wait is over. */
   readonly #queue = new Set<() => void>();
@@ -98,7 +98,7 @@ export class Admission {
     let price = { bytes: requestBytes, rangeBytes: 0 };
     if (reports.hasPlenty) return price;
     const operations = operationsIn(write.operation);
-    // This member's copy may lack the keys of a range.
+    // Catch up first, because the local state may not have all keys of the range yet.
     if (operations.some(({ requestDeleteRange }) => requestDeleteRange?.rangeEnd))
       await new Promise((done, fail) => member.query(done, { timeoutMs: call.timeoutMs, fail }));
     const mostBytes = Math.max(0, ...Array.from(reports.known.values(), (it) => it.copyBytes));

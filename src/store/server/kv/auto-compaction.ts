@@ -1,7 +1,7 @@
 /**
  * Compacts the keyspace automatically, as etcd's flags request: it keeps either a period of time or a number of
- * revisions. Only the leader compacts. But every member notes its revision now and then, and keeps these samples in a
- * file. So neither an election nor a restart begins the period again.
+ * revisions. Only the leader compacts, but every member samples its revision periodically and saves the samples to a
+ * file, so that neither an election nor a restart resets the retention period.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -40,7 +40,7 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     return;
   }
   const intervalMs = Math.min(longestIntervalMs, Math.max(1000, retention.ms / 10));
-  /** Oldest first. The time in which this member did not run is unknown, and does not count. */
+  /** The samples, oldest first. Downtime is unknown, and does not count towards their age. */
   let samples: readonly Sample[] = file.load();
   let lookedMs = clock.now();
   clock.every(intervalMs, () => {

@@ -25,7 +25,7 @@ export interface KvLimits {
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
   readonly admission: Pick<Admission, 'admit'>;
-  /** Throws if there is no room for another lease, or key with a lease. */
+  /** Throws if there is no memory for another lease or leased key. */
   readonly checkLeases: () => void;
 }
 

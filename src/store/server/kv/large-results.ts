@@ -1,7 +1,7 @@
 /**
- * A small write can return much: the previous pairs of a deletion, or a range in a transaction. Each member builds that
- * result in memory when it applies the write, and again after a restart. So a write whose result would be too large is
- * refused before it reaches the log.
+ * A small write can have a large result: the previous pairs of a deletion, or a range in a transaction. Each member
+ * builds that result in memory when it applies the write, and again after a restart. A write whose result would be too
+ * large is therefore rejected before it reaches the log.
  */
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
@@ -44,7 +44,7 @@ export function mayBeTooLarge(
   return most > Math.max(pairBytes, maxHeldBytes(call));
 }
 
-/** Reads the ranges from this member's copy, and rejects if they do not fit. */
+/** Reads the ranges from this member's local state, and rejects if they do not fit in memory. */
 export async function tryRanges(
   ranges: readonly RangeRequest[],
   member: Member,
@@ -58,7 +58,7 @@ export async function tryRanges(
       try {
         yield* readRange(state, range);
       } catch (error) {
-        // Only the write itself can tell whether it takes that branch.
+        // Ignore a rejected read: the transaction may not take that branch.
         if (!(error instanceof RefusedRequest)) throw error;
       }
     }

@@ -7,7 +7,7 @@ import type { SpaceCompaction } from './space-compaction.ts';
 export class Quota {
   /** How large the database may become. */
   readonly bytes: number;
-  /** The last change of the alarm NOSPACE: a refused put has raised it, or a client has disarmed it. */
+  /** The last change of the NOSPACE alarm: a refused put has raised it, or a client has disarmed it. */
   alarm: 'raised' | 'disarmed' | null = null;
   /** Null if the member does not compact for space. */
   readonly history: SpaceCompaction | null;

@@ -1,4 +1,4 @@
-/** Long ranges as a stream of parts, as etcd 3.7 has them. Together, they are the answer of `Range`. */
+/** etcd 3.7's `RangeStream`: sends the response of `Range` as a stream of parts. */
 
 import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -26,7 +26,7 @@ export function rangeStream(member: Member, reads: Reads): Methods {
     const request = rangeRequest.decode(bytes);
     checkRange(request);
     if (!isInOrder(request)) {
-      const text = 'RangeStream only has ranges in ascending order of their keys, without filters';
+      const text = 'RangeStream only supports ranges in ascending key order, without filters';
       throw new GrpcError(codes.unimplemented, text);
     }
     const parts = request.rangeEnd === '' ? 'oneKey' : 1;
@@ -40,8 +40,8 @@ export function rangeStream(member: Member, reads: Reads): Methods {
 }
 
 /**
- * Sends pairs while it reads them, and no faster than the client takes them. A small answer is sent only at its end, so
- * it needs no streaming slot.
+ * Sends pairs while reading them, no faster than the client receives them. A small response is buffered until it is
+ * complete, so it needs no streaming slot.
  */
 function* send(
   member: Member,

@@ -1,6 +1,6 @@
 /**
- * The answers to ranges and read-only transactions. An answer is built in memory if there is room. Otherwise a range in
- * the order of its keys is read twice: once for its length, which gRPC sends first, and once as the client takes it.
+ * Builds the responses to ranges and read-only transactions, in memory if they fit. Otherwise a range in key order is
+ * read twice: once to compute its length, which gRPC sends first, and once to stream it to the client.
  */
 
 import { giveBack } from '../../../rpc/blocks.ts';
@@ -60,9 +60,9 @@ function* sendRange(
 ): Steps<void> {
   const state = viewFor(member, call, slot);
   const header = member.header(state.revision);
-  // Other ranges hold their pairs already, and would need them all again.
+  // Streaming saves nothing for a sorted or filtered range, which has all its pairs in memory anyway.
   const mayStream = isInOrder(request);
-  /** Null once there was no room for one. */
+  /** The encoded parts. Null once they no longer fit in memory. */
   let parts = [] as Uint8Array[] | null;
   let bytes = header.length;
   const add = (kvs: readonly KeyValue[]): StepEnd => {
@@ -126,7 +126,7 @@ function partsOf({ compare, success, failure }: TxnRequest): number {
   return compare.length + Math.max(partsIn(success), partsIn(failure));
 }
 
-/** The most memory that one read can get, in bytes. */
+/** The maximum memory for one read, in bytes. */
 export const maxHeldBytes = ({ account }: UnaryCall): number =>
   Math.floor(account.answers.pool.limitBytes / 2);
 

@@ -73,7 +73,7 @@ export class ReadSlots {
 
   /** One connection gets at most half of the slots. */
   #hasSlotFor({ account, timeoutMs }: Caller): boolean {
-    // Reads with short timeouts must not take slots away from those that have time.
+    // A limit that was lowered by reads with short timeouts must not apply to reads with long ones.
     const slots = Math.max(this.#slots, this.#slotsWithin(timeoutMs));
     return (this.#runningOf.get(account) ?? 0) < slots - this.#running;
   }
@@ -91,7 +91,7 @@ export class ReadSlots {
     };
   }
 
-  /** A read has taken `heldMs` as one of `running`. */
+  /** Adjusts the concurrency limit after a read that took `heldMs` with `running` concurrent reads. */
   #adapt(running: number, heldMs: number, timeoutMs: number): void {
     this.#aloneMs = heldMs / running;
     const slots = this.#slotsWithin(timeoutMs);

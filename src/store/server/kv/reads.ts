@@ -1,11 +1,15 @@
 /**
- * Runs reads in steps, within the memory for answers.
+ * Runs reads in steps, within the memory limit for responses.
  *
- * A step may load half a megabyte, and a read keeps the state at which it began alive. So each read needs one of a
- * limited number of slots. It begins in a *quick* slot. Reads of one key have quick slots of their own. A read that
- * goes beyond its small first step moves to a *long* slot. These are few, so that long reads finish in turn instead of
- * all timing out together. Only in a *streaming* slot may a read wait for its client. So reads of the whole store do not
- * hold up small ones, and slow clients do not hold up any answer that fits into memory.
+ * A step may load half a megabyte, and a read pins the state at which it began, so each read needs one of a limited
+ * number of slots:
+ *
+ * - Every read begins in a *quick* slot. Single-key reads have their own quick slots.
+ * - A read that outlasts its small first step moves to a *long* slot. There are few, so that long reads finish in turn
+ *   instead of all timing out together.
+ * - Only a read in a *streaming* slot may wait for its client.
+ *
+ * Full scans thus do not delay small reads, and slow clients do not delay any response that fits in memory.
  */
 
 import type { EventLoop } from '../../../replica/event-loop.ts';
@@ -22,11 +26,11 @@ import { progressBytes } from '../net/client.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 import { ReadSlots, type Release } from './read-slots.ts';
 
-/** About how much memory a read takes in its slot, besides its answer. */
+/** About how much memory a read takes in its slot, besides its response. */
 const oneKeyBytes = 2 * 1024 * 1024;
 const rangeBytes = 5 * 1024 * 1024;
 
-/** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
+/** A read is aborted after this time without progress, because it pins obsolete SSTables on disk. */
 const abandonedMs = 5 * 60_000;
 
 /** The kinds of slots. */
@@ -137,7 +141,9 @@ export class ReadSlot {
     return this.#setting.pause();
   }
 
-  /** Reserves memory for the answer until the read ends, or releases some. Returns false if there is no room. */
+  /**
+   * Reserves memory for the response, or releases some if `bytes` is negative. Returns false if there is not enough.
+   */
   hold(bytes: number): boolean {
     const { account } = this.#call;
     const wholeBytes = this.#heldBytes + bytes;
@@ -199,7 +205,7 @@ export class ReadSlot {
   }
 }
 
-/** Whether there is room for more bytes of an answer, which then has `wholeBytes`. */
+/** Whether there is memory to grow a response by `bytes`, to a total of `wholeBytes`. */
 export function mayHold(
   { answers }: Account,
   bytes: number,
@@ -210,4 +216,4 @@ export function mayHold(
   return wholeBytes <= smallAnswerBytes ? answers.hasRoomForSmall(bytes) : answers.hasRoom(bytes);
 }
 
-const gone = (): GrpcError => new GrpcError(codes.cancelled, 'the client is gone');
+const gone = (): GrpcError => new GrpcError(codes.cancelled, 'the client has disconnected');

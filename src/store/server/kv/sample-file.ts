@@ -20,7 +20,7 @@ export class SampleFile {
   readonly #onDamage: (damage: FileDamage) => void;
   #isSaving = false;
 
-  /** @param cluster the cluster's id. The revisions of another cluster mean nothing here */
+  /** @param cluster returns the cluster ID. Samples from another cluster are ignored */
   constructor(
     directory: string,
     cluster: () => string | null,
@@ -33,7 +33,7 @@ export class SampleFile {
     this.#cluster = cluster;
   }
 
-  /** Returns no samples if the file is missing or damaged. A damaged one is written again. */
+  /** Returns no samples if the file is missing or corrupt. A corrupt file is overwritten. */
   load(): readonly Sample[] {
     try {
       const text = this.#files.read(this.#path);

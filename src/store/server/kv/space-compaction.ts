@@ -1,6 +1,6 @@
 /**
  * `--auto-compaction-mode space`: the history stays until the quota or a disk is nearly full. Then its oldest part is
- * compacted, step by step, until there is room again or no history is left.
+ * compacted, step by step, until there is enough free space or no history is left.
  *
  * Any member may compact, because the leader may have another mode. Members that act at the same time choose about the
  * same revision.
@@ -28,7 +28,7 @@ const lookMs = 1000;
 /** The share of the quota at which steps begin. The rest is headroom for writes that arrive meanwhile. */
 export const compactedShare = 0.95;
 
-/** The share of the history's revisions that a step drops: in advance, and when a write waits for it. */
+/** The fraction of the history's revisions that a step drops: proactively, and when a write is waiting for space. */
 const stepShares = { early: 1 / 4, urgent: 1 / 2 } as const;
 
 export class SpaceCompaction {
@@ -57,7 +57,7 @@ export class SpaceCompaction {
   get #historyRevisions(): number {
     const { hasCaughtUp, machine } = this.#options.member;
     const { revision, compactRevision } = machine.keys;
-    // Until it has caught up, the member passes through earlier states.
+    // Do not compact before catching up, because the local state is out of date.
     return hasCaughtUp ? revision - Math.max(1, compactRevision) : 0;
   }
 

@@ -1,4 +1,4 @@
-/** Compactions that the store makes by itself, on virtual time. */
+/** Auto-compaction, in virtual time. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -60,19 +60,19 @@ class Compacting {
   }
 }
 
-test('the states of the last hour can be read', async () => {
+test('periodic auto-compaction keeps the last hour readable', async () => {
   const member = new Compacting().start(hour);
   await member.pass(80);
   assert.deepEqual(member.made, ['5 at 65', '10 at 70', '15 at 75', '20 at 80']);
 });
 
-test('the last thousand revisions can be read', async () => {
+test('revision auto-compaction keeps the last 1,000 revisions readable', async () => {
   const member = new Compacting().start({ mode: 'revision', revisions: 1000 });
   await member.pass(1011);
   assert.deepEqual(member.made, ['5 at 1005', '10 at 1010']);
 });
 
-test('a member that leads only for a moment compacts what is due', async () => {
+test('a member that is leader only briefly still runs a due auto-compaction', async () => {
   const member = new Compacting().start(hour);
   member.isLeader = false;
   await member.pass(79);
@@ -81,7 +81,7 @@ test('a member that leads only for a moment compacts what is due', async () => {
   assert.deepEqual(member.made, ['20 at 80']);
 });
 
-test('restarts do not begin the period again, and the time between them does not count', async () => {
+test('restarts do not reset the auto-compaction period, and downtime does not count towards it', async () => {
   const member = new Compacting();
   for (let starts = 0; starts < 3; starts++) {
     await member.start(hour).pass(25);
@@ -91,21 +91,21 @@ test('restarts do not begin the period again, and the time between them does not
   assert.deepEqual(member.made, ['5 at 75', '10 at 80', '15 at 85']);
 });
 
-test('a store without writes is compacted once', async () => {
+test('an idle store is auto-compacted only once', async () => {
   const member = new Compacting().start(hour);
   member.lastRevision = 3;
   await member.pass(200);
   assert.deepEqual(member.made, ['3 at 65']);
 });
 
-test('a long retention needs few samples', async () => {
+test('auto-compaction keeps few revision samples even with a long retention', async () => {
   const member = new Compacting().start({ mode: 'periodic', ms: 10_000 * minuteMs });
   await member.pass(10_010);
   assert.deepEqual(member.made, ['5 at 10005']);
   assert.ok(member.saved.length <= 502, `${member.saved.length} samples`);
 });
 
-test('samples of another cluster, and damaged ones, are not used', async (context) => {
+test('auto-compaction ignores revision samples that are corrupt or from another cluster', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));
   context.after(() => rmSync(directory, { recursive: true }));
   const file = new SampleFile(directory, () => 'ours');
@@ -124,7 +124,7 @@ test('samples of another cluster, and damaged ones, are not used', async (contex
   }
 });
 
-test('a damaged file of samples is written again at once, so it is reported once', () => {
+test('a corrupt revision sample file is rewritten immediately, so it is reported only once', () => {
   let text = '{"cluster":"ours","sam';
   const replace = (_: string, next: string): void => {
     text = next;
@@ -145,7 +145,7 @@ test('a damaged file of samples is written again at once, so it is reported once
   assert.deepEqual([file.load(), file.load(), reports], [[], [], 1]);
 });
 
-test('a compaction is not proposed again while it is under way', async () => {
+test('an auto-compaction is not proposed again while it is in flight', async () => {
   const clock = new VirtualClock();
   let proposals = 0;
   compactRegularly({

@@ -1,4 +1,4 @@
-/** Long answers use the same memory again, so what is still on its way must not change. */
+/** Large responses reuse buffers, which must not be overwritten while they are still being sent. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { Members } from '../members.ts';
 const keys = 150;
 const textOf = (key: string, version: number): string => `${key}/${version} `.repeat(700);
 
-test('many long answers at once are right, also when some clients go away', async () => {
+test('many concurrent large responses are correct, even when some clients disconnect', async () => {
   const { ports } = await Members.start(1);
   const endpoints = [`127.0.0.1:${ports[0]}`];
   const writer = connect({ endpoints });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { deepTest } from '../../../support/tiers.ts';
 import { Members, post } from '../members.ts';
 
-deepTest('a value of 30 MB reaches all members, and is there after a restart', async () => {
+deepTest('a 30 MB value is replicated to all members, and survives a restart', async () => {
   const members = await Members.start(3, ['--max-request-bytes=33554432']);
   const value = Buffer.alloc(30_000_000, 'value').toString('base64');
   const untilAnswered = async (port: number, path: string, body: object) => {

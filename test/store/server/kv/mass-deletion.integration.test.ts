@@ -5,13 +5,13 @@ import { test } from 'node:test';
 import { connect, StoreError } from '../../../../src/store/client/index.ts';
 import { Members, post } from '../members.ts';
 
-/** More than a function can have arguments. */
+/** More than the maximum number of arguments of a function call. */
 const keys = 130_000;
 /** How many operations a transaction may have. */
 const together = 128;
 const writers = 16;
 
-test('a watch hears of each key that a large deletion has deleted', async () => {
+test('a watch receives an event for every key of a large deletion', async () => {
   const { ports } = await Members.start(1, ['--unsafe-no-fsync']);
   const store = connect({ endpoints: [`http://127.0.0.1:${ports[0]}`] });
   let next = 0;
@@ -27,7 +27,7 @@ test('a watch hears of each key that a large deletion has deleted', async () => 
   await Promise.all(Array.from({ length: writers }, write));
   const watch = store.watch({ prefix: 'k' });
   await watch.ready;
-  // On a slow machine, the answer may come too late. The deletion goes on.
+  // On a slow machine, the request may time out. The deletion still completes.
   const deleting = store.delete({ prefix: 'k' }).catch((error) => {
     assert.ok(error instanceof StoreError, String(error));
   });
@@ -50,7 +50,7 @@ interface Deletion {
   readonly prev_kvs: readonly { readonly key: string; readonly value: string }[];
 }
 
-test('every member returns what a large deletion has deleted', async () => {
+test('every member returns the deleted pairs of a large deletion', async () => {
   const { ports } = await Members.start(3, ['--unsafe-no-fsync']);
   const store = connect({ endpoints: ports.map((port) => `http://127.0.0.1:${port}`) });
   const value = 'v'.repeat(15_000);

@@ -1,4 +1,4 @@
-/** What a member's clients see while its own copy lacks a write that it has acknowledged. */
+/** A member's behaviour when it has acknowledged a write, but not yet applied it locally. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -25,7 +25,7 @@ import { createHub, tellHub, turn } from '../watching-client.ts';
 
 const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
 
-/** A member that only applies what its leader has applied, and answers reads, when `catchUp` is called. */
+/** A member that applies its leader's entries and serves reads only when `catchUp` is called. */
 class LateMember {
   readonly machine: StoreMachine = new StoreMachine(keyspaceInMemory, null, (event) =>
     tellHub(this.hub, this.machine, event),
@@ -81,7 +81,7 @@ class LateMember {
   }
 }
 
-test('serializable reads wait for the write, but not for a leader that is lost', async () => {
+test('a serializable read waits until acknowledged writes are applied, unless the leader is lost', async () => {
   const late = new LateMember();
   const { member } = late;
   await late.put('1');
@@ -98,7 +98,7 @@ test('serializable reads wait for the write, but not for a leader that is lost',
   assert.deepEqual(reads, ['first', 'second'], 'each is answered once');
 });
 
-test('a serializable read fails if the copy does not get the write in time', async () => {
+test('a serializable read fails if an acknowledged write is not applied in time', async () => {
   const late = new LateMember();
   await late.put('1');
   const ends: string[] = [];
@@ -113,7 +113,7 @@ test('a serializable read fails if the copy does not get the write in time', asy
   assert.deepEqual(ends, ['etcdserver: request timed out']);
 });
 
-test('a new watch begins after the write, and its progress includes the next one', async () => {
+test('a new watch starts after acknowledged writes, and progress responses include later acknowledged ones', async () => {
   const late = new LateMember();
   const { hub } = late;
   const clock = { ...realClock, every: () => () => {} };
@@ -143,7 +143,7 @@ test('a new watch begins after the write, and its progress includes the next one
   assert.deepEqual(seen, ['2', '3 later', '3']);
 });
 
-test('nobody needs a user from the answer to `auth disable` on', async () => {
+test('calls need no authentication as soon as `auth disable` is acknowledged', async () => {
   const late = new LateMember();
   await late.changeAccess('UserAdd', userAddRequest.encode({ name: root }));
   await late.changeAccess('UserGrantRole', userGrantRoleRequest.encode({ user: root, role: root }));

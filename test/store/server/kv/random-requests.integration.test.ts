@@ -1,4 +1,4 @@
-/** Random requests to the key-value service. A plain one beside it judges every answer. */
+/** Random requests to the key-value service. Every response is checked against a reference model. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -96,7 +96,7 @@ class Service {
     await this.apply(commandOf(commandKinds.asUser, encodeUserCommand({ identity, command })));
   }
 
-  /** Resolves to the answer, or to the text of an error. */
+  /** Resolves to the response, or to the error message. */
   ask(name: keyof typeof types, request: object): Promise<unknown> {
     const [requestType, type] = types[name] as unknown as readonly MessageType<object>[];
     return new Promise((resolve) => {
@@ -137,7 +137,7 @@ class Service {
   }
 }
 
-/** An answer, or the text of its refusal. */
+/** A response, or the message of its rejection. */
 function answerOf(answer: () => unknown): unknown {
   try {
     return answer();
@@ -200,11 +200,11 @@ async function run(seed: number, machine: StoreMachine): Promise<void> {
   }
 }
 
-test('the store answers every request as the API says', async () => {
+test('random KV requests get the same responses as from a reference model', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) await run(seed, new MachineInMemory());
 });
 
-test('users are refused what they may not do, and get the same answers to all else', async () => {
+test('with authentication, unauthorized random KV requests are denied, and all others match the model', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
     const machine = new MachineInMemory();
     const { access } = machine;
@@ -221,7 +221,7 @@ test('users are refused what they may not do, and get the same answers to all el
   }
 });
 
-test('a store on disk answers every request as the API says', async () => {
+test('random KV requests to an on-disk store get the same responses as from a reference model', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
     const state = new MemberState(new MemoryDisk(), { shortKeys: 2 });
     const { machine } = state;
@@ -232,7 +232,7 @@ test('a store on disk answers every request as the API says', async () => {
   }
 });
 
-test('a wrong request is refused, also in a branch that is not taken', async () => {
+test('an invalid KV request is rejected, even in a txn branch that is not taken', async () => {
   const service = new Service(new StoreMachine(keyspaceInMemory));
   const noKey = { key: '', rangeEnd: '', prevKv: false };
   const wrong: readonly (readonly [Partial<Operation>, ApiErrorName])[] = [

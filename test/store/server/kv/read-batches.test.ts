@@ -1,4 +1,4 @@
-/** Reads that share a query. */
+/** Batching of linearizable reads into one read index query. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -25,7 +25,7 @@ function setUp() {
   return { queries, ended, add };
 }
 
-test('a read never shares a query that has begun before it', async () => {
+test('a linearizable read never joins a read index query that started before it', async () => {
   const { queries, ended, add } = setUp();
   add('a');
   add('b', 4999.9);
@@ -39,7 +39,7 @@ test('a read never shares a query that has begun before it', async () => {
   assert.deepEqual(ended, ['a', 'b', 'c']);
 });
 
-test('a read fails neither by the timeout of another, nor by its error', async () => {
+test('a batched read is not failed by the timeout or the error of another read', async () => {
   const { queries, ended, add } = setUp();
   add('hurried', 100);
   add('wrong', 5000, () => assert.fail('no right'));
@@ -54,7 +54,7 @@ test('a read fails neither by the timeout of another, nor by its error', async (
   assert.deepEqual(ended, ['hurried: late', 'wrong: internal error: no right', 'patient']);
 });
 
-test('too many open reads are refused, until they are answered or have failed', async () => {
+test('excess pending reads are rejected until earlier ones complete or fail', async () => {
   const { queries, ended, add } = setUp();
   for (const isAnswered of [true, false, true]) {
     ended.length = 0;

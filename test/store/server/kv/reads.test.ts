@@ -1,4 +1,4 @@
-/** The slots of reads, on virtual time. */
+/** Concurrency limits for reads, in virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -44,7 +44,7 @@ function setUp(answersBytes = 8 * 2 ** 20) {
   return { clock, clients, events, callOf, run, longFor };
 }
 
-test('long reads wait for a slot or are refused, and hold up no short one', async () => {
+test('long reads wait for a read slot or are rejected, and do not delay short reads', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   for (const name of 'abcde') run(name, callOf(), longFor(5000));
   run('short', callOf(), async () => {});
@@ -52,7 +52,7 @@ test('long reads wait for a slot or are refused, and hold up no short one', asyn
   assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
 });
 
-test('a read of many steps does not wait for slow clients, and holds up no short one', async () => {
+test('a long read does not wait for other, slow clients, and does not delay short reads', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const manySteps = async (slot: ReadSlot): Promise<void> => {
     for (let step = 0; step < 100; step++) void slot.pause();
@@ -66,7 +66,7 @@ test('a read of many steps does not wait for slow clients, and holds up no short
   assert.deepEqual(events, ['short', 'c', 'd', 'e']);
 });
 
-test('one connection does not get all slots, however many reads it has', async () => {
+test('one connection cannot take all read slots, however many reads it sends', async () => {
   const { clock, clients, events, callOf, run, longFor } = setUp();
   const greedy = accountOf(clients);
   for (const name of 'abc') run(name, callOf(greedy), longFor(1000));
@@ -77,7 +77,7 @@ test('one connection does not get all slots, however many reads it has', async (
   assert.equal(greedy.requests.pool.heldBytes, 0);
 });
 
-test('a client that has stopped reading keeps its slot only until another needs it', async () => {
+test('a client that has stopped reading keeps its read slot only until another client needs it', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const call = callOf(undefined, 2 ** 21);
   run('stalled', call, (slot) => {
@@ -94,7 +94,7 @@ test('a client that has stopped reading keeps its slot only until another needs 
   assert.equal(call.account.answers.heldBytes, 0);
 });
 
-test('a slow reader keeps its slot, and a stalled reader eventually loses it', async () => {
+test('a slow client keeps its read slot, and a stalled client eventually loses it', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
   const untilRead = (slot: ReadSlot): Promise<void> => {
@@ -114,7 +114,7 @@ test('a slow reader keeps its slot, and a stalled reader eventually loses it', a
   assert.equal(events[2], `slow: ${tooMany}`);
 });
 
-test('a small read has room beside the large answers of its connection', async () => {
+test('a small read gets memory even while its connection has large responses pending', async () => {
   const { clock, events, callOf, run } = setUp();
   const call = callOf();
   call.account.answers.add(call.account.answers.pool.limitBytes);
@@ -132,7 +132,7 @@ for (const [clientCount, cpuMs] of [
   [200, 70],
   [8, 2000],
 ] as const) {
-  test(`${clientCount} clients that retry a list of ${cpuMs} ms with a timeout of 3 s are served in turn`, async () => {
+  test(`${clientCount} clients that retry a ${cpuMs} ms range read with a 3 s timeout are served in turn`, async () => {
     const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
     // The running reads share one CPU, in slices of 10 ms.
     const runnable: (() => void)[] = [];
@@ -160,7 +160,7 @@ for (const [clientCount, cpuMs] of [
   });
 }
 
-test('a list with a short timeout does not make others wait for a running scan', async () => {
+test('a range read with a short timeout does not make other reads wait for a running scan', async () => {
   const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
   const list = (name: string, ms: number, timeoutMs: number): void =>
     run(name, { ...callOf(), timeoutMs }, async (slot) => {

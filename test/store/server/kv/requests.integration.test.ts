@@ -1,4 +1,4 @@
-/** Random requests to any of three members, whose answers and events are those of plain models. */
+/** Random requests to any of three members. Responses and events are checked against reference models. */
 
 import assert from 'node:assert/strict';
 import { EventEmitter, on } from 'node:events';
@@ -51,7 +51,7 @@ async function call<Answer>(path: string, request: object, at = draw(3)): Promis
   return fromJson(response, body['result'] ?? body) as Answer;
 }
 
-/** Begins a call of a member that may have many answers, and waits for them. */
+/** Starts a streaming call, and lets the test await its responses. */
 function open<Answer>(path: string, first: object, at = draw(3)) {
   const { method, request: type, response } = routes[path] as Route;
   const events = new EventEmitter();
@@ -92,7 +92,7 @@ function drawKeys(): { readonly key: string; readonly rangeEnd: string } {
   return { key, rangeEnd: end > key ? end : '' };
 }
 
-/** The answer of any member must be this, as of the newest revision. */
+/** Asserts that a random member returns this response, at the latest revision. */
 async function expect(path: string, request: object, expected: object): Promise<void> {
   const { header, ...answer } = await call<{ header?: ResponseHeader }>(path, request);
   assert.deepEqual([header?.revision, answer], [plain.revision, expected], path);
@@ -128,7 +128,7 @@ async function change(): Promise<void> {
   }
 }
 
-/** The lease may also have ended, or never have been there. */
+/** Checks a lease, which may also have ended or never existed. */
 async function checkLease(ID: bigint): Promise<void> {
   const ttl = leases.get(ID) ?? 0;
   const left = await call<LeaseTimeToLiveResponse>('lease/timetolive', { ID, keys: true });
@@ -137,7 +137,7 @@ async function checkLease(ID: bigint): Promise<void> {
   assert.equal((await call<LeaseTimeToLiveResponse>('lease/keepalive', { ID })).TTL, ttl);
 }
 
-/** A watch with random options, and what it was told. */
+/** A watch with random options, and the responses that it received. */
 class Watching {
   readonly request = watchCreateRequest.create({
     ...drawKeys(),
@@ -151,7 +151,7 @@ class Watching {
   readonly seen: Event[] = [];
   isIdle = false;
 
-  /** The watch was told that nothing else has happened up to a revision. */
+  /** Checks a progress notification: the watch must have all events up to its revision. */
   check(revision: number): void {
     const { key, rangeEnd, filters, prevKv } = this.request;
     const wanted = events.filter(({ type, kv }) => {
@@ -164,11 +164,11 @@ class Watching {
   }
 }
 
-test('keys, leases and watches are those of a plain store', async () => {
+test('keys, leases and watches on three members match a reference model', async () => {
   const at = draw(3);
   const stream = open<WatchResponse>('watch', {}, at);
   const watches = new Map<number | bigint, Watching>();
-  /** Takes answers up to one of this kind. */
+  /** Reads responses up to the first of this kind. */
   const until = async (isLast: (answer: WatchResponse) => boolean): Promise<WatchResponse> => {
     for (;;) {
       const answer = await stream.next();
@@ -185,7 +185,7 @@ test('keys, leases and watches are those of a plain store', async () => {
     } else if (events.length === 0) {
       if (watch !== undefined) watch.isIdle = true;
       for (const each of watch ? [watch] : watches.values()) each.check(header?.revision ?? 0);
-    } else assert.ok(watch !== undefined, 'a watch that has ended is told nothing');
+    } else assert.ok(watch !== undefined, 'a cancelled watch receives no responses');
   };
   for (let round = 0; round < 6; round++) {
     for (let count = 0; count < 20; count++) {
@@ -201,7 +201,7 @@ test('keys, leases and watches are those of a plain store', async () => {
       assert.ok(!watches.has(watchId));
       watches.set(watchId, watch);
     }
-    // Before a watch begins, its member tells no progress.
+    // A member sends no progress for a watch whose start revision is in the future.
     while ([...watches.values()].some(({ from }) => from > plain.revision)) await change();
     for (const watchId of watches.keys()) {
       if (draw(4) === 0) stream.send({ cancelRequest: { watchId } });
@@ -220,7 +220,7 @@ test('keys, leases and watches are those of a plain store', async () => {
   }
 });
 
-test('users, roles and permissions are what was set', async () => {
+test('users, roles and permissions read back as they were set', async () => {
   const users = new Map<string, Set<string>>();
   const roles = new Map<string, Map<string, PermissionMessage>>();
   for (let step = 0; step < 120; step++) {
@@ -262,7 +262,7 @@ test('users, roles and permissions are what was set', async () => {
   }
 });
 
-test('the first client leads or holds the lock until its key is deleted', async () => {
+test('the first client keeps a leadership or lock until its key is deleted', async () => {
   const name = 'chair';
   const observer = open<LeaderResponse>('election/observe', { name });
   const winners = new Set<bigint>();
@@ -286,7 +286,7 @@ test('the first client leads or holds the lock until its key is deleted', async 
     else {
       const { leader } = await gone.won;
       if (leader === undefined) await call('lock/unlock', { key: gone.key });
-      // A client that has lost the answer resigns again.
+      // A client that has lost the response resigns again.
       else for (const _ of ['first', 'again']) await call('election/resign', { leader });
       const late = call('election/proclaim', { leader, value: 'late' });
       await assert.rejects(late, /election: not leader|must be provided/);
@@ -312,7 +312,7 @@ test('the first client leads or holds the lock until its key is deleted', async 
   }
 });
 
-test('a client that takes fragments gets long messages in parts', async () => {
+test('a watch that allows fragments receives large responses in parts', async () => {
   const range = { key: 'long/', rangeEnd: 'long0' };
   const watches = [true, false].map((fragment) => {
     const createRequest = watchCreateRequest.create({ ...range, prevKv: true, fragment });
@@ -334,7 +334,7 @@ test('a client that takes fragments gets long messages in parts', async () => {
   }
 });
 
-test('a client that sends nothing more is told of events', async () => {
+test('a watch still receives events after the client half-closes its stream', async () => {
   const createRequest = watchCreateRequest.create({ key: 'last' });
   const { next, end } = open<WatchResponse>('watch', { createRequest });
   end();
@@ -345,7 +345,7 @@ test('a client that sends nothing more is told of events', async () => {
   await call('kv/range', { key: 'last' }, 0);
 });
 
-test('without a leader, only the streams that require one end', async () => {
+test('when the leader is lost, only the streams that require a leader are ended', async () => {
   const ended: string[] = [];
   const open = (path: string, hasleader: string): Promise<unknown> =>
     new Promise((resolve) => {
@@ -362,7 +362,7 @@ test('without a leader, only the streams that require one end', async () => {
   for (const end of ended) assert.match(end, /^true: .*no leader/);
 });
 
-test('without a leader, calls that require one are refused, even if they would need none', async () => {
+test('without a leader, calls with require-leader metadata are rejected, even if they could be served locally', async () => {
   const options = { metadata: ['hasleader', 'true'] };
   for (const path of ['KV/Put', 'Maintenance/Status', 'Auth/Authenticate']) {
     const answer = clients[0]?.unary(`/etcdserverpb.${path}`, Buffer.alloc(0), options);
@@ -373,7 +373,7 @@ test('without a leader, calls that require one are refused, even if they would n
   assert.equal((await fetch(url, { method: 'POST', headers, body: '{}' })).status, 503);
 });
 
-test('without a leader, reads are answered if they may be old', async () => {
+test('serializable reads are served without a leader', async () => {
   const range = { key: 'last', serializable: true };
   const { kvs } = await call<RangeResponse>('kv/range', range, 0);
   assert.equal(kvs[0]?.value, 'news');

@@ -1,4 +1,4 @@
-/** Small reads beside large lists whose clients read slowly. The lists take all streaming slots, and the memory for answers. */
+/** Small reads while slow clients read large ranges, which use up all streaming slots and response memory. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -82,7 +82,7 @@ async function fill(session: ClientHttp2Session): Promise<void> {
   await call('/etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL: 3600 }));
 }
 
-test('a small read does not wait behind ten large lists', async (t) => {
+test('a small read does not wait behind ten large range reads', async (t) => {
   const flags = ['--memory-bytes', '256MiB'];
   const [port] = (await Members.start(1, flags)).ports;
   const sessionOf = (): ClientHttp2Session => {

@@ -1,10 +1,10 @@
 /**
- * Lets the writes of a member share commands of the log. A command costs a session's entry, messages, a record
- * and a sync, however many writes it holds.
+ * Batches a member's writes into shared log commands (group commit). Each command costs a session entry, messages, a
+ * log record and an fsync, however many writes it holds.
  *
- * The rule is that of LevelDB's `BuildBatchGroup`: the writes that arrive while a batch is in flight are the
- * next batch. A full batch cannot grow, so it does not wait, unless the log already has as much as the cluster can apply
- * soon. Writes that would then wait too long are rejected: see replica/overload.
+ * As in LevelDB's `BuildBatchGroup`, the writes that arrive while a batch is in flight form the next batch. A full
+ * batch is sent immediately, unless the log already holds as much as the cluster can apply soon. Writes that would then
+ * wait too long are shed: see replica/overload.
  */
 
 import type { Clock, MachineLoad, Outcome } from '../../../replica/index.ts';
@@ -16,7 +16,7 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
 
 export interface WriteBatchesOptions {
-  /** Replicates a command that counts as `bytes`. */
+  /** Replicates a command. `bytes` is its cost for flow control. */
   readonly submit: (
     command: Uint8Array,
     timeoutMs: number,
@@ -29,7 +29,7 @@ export interface WriteBatchesOptions {
   readonly machineLoad: () => MachineLoad;
   /** Whether all members understand batches. Until then, each write is sent alone. */
   readonly isSupported: () => boolean;
-  /** A batch begins by `defer`, so that it has all requests that were read together. */
+  /** Batches are sent through `defer`, so that they include all requests that were received together. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'defer'>;
   readonly thresholds: Thresholds;
 }
@@ -78,7 +78,7 @@ export class WriteBatches {
     const nowMs = this.#options.clock.now();
     const write: Write = {
       client: call.account ?? call.sender ?? null,
-      // The overhead also limits the writes in a batch, and in the log behind a snapshot.
+      // The overhead also bounds the number of writes in a batch, and in the log since the last snapshot.
       cost: command.length + requestOverheadBytes,
       startMs: nowMs - (call.elapsedMs ?? 0),
       deadlineMs: nowMs + timeoutMs,

@@ -1,4 +1,4 @@
-/** Writes that share a command of the log. */
+/** Batching of writes into log commands. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -57,7 +57,7 @@ interface Submitted {
   lose(): void;
 }
 
-/** A member whose commands are under way until the test ends them. */
+/** A member whose commands stay in flight until the test completes them. */
 function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const machine = new StoreMachine(keyspaceInMemory);
   if (isNew) machine.apply(allAreNew);
@@ -88,7 +88,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
     new Promise<unknown>((resolve) => {
       const call: Answering = { timeoutMs: 5000, fail: ({ message }) => resolve(message), ...from };
       member.command(kind, request, call, (_, revision) => resolve(revision));
-      // The bytes of a request are only lent.
+      // The request buffer is only valid during the call.
       request.fill(0);
     });
   const put = (fields: Partial<PutRequest>, from?: Partial<Answering>) =>
@@ -105,7 +105,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   return { member, machine, log, time, write, put, sizes, commitAll };
 }
 
-test('writes of all kinds share a command, and each has its own result', async () => {
+test('writes of all kinds are batched into one log command, and each gets its own result', async () => {
   const { machine, write, put, sizes, commitAll } = setUp();
   const success = [operationOf({ requestPut: putOf('c', '3') })];
   const answers = Promise.all([
@@ -123,7 +123,7 @@ test('writes of all kinds share a command, and each has its own result', async (
   assert.equal(countIn(machine.keyspace, 'live'), 1);
 });
 
-test('each write of a batch is checked for its own user', async () => {
+test('each write in a batch is authorized for its own user', async () => {
   const { machine, put, sizes, commitAll } = setUp();
   const { access } = machine;
   for (const user of ['root', 'anna']) access.addUser(user, '');
@@ -143,7 +143,7 @@ test('each write of a batch is checked for its own user', async () => {
   assert.deepEqual(await sizes(), [4]);
 });
 
-test('writes that arrive while a batch is under way are the next batch', async () => {
+test('writes that arrive while a batch is in flight form the next batch', async () => {
   const { log, put, sizes } = setUp();
   for (const key of 'abc') {
     void put({ key });
@@ -157,7 +157,7 @@ test('writes that arrive while a batch is under way are the next batch', async (
   assert.deepEqual(await sizes(), [1, 2, 1]);
 });
 
-test('a full batch leaves at once, and other writes do not wait for it', async () => {
+test('a full write batch is sent immediately, and does not block other writes', async () => {
   const { put, sizes } = setUp();
   void put({ key: 'large', value: 'x'.repeat(defaultThresholds.batchBytes) });
   assert.deepEqual(await sizes(), [1]);
@@ -175,7 +175,7 @@ test('a write that is cancelled, or whose deadline passed before it was read, do
   assert.deepEqual([await expired, await sizes()], [timedOut, [1]]);
 });
 
-test('with an apply backlog, writes wait in front of the log, and the excess is rejected', async () => {
+test('with an apply backlog, writes are queued before the log, and the excess is rejected', async () => {
   const { log, time, put, sizes } = setUp({ applyDelayMs: 400 });
   const from = { timeoutMs: 2000, account: accountOf(clientsOf()) };
   for (let count = 0; count < 1000; count++) void put({ key: 'a' }, from);
@@ -197,7 +197,7 @@ test('a small write does not overtake a medium one that was sent just before it'
   assert.deepEqual(await answers, [2, 3]);
 });
 
-test('the cleanup of a failed Lock call passes the writes that its connection has queued', async (t) => {
+test('the cleanup of a failed Lock call bypasses the queued writes of its connection', async (t) => {
   const { member, machine, log, put, sizes } = setUp();
   machine.apply(commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })));
   t.mock.method(member, 'query', (_: unknown, call: Answering) =>
@@ -219,7 +219,7 @@ test('the cleanup of a failed Lock call passes the writes that its connection ha
   assert.equal(lockKeys(), 0);
 });
 
-test('any number of writes make batches within the limit', async () => {
+test('write batches stay within the size limit for any number of writes', async () => {
   for (const value of ['', 'x'.repeat(2000)]) {
     const { log, put, commitAll } = setUp();
     const revisions = Array.from({ length: 200 }, (_, at) => 2 + at);
@@ -231,7 +231,7 @@ test('any number of writes make batches within the limit', async () => {
 });
 
 integrationTest(
-  'too many open writes of one connection are refused, and those of others are not',
+  'excess pending writes of one connection are rejected without affecting other connections',
   async () => {
     for (const [value, most] of [
       ['', 10_000],
@@ -251,7 +251,7 @@ integrationTest(
   },
 );
 
-test('while a member is older, each write has its own command, and waits for no other', async () => {
+test('while a member is too old for batching, each write is sent immediately as its own command', async () => {
   const { put, sizes } = setUp({ isNew: false });
   for (const key of 'ab') void put({ key });
   assert.deepEqual(await sizes(), [1, 1]);
@@ -265,7 +265,7 @@ test('if the outcome of a batch is unknown, so is that of all its writes', async
   assert.deepEqual(await answers, [timedOut, timedOut]);
 });
 
-test('a batch has the time of its most patient write, and leaves out those without time', async () => {
+test('a write batch uses the latest deadline of its writes, and omits expired writes', async () => {
   const { log, time, put, sizes } = setUp();
   void put({ key: 'a' });
   await sizes();
@@ -277,7 +277,7 @@ test('a batch has the time of its most patient write, and leaves out those witho
   assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 3], 1800]);
 });
 
-test('a write that has waited long does not shorten the time of a new one', async () => {
+test('a write that was queued for long does not shorten the timeout of a new write in its batch', async () => {
   const { log, time, put, sizes } = setUp();
   for (const key of 'abc') {
     time.ms += 3000;
@@ -288,7 +288,7 @@ test('a write that has waited long does not shorten the time of a new one', asyn
   assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 2], requestTimeoutMs]);
 });
 
-test('a malformed result leaves the outcome of its writes unknown', async () => {
+test('a malformed batch result leaves the outcome of its writes unknown', async () => {
   const { machine, put, commitAll } = setUp();
   machine.apply = () => Uint8Array.of(9, 0);
   const answers = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
@@ -319,7 +319,7 @@ const putCommand = (fields: Partial<PutRequest>): Uint8Array =>
 const deletionOf = (key: string): Uint8Array =>
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}9` }));
 
-test('many short deletions in a batch share one limit, beyond which they are deferred', async () => {
+test('small range deletions in a batch share one key limit, beyond which they are deferred', async () => {
   const { state, machine, apply } = await openMachine();
   const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
   await apply(keys.map((key) => putCommand({ key })));
@@ -335,7 +335,7 @@ test('many short deletions in a batch share one limit, beyond which they are def
   await state.close();
 });
 
-test('a batch is applied at once, and with pauses if it takes long', async () => {
+test('a write batch is applied synchronously, but yields to the event loop if it takes long', async () => {
   let [nowMs, stepMs] = [0, 0];
   const { state, apply } = await openMachine({ ...realLoop, now: () => (nowMs += stepMs) });
   const keys = [...'abcdefgh'];
@@ -350,7 +350,7 @@ test('a batch is applied at once, and with pauses if it takes long', async () =>
   await state.close();
 });
 
-test('results beyond the limit are left out, and the first never is', () => {
+test('batch results beyond the size limit are omitted, except for the first', () => {
   const results = new BatchResult(Uint8Array.of(commandKinds.batch), {
     ...defaultThresholds,
     resultBytes: 3,
@@ -359,7 +359,7 @@ test('results beyond the limit are left out, and the first never is', () => {
   assert.deepEqual(resultsIn(atOnce(results.encode()), 2), [Buffer.from('long'), null]);
 });
 
-test('a batch and its result keep their form', () => {
+test('the encodings of a write batch and its result are stable', () => {
   const batch = Buffer.from(batchOf([putCommand({ key: 'a' }), putCommand({ key: 'b' })]));
   assert.equal(batch.toString('hex'), '1304010a016104010a0162');
   const result = Buffer.from(new StoreMachine(keyspaceInMemory).apply(batch));
@@ -367,7 +367,7 @@ test('a batch and its result keep their form', () => {
   assert.throws(() => checkCommand(batchOf([batch, batch])), /unknown kind 19/);
 });
 
-test('the earlier command for puts has the result of its last put, or is refused whole', (context) => {
+test('the legacy multi-put command returns the result of its last put, or is rejected as a whole', (context) => {
   const puts = Buffer.from('100a030a01610a030a0162', 'hex');
   const machine = new StoreMachine(keyspaceInMemory);
   assert.equal(Buffer.from(machine.apply(puts)).toString('hex'), '004008000000000000');
@@ -377,7 +377,7 @@ test('the earlier command for puts has the result of its last put, or is refused
 });
 
 integrationTest(
-  'each member tells its clients the revisions that their puts keep after a crash',
+  'the revisions that each member returns for batched puts are unchanged after a crash',
   async () => {
     const members = await Members.start(3);
     const all = [0, 1, 2];
@@ -404,7 +404,7 @@ integrationTest(
   },
 );
 
-integrationTest('a log with the earlier command for puts opens', async () => {
+integrationTest('a member opens a log that contains the legacy multi-put command', async () => {
   const members = await Members.continued(repositoryFile('test/store/server/member-of-level-2'));
   const client = await StoreClient.of(members);
   const { kvs, revision } = await client.all();

@@ -44,7 +44,7 @@ export class KeptHistory {
   keep(keyspace: WatchedKeys): void {
     const { writtenBytes } = keyspace.sizes;
     const { revisionBytes, keptHistoryMs } = this.#thresholds;
-    // Views keep what was written between them in memory.
+    // Limit the memory: the views pin everything that was written between them.
     this.#dropWhile((oldest) => writtenBytes - oldest.writtenBytes > revisionBytes);
     const view = keyspace.view();
     const uses = new UseCount(view.release);

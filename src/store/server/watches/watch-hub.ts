@@ -38,9 +38,9 @@ export interface Watch extends KeyRange {
   isWanted(event: KeyEvent): boolean;
   /** The data that this watch needs from the history. Default: the event. */
   wants?(isDeletion: boolean): Wanted;
-  /** Equal for watches that get the same messages from the same revision on. They catch up as one. */
+  /** Equal for watches that get identical messages from a given revision on, so that they can catch up together. */
   readonly likeness?: string;
-  /** Whether its reader can accept no more events of this size for now. */
+  /** Whether the client currently cannot accept events of this size (backpressure). */
   isFull(bytes: number): boolean;
   /** Does most of the work of `deliver` in steps, if there are many events. */
   prepare?(events: readonly KeyEvent[]): Steps<void>;
@@ -48,7 +48,7 @@ export interface Watch extends KeyRange {
   deliver(revision: number, events: readonly KeyEvent[]): void;
   /** Called when the watch's next revision was compacted. The watch has ended. */
   compacted(compactRevision: number): void;
-  /** Called when the watch's events are in a damaged file. The watch has ended. */
+  /** Called when the watch's events are in a corrupt file. The watch has ended. */
   failed?(error: unknown): void;
 }
 
@@ -68,7 +68,7 @@ export class WatchHub {
   readonly #options: WatchHubOptions;
   readonly #live = new WatchIndex<Watch>();
   readonly #behind = new Set<Watch>();
-  /** The size of the events for which a watch had no room. They are read again only when it has. */
+  /** The size of the events that a watch could not accept. They are read again only once it can. */
   readonly #refusedBytes = new WeakMap<Watch, number>();
   readonly #thresholds: Thresholds;
   readonly #kept: KeptHistory;
@@ -77,7 +77,7 @@ export class WatchHub {
   #seen: number;
   #isAdvanceDue = false;
   #isCatchingUp = false;
-  /** How often the disk could not be read since all watches were live. */
+  /** The number of failed history reads since all watches were last live. */
   #failures = 0;
   /** The number of events that were sent. */
   sentEvents = 0;
@@ -262,8 +262,8 @@ export class WatchHub {
   }
 
   /**
-   * Damage and a failing disk end the watches, so that their clients go to another member. Of other failures, only the
-   * second is logged: a single one may be transient, or come from this member's shutdown.
+   * Corruption and disk errors end the watches, so that their clients fail over. Any other error is logged only on its
+   * second occurrence: a single one may be transient, or caused by this member's shutdown.
    */
   #noteFailure(error: unknown, watches: readonly Watch[]): null {
     if (damageOf(error) !== null || readFailureOf(error) !== null) {
@@ -278,7 +278,7 @@ export class WatchHub {
     return null;
   }
 
-  /** A group of watches whose readers have room. The next call returns others, if there are any. */
+  /** The next group of lagging watches that can accept events, in round-robin order. */
   #readyGroup(): Watch[] {
     const group: Watch[] = [];
     for (const watch of this.#behind) {
@@ -354,8 +354,8 @@ export class WatchHub {
   }
 
   /**
-   * Finds the watches for which a revision is too large, by halving their groups. They end as after a compaction,
-   * because all clients know what to do then: they read their keys again.
+   * Bisects the groups to find the watches for which a revision is too large. These are cancelled as if it were
+   * compacted, because every client handles that by reading its keys again.
    */
   async #readApart(
     groups: readonly (readonly Watch[])[],
@@ -415,7 +415,7 @@ interface News {
   readonly next: number | null;
 }
 
-/** Groups of watches that get the same messages, by the first of each. */
+/** Groups of watches that get the same messages, keyed by the first watch of each. */
 function groupAlike(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watch[]> {
   const groups = new Map<unknown, [Watch, ...Watch[]]>();
   for (const watch of watches) {

@@ -28,7 +28,7 @@ export interface WatchServiceOptions {
   readonly clock: Clock;
   /** The longest message to a client that asked for fragments, in bytes. */
   readonly maxFragmentBytes: number;
-  /** How often an idle watch tells its client the revision, if asked to; in milliseconds. */
+  /** The interval between progress notifications for idle watches that request them. */
   readonly progressIntervalMs: number;
 }
 
@@ -143,7 +143,7 @@ class WatchStream implements MessageReceiver {
     this.send({ watchId: id, canceled: true }, this.#member.revision);
   }
 
-  /** Answers only when all watches have all events up to the revision. */
+  /** Responds to a progress request, but only if all watches of the stream are up to date. */
   #tellProgress(): void {
     const { hub } = this.#options;
     const { revision } = hub;
@@ -177,7 +177,7 @@ class WatchStream implements MessageReceiver {
   isFull(bytes: number): boolean {
     const { waitingBytes, account } = this.#call;
     const { freeReadBytes, unreadBytes } = this.#member.thresholds;
-    // A few events do not wait behind the long answers of other calls.
+    // A few events do not wait behind the large responses of other calls.
     if (waitingBytes + bytes <= freeReadBytes) return !account.answers.hasRoomForSmall(bytes);
     // The events of one revision must be sent together, even if they are more than the pool ever has free.
     const neededBytes = Math.min(bytes, account.answers.pool.limitBytes / 4);
@@ -206,7 +206,7 @@ class WatchStream implements MessageReceiver {
 /** The encoded events of a message. */
 type Encoded = readonly Uint8Array[];
 
-/** Lists of events that are encoded already. Only watches that are alike share a list. */
+/** A cache of encoded event lists. Only watches with the same `groupKey` share a list. */
 const prepared = new WeakMap<readonly KeyEvent[], readonly Encoded[]>();
 
 class StreamWatch implements Watch {
@@ -284,7 +284,7 @@ class StreamWatch implements Watch {
     let message: Buffer[] = [];
     const messages = [message];
     let bytes = 0;
-    /** From here on, the parts of the message are single events. */
+    /** The index of the first part of the message that has not been concatenated yet. */
     let single = 0;
     for (const each of events) {
       const encoded = encodeEvent(each, prevKv);

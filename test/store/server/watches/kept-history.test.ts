@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
-test('each compaction keeps the history for the whole time, also without a write since the last one', async () => {
+test('each compaction keeps the history for lagging watches for the full period, even without new writes', async () => {
   const clock = new VirtualClock();
   const keyspace = keyspaceInMemory();
   const halfMs = keyspace.thresholds.keptHistoryMs / 2;

@@ -52,7 +52,7 @@ async function run(seed: number): Promise<void> {
   const random = createRandom(seed);
   const log: Uint8Array[] = [];
   const leader = new Member();
-  /** Never compacts, so it knows everything. */
+  /** The reference state machine. It never compacts, so it has the whole history. */
   const witness = new StoreMachine(keyspaceInMemory);
   const members = [leader, new Member(), new Member()];
   const ranges = [
@@ -121,11 +121,11 @@ function eventsFor(client: WatchingClient, { keyspace }: StoreMachine): KeyEvent
   return revisions.flatMap(({ events }) => events).filter((event) => client.wants(event));
 }
 
-test('a watch sees every event of its keys once and in order, wherever it goes on', async () => {
+test('a watch sees every event of its keys once and in order, on whichever member it resumes', async () => {
   for (let seed = 1; seed <= (isDeep ? 400 : 15); seed++) await run(seed);
 });
 
-test('a slow reader costs others nothing, and gets everything later', async () => {
+test('a slow watcher does not delay others, and receives all its events later', async () => {
   const member = new Member();
   const slow = new WatchingClient('a', 'b');
   const quick = new WatchingClient('a', 'b');
@@ -145,7 +145,7 @@ test('a slow reader costs others nothing, and gets everything later', async () =
   assert.equal(member.hub.behindCount, 0);
 });
 
-test('thousands of watches that come from another member read the history together', async () => {
+test('thousands of watches that fail over from another member share their history reads', async () => {
   const member = new Member();
   const keys = Array.from({ length: 5000 }, (_, at) => `key${at}`);
   const log = keys
@@ -166,7 +166,7 @@ test('thousands of watches that come from another member read the history togeth
   assert.equal(reads, 1);
 });
 
-test('a watch that has missed nothing waits without work, whatever happens to its member', async () => {
+test('a watch that has missed no events causes no work, whatever happens to its member', async () => {
   const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a' }));
   const many = Array.from({ length: 1500 }, () => put);
   for (const next of [2, 5000]) {
@@ -193,7 +193,7 @@ test('a watch that has missed nothing waits without work, whatever happens to it
   }
 });
 
-test('a member that is restored from a snapshot ends watches that have missed something', async () => {
+test('restoring a member from a snapshot cancels the watches that have missed events', async () => {
   const [ahead, behind] = [new Member(), new Member()];
   const client = new WatchingClient('a', 'b');
   client.moveTo(behind.hub);
@@ -208,7 +208,7 @@ test('a member that is restored from a snapshot ends watches that have missed so
   assert.deepEqual([client.missedUntil, client.seen], [8, []]);
 });
 
-test('a watch that ends with its first event is gone, also if it had to read the history', async () => {
+test('a watch that is cancelled on its first event is removed, even while it is catching up', async () => {
   const member = new Member();
   const puts = ['1', '2'].map((value) =>
     commandOf(commandKinds.put, putRequest.encode({ key: 'a', value })),
@@ -232,7 +232,7 @@ test('a watch that ends with its first event is gone, also if it had to read the
   assert.deepEqual([events, member.hub.watchCount], [1, 0]);
 });
 
-test('a watch goes on when the disk can be read again, and the log has both once', async () => {
+test('a watch continues after a disk read error clears, and the error and recovery are each logged once', async () => {
   const machine: StoreMachine = new MachineInMemory((event) => tellHub(hub, machine, event));
   const messages: string[] = [];
   const hub = createHub(machine, (level, message) => messages.push(`${level}: ${message}`));
@@ -267,7 +267,7 @@ test('a watch goes on when the disk can be read again, and the log has both once
   ]);
 });
 
-test('many megabytes of events are delivered in steps', async () => {
+test('many megabytes of watch events are delivered in steps', async () => {
   const state: MemberState = new MemberState(new MemoryDisk(), {
     announce: (event) => tellHub(hub, machine, event),
   });
@@ -314,7 +314,7 @@ test('a compaction does not cancel a watch that lags only because its member is 
   assert.deepEqual([late.missedUntil, late.seen.length], [machine.keyspace.compactRevision, 0]);
 });
 
-test('live watches look up only the previous values that they want', async (t) => {
+test('up-to-date watches look up previous values only if they requested them', async (t) => {
   const { machine, hub } = new Member();
   const put = (key: string): void =>
     void machine.apply(
@@ -348,7 +348,7 @@ test('live watches look up only the previous values that they want', async (t) =
   );
 });
 
-test('a previous value that cannot be read at once ends neither the process nor a watch', async (t) => {
+test('a previous value that cannot be read synchronously neither crashes the process nor ends the watch', async (t) => {
   const { machine, hub } = new Member();
   const put = putRequest.encode({ key: 'a', value: 'v'.repeat(2000) });
   const client = new WatchingClient('a', 'b');
@@ -369,7 +369,7 @@ test('a previous value that cannot be read at once ends neither the process nor 
   assert.equal(client.seen[1]?.prevKv?.value.length, 2000);
 });
 
-test('fan-out to thousands of watches yields and joins revisions, while other watches stay live', async (t) => {
+test('fan-out to thousands of watches yields and batches revisions, while other watches stay up to date', async (t) => {
   const { machine, hub } = new Member();
   const crowd = Array.from({ length: 2000 }, () => new WatchingClient('s', 't'));
   const other = new WatchingClient('o', 'p');

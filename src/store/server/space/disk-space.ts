@@ -18,7 +18,7 @@ export interface DiskSpaceOptions extends IntakeOptions {
   readonly logStore: Pick<FileStore<never>, 'logUsage' | 'compact'>;
   /** The size of the last snapshot, without its tables. */
   readonly snapshotBytes: () => number;
-  /** Deletes the files that a healing has set aside, if the member does not need them. */
+  /** Deletes the files quarantined by an earlier repair, if the member no longer needs them. */
   readonly deleteSetAside: () => Promise<void>;
   readonly garbage: Pick<GarbageCollection, 'collect' | 'isRunning'>;
   readonly reports: SpaceReports;
@@ -98,7 +98,7 @@ export class DiskSpace implements Owner {
     if (report === undefined) return;
     reports.note(from, report);
     onReport();
-    // After a deletion, the tables may fit at a follower that has no room for the entries before it.
+    // After a deletion, a snapshot may fit on a follower that lacks space for the log entries leading up to it.
     if (state.diskBytes + state.replacedBytes >= (report?.tableBytes ?? 0)) return;
     member.thresholds.onMode?.('a full follower gets a snapshot');
     member.replica.preferSnapshot(asNodeId(from));
@@ -203,7 +203,10 @@ export class DiskSpace implements Owner {
     return Math.max(...rooms) > member.databaseBytes ? 'follower' : null;
   }
 
-  /** The engine reports its failures to the next command. */
+  /**
+   * Starts an action unless it is already running. Errors are ignored here: the engine reports them to the next
+   * command.
+   */
   #run(action: Action | 'merge', work: () => Promise<void>): void {
     if (this.#running.has(action)) return;
     this.#running.add(action);
@@ -247,7 +250,10 @@ export class DiskSpace implements Owner {
     this.#thinnedRevision = compactRevision;
   }
 
-  /** Called by the collector before each step, because it can write a lot between two checks. */
+  /**
+   * Pauses garbage collection while space is short. Called before each step, because the collector can write a lot
+   * between two polls.
+   */
   holdCollector(): Promise<void> | null {
     const { member, volumes, clock } = this.#options;
     if (volumes.data.roomFor('merges') >= 0) return null;

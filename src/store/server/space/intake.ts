@@ -1,4 +1,7 @@
-/** A member ignores the entries and tables that it has no room for, and the leader sends them again. It still votes. */
+/**
+ * Backpressure for a full disk: a member drops entries and snapshot chunks that do not fit, and the leader resends
+ * them. The member still votes.
+ */
 
 import type { SnapshotChunk } from '../../../raft/index.ts';
 import { dataBytesIn } from '../../../replica/files-format.ts';
@@ -25,8 +28,8 @@ export interface IntakeOptions {
 export const manifestCopies = 3;
 
 /**
- * The disk space that a command needs. Short commands that change no key count as free, because a compaction, or the
- * entry that a snapshot needs, makes room.
+ * The disk space that a command needs. Short commands that change no key count as zero, because they include those that
+ * free space: compactions, and the empty entry that allows a new snapshot.
  */
 function costOf(sent: SessionCommand<Uint8Array>): number {
   if (sent.kind !== 'command') return 0;
@@ -66,7 +69,7 @@ export class Intake {
 
   /** See `ReplicaOptions`. */
   hasRoomFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
-    // Members of 0.3.0 or older forward commands without asking for room.
+    // Members running 0.3.0 or older forward commands without checking for space first.
     if (message.kind === 'forwardRequest') return this.#fits('entries', costOf(message.command));
     if (message.kind === 'snapshotRequest') return this.#takes('tables', this.#restOf(message));
     if (message.kind !== 'appendRequest') return true;
@@ -76,7 +79,10 @@ export class Intake {
     return this.#takes('entries', bytes);
   }
 
-  /** A snapshot begins with the list of its tables, and the member keeps that in memory until it has them all. */
+  /**
+   * The space needed for the rest of a snapshot. It starts with its table list, which stays in memory until all tables
+   * have arrived.
+   */
   #restOf({ snapshot: { index }, offset, data }: SnapshotChunk): number {
     const { state } = this.#options;
     if (index !== this.#snapshot.index) state.forgetReceiving();

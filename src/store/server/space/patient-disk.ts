@@ -43,7 +43,7 @@ async function repeatAfter<Result>(
   }
 }
 
-/** A failed sync may have dropped data, so it is never retried. The life cycle opens the files again. */
+/** A failed fsync may have dropped data, so it is never retried. The member restarts and reopens its files instead. */
 async function failSync(error: unknown, volume: Volume): Promise<never> {
   if (isDiskFull(error)) await volume.noteRefusal();
   throw error;

@@ -1,6 +1,9 @@
 /**
- * Decides what a member does about one file system. Like the core of Raft, this code is pure: disk-space.ts measures,
- * and carries the actions out. docs/internals/store-on-disk.md gives the reasons. All sizes are in bytes.
+ * Decides how a member responds to disk pressure on one file system. Like the Raft core, this code is pure:
+ * disk-space.ts takes the measurements and executes the actions. See docs/internals/store-on-disk.md for the design.
+ * All sizes are in bytes.
+ *
+ * In names, "thinning" is space-reclaiming compaction, which rewrites one SSTable at a time without its garbage.
  */
 
 import type { Thresholds } from '../../tuning/thresholds.ts';
@@ -24,7 +27,7 @@ export interface Measurements {
   readonly releasableBytes: number;
   /** Changes that are not flushed yet. They take less space in a table. */
   readonly unwrittenBytes: number;
-  /** The bytes written since the last thinning. */
+  /** The bytes written since the last space-reclaiming compaction. */
   readonly dirtyBytes: number;
   readonly hasReplacedTables: boolean;
   readonly isThinning: boolean;
@@ -43,12 +46,18 @@ export interface Measurements {
   readonly sinceRefusalMs: number;
 }
 
-/** From `limited` on, writes get a price. From `tight` on, merges wait. From `short` on, there is no room for puts. */
+/**
+ * The levels of disk pressure. Each includes the effects of the previous ones:
+ *
+ * - `limited`: space is estimated and reserved for each write.
+ * - `tight`: table merges are postponed.
+ * - `short`: there is no space for puts.
+ */
 export type Pressure = 'none' | 'limited' | 'tight' | 'short';
 
 export type Action = 'deleteSetAside' | 'snapshot' | 'thin' | 'holdCollector';
 
-/** The available space that each kind of work must leave. */
+/** For each kind of work, the space that must remain available after it. */
 export type Floors = Readonly<
   Record<'merges' | 'puts' | 'deletions' | 'entries' | 'thinning' | 'tables', number>
 >;
@@ -60,7 +69,7 @@ export interface Decision {
   readonly floors: Floors;
   /** The size of new segments, memtables and tables, unless their thresholds are lower. */
   readonly fileBytes: number;
-  /** The reserve leaves this much free: for small files, and for whole blocks. */
+  /** The space that the reserve leaves free, for small files and for rounding to whole blocks. */
   readonly cushionBytes: number;
   /** The next change to the reserve. A number is the size of a new piece. */
   readonly reserve: number | 'shrink' | 'keep';
@@ -145,8 +154,8 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
 }
 
 /**
- * A leader hands over if a quorum has this much room for puts. The value is well above the leader's room, so that
- * leadership does not flap between similar disks. Undefined while a long request still fits at the leader.
+ * The space for puts that a quorum must have before the leader transfers leadership. It is well above the leader's own,
+ * so that leadership does not flap between similar disks. Undefined while a large request still fits on the leader.
  */
 export function successorBytes(
   leader: Readonly<{ putBytes: number; reserveBytes: number; isFreeing: boolean }>,

@@ -1,5 +1,5 @@
 /**
- * The price of a write: the disk space that is reserved for it. The price need not be exact: a member that runs out of
+ * Estimates the disk space to reserve for a write. The estimate need not be exact, because a member that runs out of
  * space waits.
  */
 
@@ -9,7 +9,7 @@ import { type Operation, rangeOf } from '../../mvcc/requests.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { lengthOf, type VersionsView } from '../../mvcc/versions.ts';
 
-/** A request goes to the log, and its keys go to three maps. */
+/** Write amplification: a request is written to the log, and its keys to three maps. */
 export const requestCopies = 4;
 
 export interface Write {
@@ -22,7 +22,7 @@ export interface Write {
 
 export interface Price {
   bytes: number;
-  /** The extra space for the write's deletions of ranges, at a member that does not defer them. */
+  /** The extra space that the write's range deletions need on a member that does not defer them. */
   rangeBytes: number;
 }
 
@@ -33,7 +33,7 @@ export function operationsIn(operation: Partial<Operation> = {}): Partial<Operat
   return [...success, ...failure].flatMap((within) => operationsIn(within));
 }
 
-/** @param mostBytes ranges are read only until they exceed this price */
+/** Estimates a write's size. @param maxBytes range scans stop once their estimate exceeds this */
 export function* priceOf(
   state: VersionsView,
   { operation, revokedKeys = [] }: Write,

@@ -1,6 +1,6 @@
 /**
- * Each write goes to all disks, whichever member takes it. So a member under pressure tells the others how much room it
- * has. A write needs room at a quorum, and at the leader.
+ * Every write reaches all members' disks, whichever member accepts it. A member under disk pressure therefore reports
+ * its available space to the others. A write is admitted only if it fits on the leader and on a quorum.
  */
 
 import type { Guard } from '../../../identity/index.ts';
@@ -13,10 +13,10 @@ import type { Price } from './price.ts';
 
 /** The message, in JSON. 0.4.0 sends and reads the same fields, except the last. Sizes are in bytes. */
 export interface SpaceReport {
-  /** The room for puts, and for deletions. Negative if space is missing. */
+  /** The space available for puts; `deletionBytes` is the same for deletions. Negative if there is a shortfall. */
   readonly putBytes: number;
   readonly deletionBytes: number;
-  /** The most that the deletion of ranges writes at once. */
+  /** The maximum number of bytes that range deletions write at once. */
   readonly copyBytes: number;
   /** See `Decision.marginBytes`. */
   readonly reserveBytes: number;
@@ -24,11 +24,13 @@ export interface SpaceReport {
   readonly databaseBytes: number;
   /** Whether space may become free soon. */
   readonly isFreeing: boolean;
-  /** Sent by a member that lags for lack of space: its room for the leader's tables. */
+  /** The space available for the leader's tables. Sent only by a member that lags for lack of space. */
   readonly tableBytes?: number | undefined;
 }
 
-/** A report, and the price of this member's writes that had ended before it. */
+/**
+ * A received report. `countedBytes` is the estimated size of this member's writes that had completed when it arrived.
+ */
 type Known = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
 
 type Call = { readonly isOver: boolean };
@@ -47,9 +49,9 @@ export interface ReportsOptions {
 }
 
 export class SpaceReports {
-  /** Whether a quorum and the leader are without pressure. */
+  /** Whether the leader and a quorum are free of disk pressure. */
   hasPlenty = false;
-  /** Whether no quorum has room for puts, and freeing has not changed that. */
+  /** Whether no quorum has space for puts, even after attempts to free some. */
   isShort = false;
   readonly known: Map<string, Known> = new Map();
   readonly #options: ReportsOptions;
@@ -67,7 +69,7 @@ export class SpaceReports {
     const { member, clock } = this.#options;
     const atMs = clock.now();
     this.#status = member.replica.status();
-    // A call for a lock stays open long after its write.
+    // Also expire reservations by age, because a Lock call stays open long after its write.
     this.#open = this.#open.filter((it) => !it.call.isOver && atMs - it.atMs < validMs);
     const countedBytes = this.#open.reduce((sum, { bytes }) => sum - bytes, this.#passedBytes);
     if (report === null) this.known.delete(node);
@@ -82,14 +84,14 @@ export class SpaceReports {
     return this.known.get(this.#options.member.replica.leader ?? '');
   }
 
-  /** The greatest value that a quorum has. It is infinite for a member without pressure. */
+  /** The highest value that a quorum of voters reaches. A member without disk pressure counts as infinite. */
   ofQuorum(valueIn: (report: Known) => number): number {
     const { member, guard } = this.#options;
     const { membership } = this.#status;
     const ofVoters = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
     return quorumValue(membership, (voter) => {
       const sinceMs = voter === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(voter);
-      // A disconnected voter stores nothing, so the others must all have room.
+      // A disconnected voter stores nothing, so the others must all have space.
       if (sinceMs === null) return Math.min(...ofVoters.map(valueIn));
       const report = this.known.get(voter);
       if (report !== undefined) return valueIn(report);
@@ -99,7 +101,7 @@ export class SpaceReports {
     });
   }
 
-  /** The voters to which the leader should hand over. */
+  /** The voters to which a leader that is short of space should transfer leadership. */
   get successors(): NodeId[] {
     const leader = this.#leader;
     const leastBytes = leader && successorBytes(leader, this.#options.member.thresholds);
@@ -111,7 +113,9 @@ export class SpaceReports {
     return this.#status.membership.voters.filter(hasMore);
   }
 
-  /** If the verdict is `pass`, the price is reserved until the reports count the write. */
+  /**
+   * Decides whether to admit a write. On `pass`, its estimated size is reserved until the reports include the write.
+   */
   ask(price: Price, hasPut: boolean, call: Call): number {
     let bytes = 0;
     const verdictAt = (report: Known, roomBytes: number): number => {
@@ -124,7 +128,7 @@ export class SpaceReports {
         this.#status.membership.voters.length * uncountedBytes + neededBytes <= roomBytes;
       return fits ? verdicts.pass : verdicts.wait;
     };
-    // The last put may reach below the floor. So all members see the same shortage as the one that refuses the next.
+    // Let the last put overshoot the floor, so that all members see the shortage for which the next put is rejected.
     const forPuts = (it: Known): number =>
       it.putBytes > 0 ? it.putBytes + it.reserveBytes / 2 : 0;
     const leader = this.#leader;
@@ -140,7 +144,10 @@ export class SpaceReports {
   }
 }
 
-/** Null withdraws the last report. Undefined for the other messages that 0.4.0 sends. */
+/**
+ * Parses a report. Returns null if it withdraws the previous one, and undefined for the other messages that 0.4.0
+ * sends.
+ */
 export function parseReport(bytes: Uint8Array): SpaceReport | null | undefined {
   try {
     const report: SpaceReport | null = JSON.parse(Buffer.from(bytes).toString() || 'null');

@@ -1,9 +1,9 @@
-/** The reserve: filler files that keep other programs from using some blocks of a file system. */
+/** The reserve: ballast files ("pieces") that hold disk space so that other programs cannot use it. */
 
 import type { Disk } from '../../../persistence/index.ts';
 import type { Host } from '../host.ts';
 
-/** The name of a piece has a number, and its length. */
+/** A piece's file name consists of a random number and its size. */
 const pieceName = /^\d+-(\d+)$/;
 
 const draft = 'next';
@@ -57,7 +57,7 @@ export class Reserve {
     this.#set(name, bytes);
   }
 
-  /** Deletes a piece. `bytes` falls at once. */
+  /** Deletes one piece. `bytes` decreases immediately, before the file is gone. */
   async giveUp(): Promise<void> {
     const [name] = this.#pieces.keys();
     if (name === undefined) return;

@@ -67,7 +67,7 @@ export class Volume implements StateSpace {
   /** The total file growth of all started writes, and the part that is still in progress. */
   #grownBytes = 0;
   #writingBytes = 0;
-  /** Resolves when the pieces that the reserve has given up are deleted. */
+  /** Resolves when all released pieces of the reserve have been deleted. */
   #removal = Promise.resolve();
   #writtenSinceLook = 0;
   #grownMs = Number.NEGATIVE_INFINITY;
@@ -196,8 +196,8 @@ export class Volume implements StateSpace {
   }
 
   /**
-   * Runs a write that extends a file. The reserve shrinks first if needed, because some file systems refuse only the
-   * sync.
+   * Runs a write that extends a file. The reserve is released beforehand if needed, because some file systems report
+   * ENOSPC only at fsync, which cannot be retried.
    */
   async grow(bytes: number, write: () => Promise<void>): Promise<void> {
     this.#grownBytes += bytes;
@@ -239,7 +239,7 @@ export class Volume implements StateSpace {
     return hasPiece;
   }
 
-  /** Resolves to whether to retry a refused call. */
+  /** Handles ENOSPC by releasing part of the reserve or waiting. Resolves to whether to retry the call. */
   async makeRoom(): Promise<boolean> {
     if (await this.noteRefusal()) return true;
     if (this.#owner === null) return false;
@@ -265,8 +265,9 @@ export class Volume implements StateSpace {
   }
 
   /**
-   * Fails a snapshot whose results do not fit twice, into this one and the next. No request shows in advance how large
-   * its result is. `Member` confirms large ones soon, and the core tries again.
+   * Fails a snapshot if its cached session results would not fit on disk twice, in this snapshot and the next. Result
+   * sizes cannot be predicted from requests. `Member` soon acknowledges large results, which drops them, and the Raft
+   * core then retries the snapshot.
    */
   *ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
     let mostBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);

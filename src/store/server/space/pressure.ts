@@ -99,41 +99,110 @@ export const nothingMeasured: Measurements = {
   sinceRefusalMs: Number.POSITIVE_INFINITY,
 };
 
+// The constants below are heuristics. Safety does not depend on them, because a write that finds no space waits.
+// A member's "share" of the file system is its own files plus its "writable" space: the free space and the reserve.
+
+/** New files shrink on a small or nearly full disk, so that space is allocated and freed in small steps. */
+const fileSize = {
+  /** At least this many files fit in the member's share. */
+  shareDivisor: 64,
+  /** At least this many more files fit in the writable space. */
+  writableDivisor: 8,
+} as const;
+
+/** Caps on the safety margin, so that it stays in proportion on a small disk and for a small database. */
+const marginCap = {
+  /** The margin is at most 1/8 of the member's share. */
+  shareDivisor: 8,
+  /** The margin exceeds the data by at most this many minimum-size files: 1 MiB by default. */
+  extraFiles: 16,
+} as const;
+
+/** The space kept for rewriting the largest table is capped at 1/3 of the share, in case that table is very large. */
+const rewriteShareDivisor = 3;
+
+/** Very long keys inflate every copy of the manifest, so puts leave space for this many more manifest lines. */
+const spareManifestLines = 32;
+
+/**
+ * Each floor includes the margin divided by one of these. A larger divisor gives a lower floor, so as the disk fills,
+ * work stops in the order listed, after merges and puts.
+ */
+const floorMarginDivisor = {
+  deletions: 3,
+  /** Below the floor for deletions, so that a follower can still append the deletions that the cluster admitted. */
+  entries: 6,
+  /** Work that frees space when it completes: rewriting a table, or replacing all tables with the leader's. */
+  reclaiming: 16,
+} as const;
+
+/**
+ * The fraction of the margin that puts leave for deletions. Puts resume at a higher value than the one at which they
+ * stop. This hysteresis keeps the NOSPACE alarm from flapping.
+ */
+const putMarginFraction = { stop: 0.5, resume: 0.55 } as const;
+
+/** Freeing space becomes urgent this fraction of the margin above the floor for puts, before any put is rejected. */
+const urgentMarginFraction = 0.5;
+
+/** In each turn, the garbage collector's tombstones may fill 1/4 of the space that a table rewrite does not need. */
+const collectorTurnDivisor = 4;
+
+/** `Decision.cushionBytes` is the size of four minimum-size files, plus 1/16 of the margin. */
+const cushion = { files: 4, marginDivisor: 16 } as const;
+
+/** How much releasable or unflushed data justifies an early snapshot. Under `tight` pressure, one file's worth does. */
+const snapshotTrigger = {
+  /** When space is needed urgently, 1/4 of a file is enough. */
+  urgentFileDivisor: 4,
+  /** Below `tight` pressure, it takes 1/16 of the member's share. */
+  relaxedShareDivisor: 16,
+} as const;
+
+/** Computes the pressure level, the floors and the next actions for one file system. */
 export function decide(found: Measurements, thresholds: Thresholds): Decision {
   const { leastFileBytes, reserveBytes, plentyBytes } = thresholds;
   const { availableBytes, releasableBytes, hasReplacedTables, garbage } = found;
   const writableBytes = found.freeBytes + found.reserveBytes;
   const shareBytes = found.ownBytes + writableBytes;
-  const fileBytes = Math.max(leastFileBytes, Math.min(shareBytes / 64, writableBytes / 8));
-  const marginBytes = Math.min(reserveBytes, shareBytes / 8, found.dataBytes + 16 * leastFileBytes);
-  // Thinning writes a table again before it deletes the old one.
-  const stepBytes = Math.min(found.largestTableBytes, shareBytes / 3);
-  const deletions = stepBytes + marginBytes / 3;
-  // With very long keys, the next few tables enlarge each copy of the manifest by much.
-  const keptBytes = found.leasedBytes + 32 * found.boundsBytes;
-  // The gap between the two values keeps the alarm from flapping.
-  const puts = deletions + keptBytes + marginBytes * (found.wasShort ? 0.55 : 0.5);
+  const fileBytes = Math.max(
+    leastFileBytes,
+    Math.min(shareBytes / fileSize.shareDivisor, writableBytes / fileSize.writableDivisor),
+  );
+  const marginBytes = Math.min(
+    reserveBytes,
+    shareBytes / marginCap.shareDivisor,
+    found.dataBytes + marginCap.extraFiles * leastFileBytes,
+  );
+  // Space-reclaiming compaction writes the new table before it deletes the old one.
+  const stepBytes = Math.min(found.largestTableBytes, shareBytes / rewriteShareDivisor);
+  const deletions = stepBytes + marginBytes / floorMarginDivisor.deletions;
+  const keptBytes = found.leasedBytes + spareManifestLines * found.boundsBytes;
+  const putFraction = found.wasShort ? putMarginFraction.resume : putMarginFraction.stop;
+  const puts = deletions + keptBytes + marginBytes * putFraction;
   const floors = {
     merges: puts + marginBytes,
     puts,
     deletions,
-    // A snapshot needs a new entry, so the space that it would release counts.
-    entries: Math.max(0, stepBytes + marginBytes / 6 - releasableBytes),
-    // The leader's tables replace this member's own.
-    tables: marginBytes / 16,
-    // Only one step at a time takes the last space.
-    thinning: hasReplacedTables ? deletions : marginBytes / 16,
+    // A snapshot needs a new entry, so the space that the snapshot would release counts as available.
+    entries: Math.max(0, stepBytes + marginBytes / floorMarginDivisor.entries - releasableBytes),
+    tables: marginBytes / floorMarginDivisor.reclaiming,
+    // A rewrite may use the last free space only after previously replaced tables have been deleted.
+    thinning: hasReplacedTables ? deletions : marginBytes / floorMarginDivisor.reclaiming,
   };
   const pressure = pressureAt(availableBytes, floors, plentyBytes);
 
-  const isLacking = found.behind === 'self' || availableBytes < puts + marginBytes / 2;
+  const isLacking =
+    found.behind === 'self' || availableBytes < puts + marginBytes * urgentMarginFraction;
   const isUrgent = isLacking || found.behind === 'follower';
   const isTight = isUrgent || pressure === 'tight';
   const looseBytes = releasableBytes + found.unwrittenBytes;
-  // Tombstones need space before they free any. So the collector takes turns with thinning.
-  const isTurnOver = found.dirtyBytes > Math.max(leastFileBytes, (availableBytes - stepBytes) / 4);
+  // Tombstones need space before they free any, so garbage collection alternates with table rewrites.
+  const isTurnOver =
+    found.dirtyBytes >
+    Math.max(leastFileBytes, (availableBytes - stepBytes) / collectorTurnDivisor);
   const isThinningDue = isTurnOver && (isUrgent || garbage === 'collecting');
-  const cushionBytes = 4 * leastFileBytes + marginBytes / 16;
+  const cushionBytes = cushion.files * leastFileBytes + marginBytes / cushion.marginDivisor;
   const sizes = { marginBytes, floors, fileBytes: Math.floor(fileBytes), cushionBytes };
   const wantedBytes = stepBytes + marginBytes + Math.min(found.debtBytes, reserveBytes);
   return {
@@ -144,14 +213,23 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
       deleteSetAside: isLacking,
       snapshot:
         isUrgent || found.isThinning
-          ? releasableBytes > 0 || looseBytes >= fileBytes / 4
-          : looseBytes >= (isTight ? fileBytes : shareBytes / 16),
+          ? releasableBytes > 0 || looseBytes >= fileBytes / snapshotTrigger.urgentFileDivisor
+          : looseBytes >= (isTight ? fileBytes : shareBytes / snapshotTrigger.relaxedShareDivisor),
       thin: isTight && (isThinningDue || garbage === 'collected'),
       holdCollector:
         isTight && (isTurnOver || found.isThinning || availableBytes < floors.thinning),
     },
   };
 }
+
+const leaderTransfer = {
+  /** The leader stays while its space for puts exceeds 1/8 of the maximum margin: 8 MiB by default. */
+  ampleMarginDivisor: 8,
+  /** A successor needs this many times the leader's space for puts. */
+  spaceFactor: 4,
+  /** A successor also needs 1/4 of the leader's margin, or all of it while the leader is still freeing space. */
+  extraMarginDivisor: 4,
+} as const;
 
 /**
  * The space for puts that a quorum must have before the leader transfers leadership. It is well above the leader's own,
@@ -162,9 +240,26 @@ export function successorBytes(
   thresholds: Thresholds,
 ): number | undefined {
   const { putBytes, reserveBytes, isFreeing } = leader;
-  if (putBytes > thresholds.reserveBytes / 8) return undefined;
-  return Math.max(putBytes, 4 * putBytes) + (isFreeing ? reserveBytes : reserveBytes / 4);
+  const { ampleMarginDivisor, spaceFactor, extraMarginDivisor } = leaderTransfer;
+  if (putBytes > thresholds.reserveBytes / ampleMarginDivisor) return undefined;
+  return (
+    Math.max(putBytes, spaceFactor * putBytes) +
+    (isFreeing ? reserveBytes : reserveBytes / extraMarginDivisor)
+  );
 }
+
+const reserveTuning = {
+  /** The member counts as idle when no file has grown for this many poll intervals. */
+  idlePolls: 5,
+  /** The reserve shrinks only above this multiple of its target size, so that it does not oscillate. */
+  shrinkFactor: 1.5,
+  /** A piece is at most 1/16 of the target size, so that the reserve can be released gradually. */
+  pieceTargetDivisor: 16,
+  /** A piece is also at most half the size of a new file. */
+  pieceFileDivisor: 2,
+  /** A new piece must leave this many cushions free, because pieces are released again below one cushion. */
+  freeCushions: 2,
+} as const;
 
 function stepOfReserve(
   found: Measurements,
@@ -173,12 +268,15 @@ function stepOfReserve(
   { leastFileBytes, spaceLookMs, spaceWaitMs }: Thresholds,
 ): Decision['reserve'] {
   const { reserveBytes, freeBytes, allowedBytes } = found;
+  const { idlePolls, shrinkFactor, pieceTargetDivisor, pieceFileDivisor, freeCushions } =
+    reserveTuning;
   const hasLimit = Number.isFinite(allowedBytes);
-  const isIdle = found.idleMs >= 5 * spaceLookMs;
-  if (isIdle && !hasLimit && reserveBytes > 1.5 * wantedBytes) return 'shrink';
+  const isIdle = found.idleMs >= idlePolls * spaceLookMs;
+  if (isIdle && !hasLimit && reserveBytes > shrinkFactor * wantedBytes) return 'shrink';
   if (found.sinceRefusalMs < spaceWaitMs) return 'keep';
-  const bytes = Math.floor(Math.max(leastFileBytes, Math.min(wantedBytes / 16, fileBytes / 2)));
-  const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + 2 * cushionBytes;
+  const pieceBytes = Math.min(wantedBytes / pieceTargetDivisor, fileBytes / pieceFileDivisor);
+  const bytes = Math.floor(Math.max(leastFileBytes, pieceBytes));
+  const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + freeCushions * cushionBytes;
   // Only a write can show whether a hidden limit was raised. That write competes with others,
   // so a busy member tries only once it refuses puts.
   const floorBytes = isIdle ? floors.merges : floors.puts;

@@ -12,16 +12,16 @@ import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { syncFlags, unlessDeclined } from '../../../persistence/windows-files.ts';
 import type { Clock } from '../../../replica/index.ts';
 
-/** How long a call may take, in milliseconds. */
+/** The timeout of each file system call, in milliseconds. */
 export const hangingMs = 30_000;
 
 const hashBytes = 32;
 const partBytes = 2 ** 20;
 
-/** A read with O_DIRECT needs memory at a multiple of the disk's block size, which Node.js does not offer. */
+/** O_DIRECT reads need a buffer aligned to the disk's block size, and Node.js has no aligned allocation. */
 const alignment = { step: 8, most: 4096 } as const;
 
-/** For `catch`: another member may have deleted the file. */
+/** A `catch` handler that turns ENOENT into null, because another member may have deleted the file. */
 export function nullIfGone(error: unknown): null {
   if (systemCodeOf(error) === 'ENOENT') return null;
   throw error;
@@ -40,7 +40,7 @@ export class BackupDirectory extends SideVolume {
     return (entries ?? []).filter((entry) => entry.isFile()).map(({ name }) => name);
   }
 
-  /** Unlike a recursive `mkdir`, this makes each name durable, and keeps the cause of a failure. */
+  /** Unlike a recursive `mkdir`, this fsyncs each parent directory and preserves the cause of a failure. */
   async #create(path: string): Promise<void> {
     const parent = dirname(path);
     if ((await this.call(() => stat(parent)).catch(nullIfGone)) === null)
@@ -74,7 +74,9 @@ export class BackupDirectory extends SideVolume {
     );
   }
 
-  /** A new file is readable only by its owner, because it has all keys and the hashes of passwords. */
+  /**
+   * Keeps a file open while `use` runs. New files get mode 0600, because backups contain all keys and password hashes.
+   */
   async withFile<Result>(
     path: string,
     flags: string | number,
@@ -129,7 +131,7 @@ export class BackupDirectory extends SideVolume {
     return hash.digest().equals(Buffer.concat(end));
   }
 
-  /** Tries offsets in a buffer until the system accepts one. */
+  /** Finds an aligned buffer for O_DIRECT by trying offsets until the kernel accepts one. */
   async #memoryFor(file: FileHandle): Promise<Buffer> {
     const memory = Buffer.allocUnsafeSlow(partBytes + alignment.most);
     for (let at = 0; ; at += alignment.step) {

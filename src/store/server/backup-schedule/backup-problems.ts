@@ -11,7 +11,7 @@ import { ScratchFault } from '../backup/scratch.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';
 
-/** A new backup was not read back as it was written. */
+/** A new backup failed its checksum when it was read back. */
 export class Unverified extends Error {
   override readonly name: string = 'Unverified';
 }
@@ -20,15 +20,15 @@ export function failure(error: unknown, directory: string): Problem {
   return {
     what: 'a scheduled backup has failed',
     cause: messageOf(error),
-    remedy: phrase`${remedyOf(error, directory)}. The member tries again by itself`,
+    remedy: phrase`${remedyOf(error, directory)}. The member retries automatically`,
   };
 }
 
 function remedyOf(error: unknown, directory: string): Text {
   const code = systemCodeOf(error);
-  if (error instanceof ScratchFault) return 'make room on the disk of the data directory';
+  if (error instanceof ScratchFault) return 'free up space on the disk of the data directory';
   if (isDiskFull(error))
-    return phrase`make room on the disk of ${directory}, or lower ${setting('backup-keep')}: it must hold one backup more than that`;
+    return phrase`free up space on the disk of ${directory}, or lower ${setting('backup-keep')}: it must hold one backup more than that`;
   if (error instanceof Hanging || error instanceof Unverified)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;
   if (damageOf(error) !== null) return 'replace this member, whose own files are damaged';
@@ -53,5 +53,6 @@ export function overdue(ageMs: number | null, intervalMs: number, hindrance: str
 export const damage = (paths: readonly string[]): Problem => ({
   what: 'a backup is damaged',
   cause: `the contents do not match the SHA-256 at the end: ${paths.join(', ')}`,
-  remedy: 'check that disk, and delete the file. It does not count among the backups that are kept',
+  remedy:
+    'check that disk, and delete the file. It does not count towards the number of retained backups',
 });

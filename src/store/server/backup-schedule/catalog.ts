@@ -8,18 +8,18 @@ import type { Clock } from '../../../replica/index.ts';
 import type { NamedBackup } from '../backup/names.ts';
 import { type BackupDirectory, nullIfGone } from './backup-directory.ts';
 
-/** A file that has not changed is read again after this time, in milliseconds. */
+/** An unchanged backup is verified again after this time, in milliseconds. */
 const trustedMs = 24 * 3_600_000;
 
-/** A name may be this far ahead of this member's clock, in milliseconds. Beyond that, its age is unknown. */
+/** The tolerated clock skew, in milliseconds. A backup whose timestamp is further in the future has an unknown age. */
 const aheadMs = 1000;
 
 interface Entry extends NamedBackup {
   /** When the backup was taken, on the member's monotonic clock. Minus infinity if unknown. */
   readonly takenMs: number;
   /**
-   * Null until the backup is checked. Until then it counts as good, because its author has verified it. `isGood` is
-   * null if the disk has failed to read it.
+   * Null until this member verifies the backup. Until then it counts as good, because the member that wrote it verified
+   * it. `isGood` is null after an I/O error.
    */
   check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean | null } | null;
 }
@@ -36,9 +36,9 @@ const isDamaged = ({ check }: Entry): boolean => check?.isGood === false;
 
 export class Catalog {
   readonly #options: CatalogOptions;
-  /** The newest first. */
+  /** Sorted from newest to oldest. */
   #entries: Entry[] = [];
-  /** When the directory last had no draft. A backup that appears later was taken later. */
+  /** When the directory was last seen without a draft. A backup that appears afterwards was started after this time. */
   #quietMs: number | null = null;
 
   constructor(options: CatalogOptions) {
@@ -77,7 +77,7 @@ export class Catalog {
     if (isQuiet) this.#quietMs = this.#options.clock.now();
   }
 
-  /** The time in a name is read only once, so a clock that jumps later changes nothing. */
+  /** Converts the file name's timestamp to the monotonic clock once, so that later clock jumps have no effect. */
   #takenMs({ timeMs, number }: NamedBackup): number {
     const { clock, timeOfDayMs } = this.#options;
     const nowMs = clock.now();
@@ -100,7 +100,7 @@ export class Catalog {
     });
   }
 
-  /** Checks backups, from the newest on, until one is good. */
+  /** Verifies backups from newest to oldest, stopping at the first good one. */
   async checkNewest(): Promise<void> {
     for (const entry of this.#entries) if (await this.#isGood(entry)) return;
   }
@@ -117,7 +117,7 @@ export class Catalog {
       if (kept.length === keep) old.push(entry);
       else if (await this.#isGood(entry)) kept.push(entry);
     }
-    // Another member may not have made the name of its new backup durable yet.
+    // Another member may have renamed its new backup without having fsynced the directory yet.
     if (old.length > 0) await directory.syncNames();
     for (const { name } of old) await directory.remove(name);
     this.#entries = this.#entries.filter((entry) => !old.includes(entry));

@@ -1,6 +1,7 @@
 /**
- * Backups that are being written. A draft is also a claim: a member first creates its draft, and then goes on only if
- * the directory has no other. So of two members that begin together, at most one goes on, without a lock.
+ * A draft is a backup file that is still being written. Drafts also provide mutual exclusion without a lock: a member
+ * creates its draft first, and proceeds only if the directory contains no other draft. If two members start at the same
+ * time, at most one proceeds.
  */
 
 import type { FileHandle } from 'node:fs/promises';
@@ -13,7 +14,7 @@ import type { SendBlob } from '../backup/send-file.ts';
 import type { BackupDirectory } from './backup-directory.ts';
 import type { Source } from './source.ts';
 
-/** An author touches its draft this often, in milliseconds. */
+/** How often the writing member updates its draft's modification time, in milliseconds. */
 const touchMs = 500;
 
 /**
@@ -38,7 +39,7 @@ export class Drafts {
     this.#options = options;
   }
 
-  /** Deletes abandoned drafts. Call it while this member writes none. Resolves to whether any is left. */
+  /** Deletes abandoned drafts, and resolves to whether any draft remains. Must not run while this member writes one. */
   async sweep(drafts: readonly Draft[]): Promise<boolean> {
     const { directory, source, clock } = this.#options;
     const before = this.#watched;
@@ -88,7 +89,7 @@ export class Drafts {
     let [writtenBytes, checkedUntil] = [0, 0];
     return async (blob, remainingBytes) => {
       if (writtenBytes >= checkedUntil) {
-        // One large sync at the end would hold up the syncs of a log on the same disk.
+        // Sync periodically: one large fsync at the end would delay the fsyncs of a WAL on the same disk.
         await directory.call(() => file.datasync());
         const spareBytes = await directory.call(() => spare(directory.path));
         checkFits(directory.path, blob.length + remainingBytes, spareBytes);

@@ -1,8 +1,9 @@
 /**
  * Takes backups at an interval, and deletes old ones.
  *
- * Every member runs its own schedule, and reads from the directory when the next backup is due. So restarts and
- * elections change nothing, members that share the directory take turns, and each directory gets its backups.
+ * Every member runs its own schedule, and derives from the directory's contents when the next backup is due. The
+ * schedule is therefore unaffected by restarts and elections. Each directory gets one backup per interval, even if
+ * several members share it.
  */
 
 import { randomInt } from 'node:crypto';
@@ -47,13 +48,15 @@ const lookMs = { idle: 10_000, due: 250 } as const;
 /** After a failure, the schedule waits this many times as long as the attempt took. */
 const restFactor = 10;
 
-/** A backup is overdue after two intervals. A member that starts has this long to take one, in milliseconds. */
+/**
+ * A backup is overdue after two intervals plus this grace period, which also applies after startup. In milliseconds.
+ */
 const graceMs = 5000;
 
-/** A member that stops waits this long for the removal of its draft, in milliseconds. */
+/** How long shutdown waits for the draft to be removed, in milliseconds. */
 const stopMs = 1000;
 
-/** A backup takes at most half of the event loop. */
+/** A backup uses at most half of the event loop's time. */
 const pace: Pace = { workMs: 4, restMs: 4 };
 
 export class BackupSchedule {
@@ -68,8 +71,8 @@ export class BackupSchedule {
   #cancelLook: Cancel = () => {};
   #looking: Promise<void>;
   #isStopped = false;
-  /** Why the backup that is due is not there yet. */
-  #hindrance = 'the directory has not answered yet';
+  /** Why the due backup has not been taken yet. */
+  #hindrance = 'the directory has not been listed yet';
 
   constructor(options: ScheduleOptions) {
     const { flags, clock, loop } = options;
@@ -78,7 +81,7 @@ export class BackupSchedule {
     this.#options = options;
     this.#directory = directory;
     this.#pause = () => {
-      if (this.#isStopped) throw new Error('the member stops');
+      if (this.#isStopped) throw new Error('the member is stopping');
       return paced();
     };
     this.#catalog = new Catalog({ ...options, directory, pause: this.#pause });
@@ -153,8 +156,9 @@ export class BackupSchedule {
     const drafts = await this.#list(cluster);
     const obstacle = source.obstacle();
     if (obstacle !== null) return this.#waitBecause(obstacle);
-    if (await this.#drafts.sweep(drafts)) return this.#waitBecause('another member writes one');
-    // A backup that is due comes first, because checking old ones may take longer than this member runs.
+    if (await this.#drafts.sweep(drafts))
+      return this.#waitBecause('another member is writing a backup');
+    // A due backup has priority, because verifying old backups may take longer than this process stays up.
     if (this.#dueInMs > 0) await this.#catalog.checkNewest();
     try {
       if (this.#dueInMs <= 0) await this.#take(cluster);
@@ -179,10 +183,10 @@ export class BackupSchedule {
   }
 
   async #take(cluster: string): Promise<void> {
-    // Catch up before the draft, so that a member that is cut off does not hold up the others.
+    // Catch up before creating the draft, so that a partitioned member does not block the others.
     const isCurrent = await this.#options.source.catchUp();
     if (this.#isStopped) return;
-    if (!isCurrent) return this.#waitBecause('this member reaches no majority');
+    if (!isCurrent) return this.#waitBecause('this member cannot reach a quorum');
     await this.#drafts.withNew(cluster, async (draft, send) => {
       const others = await this.#list(cluster, draft);
       if (others.length === 0 && this.#dueInMs <= 0) await this.#write(cluster, draft, send);
@@ -192,11 +196,13 @@ export class BackupSchedule {
   async #write(cluster: string, draft: string, send: SendBlob): Promise<void> {
     const { source, clock, timeOfDayMs, log } = this.#options;
     const directory = this.#directory;
-    this.#waitBecause('one is under way');
+    this.#waitBecause('a backup is in progress');
     const [takenMs, timeMs] = [clock.now(), timeOfDayMs()];
     const { revision, appliedIndex } = await source.take(send, this.#pause);
     if (!(await directory.isIntact(draft, this.#pause))) {
-      throw new Unverified(`a new backup in ${directory.path} was not read back as it was written`);
+      throw new Unverified(
+        `a new backup in ${directory.path} failed verification when it was read back`,
+      );
     }
     const obstacle = source.obstacle();
     if (obstacle !== null) return this.#waitBecause(obstacle);

@@ -24,7 +24,7 @@ export interface Source {
 
 export interface SourceOptions extends TakingOptions {
   readonly member: Member;
-  /** The name that members exchange: see cluster/cluster-name.ts. */
+  /** The cluster name used in the peer handshake: see cluster/cluster-name.ts. */
   readonly clusterName: string;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
 }

@@ -30,7 +30,7 @@ async function untilBackup(directory: string, revision: number): Promise<void> {
 const doctor = async ({ ports }: Members, at = 0): Promise<string> =>
   JSON.stringify((await post(ports[at], 'maintenance/doctor', {})).body);
 
-test('a scheduled backup is the file that a client gets, and its age is known after a restart', async () => {
+test('a scheduled backup equals the file from snapshot save, and its age is known after a restart', async () => {
   const directory = join(root, 'one');
   const members = await Members.start(1);
   const first = await StoreClient.of(members);
@@ -58,7 +58,7 @@ test('a scheduled backup is the file that a client gets, and its age is known af
   assert.equal(status, 0, stderr);
 });
 
-test('backups outlive the leader, end without a majority, and restore a cluster', async () => {
+test('scheduled backups continue after the leader fails, stop without a quorum, and can restore a cluster', async () => {
   const directory = join(root, 'three');
   const members = await Members.start(3, [`--backup-dir=${directory}`, '--backup-interval=200ms']);
   const statuses = await Promise.all(
@@ -82,7 +82,7 @@ test('backups outlive the leader, end without a majority, and restore a cluster'
   client.close();
 });
 
-test('a member that is cut off takes no backup, although it had caught up', async () => {
+test('a partitioned member takes no scheduled backup, even if it had caught up before', async () => {
   const directory = join(root, 'cut-off');
   const members = await Members.start(2);
   await members.kill(0);
@@ -92,13 +92,13 @@ test('a member that is cut off takes no backup, although it had caught up', asyn
   const newest = (): number => backupsIn(directory)[0]?.timeMs ?? 0;
   // A backup may still be in progress.
   const seen = new Set([newest()]);
-  while (!/a backup is overdue.*this member reaches no majority/.test(await doctor(members))) {
+  while (!/a backup is overdue.*this member cannot reach a quorum/.test(await doctor(members))) {
     assert.ok(seen.add(newest()).size <= 2, 'it takes backups without a majority');
     await setTimeout(20);
   }
 });
 
-test('a member that rejoins saves nothing until it has the keys', async () => {
+test('a rejoining member takes no scheduled backup until it has caught up', async () => {
   const directory = join(root, 'rejoined');
   const members = await Members.start(3, ['--rejoin']);
   await put(members.ports[0], 'a');
@@ -112,7 +112,7 @@ test('a member that rejoins saves nothing until it has the keys', async () => {
   );
 });
 
-test('members that have restored different backups report it, and work after restoring the same', async () => {
+test('members restored from different backups report the mismatch, and work once restored from the same file', async () => {
   const store = await Restorable.start(2);
   const { members } = store;
   const older = await store.backup();
@@ -131,7 +131,7 @@ test('members that have restored different backups report it, and work after res
   await members.restart(1);
 });
 
-test('startStore takes backups, and starts from a directory that restore has made of them', async () => {
+test('startStore takes scheduled backups, and starts from a directory restored from them', async () => {
   const [directory, data] = [join(root, 'embedded'), join(root, 'embedded.data')];
   const store = await startStore({ backups: { directory, intervalMs: 100, keep: 1 } });
   await store.client.put('a', '1');
@@ -142,7 +142,7 @@ test('startStore takes backups, and starts from a directory that restore has mad
   assert.equal(await restored.client.get('a').finally(() => restored.stop()), '1');
 });
 
-test('startStore names a wrong option of its backups', async () => {
+test('startStore rejects an invalid backups option by name', async () => {
   const directory = join(root, 'never');
   for (const [backups, message] of [
     [directory, /backups must be an object/],

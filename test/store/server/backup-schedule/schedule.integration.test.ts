@@ -15,7 +15,7 @@ import { minute, Schedules } from './scheduled.ts';
 
 const year = 365 * 24 * 60 * minute;
 
-test('the names of backups keep their form', () => {
+test('the format of backup file names is stable', () => {
   const name = 'backup-20260301T120000.250Z-8e9e05c52164694d-restored-r5120-n731.db';
   const timeMs = Date.UTC(2026, 2, 1, 12, 0, 0, 250);
   const parts = { timeMs, cluster: '8e9e05c52164694d-restored', revision: 5120, number: 731 };
@@ -25,7 +25,7 @@ test('the names of backups keep their form', () => {
     assert.equal(parseBackupName(other), null);
 });
 
-test('a backup is taken at once and at each interval, as a private file, and the newest are kept', async (t) => {
+test('the schedule writes an owner-only backup at startup and at each interval, and retains the newest', async (t) => {
   const all = new Schedules(t);
   const { schedule, problems } = all.start();
   await all.pass(45 * minute);
@@ -37,7 +37,7 @@ test('a backup is taken at once and at each interval, as a private file, and the
   assert.deepEqual([...problems], []);
 });
 
-test('restarts neither repeat a backup nor delay it, and the age is known at once', async (t) => {
+test('restarts neither repeat nor delay a scheduled backup, and its age is known immediately', async (t) => {
   const all = new Schedules(t);
   for (let start = 0; start < 8; start++) {
     const { schedule } = all.start();
@@ -53,7 +53,7 @@ for (const [clocks, aheadMs] of [
   ['agree', 0],
   ['differ by years', year],
 ] as const) {
-  test(`members that start together and share the directory take turns, if their clocks ${clocks}`, async (t) => {
+  test(`members that share a backup directory do not duplicate backups when their clocks ${clocks}`, async (t) => {
     const all = new Schedules(t);
     const members = ['a', 'b', 'c'].map((node, at) =>
       all.start({ node, aheadMs: (at - 1) * aheadMs, takesMs: 20_000 }),
@@ -65,7 +65,7 @@ for (const [clocks, aheadMs] of [
   });
 }
 
-test('members with directories of their own each have backups', async (t) => {
+test('members with separate backup directories each take backups', async (t) => {
   const all = new Schedules(t);
   const directories = ['a', 'b'].map((node) => join(all.root, node));
   for (const directory of directories) all.start({ node: directory, directory });
@@ -73,7 +73,7 @@ test('members with directories of their own each have backups', async (t) => {
   for (const directory of directories) assert.equal(all.backups(directory).length, 2);
 });
 
-test('a clock that jumps changes nothing', async (t) => {
+test('a clock jump does not affect the backup schedule', async (t) => {
   const all = new Schedules(t);
   const { traits } = all.start();
   for (const aheadMs of [0, year, -year, 0, 0]) {
@@ -93,7 +93,7 @@ test('a backup dated in the future neither stops the schedule nor is kept for ev
   assert.deepEqual(all.numbers, [4, 3, 2]);
 });
 
-test('only backups of this cluster are deleted, so a new empty cluster evicts no others', async (t) => {
+test("the schedule prunes only its own cluster's backups, so a new empty cluster evicts no others", async (t) => {
   const all = new Schedules(t);
   const old = all.start();
   await all.pass(25 * minute);
@@ -122,7 +122,7 @@ test('a store that was rolled back keeps the backups of later revisions', async 
   assert.deepEqual(all.numbers, [4]);
 });
 
-test('a damaged backup is reported and replaced, and does not count among those that stay', async (t) => {
+test('a corrupt backup is reported and replaced, and does not count towards retention', async (t) => {
   const all = new Schedules(t);
   const { problems } = all.start({ keep: 2 });
   await all.pass(11 * minute);
@@ -136,7 +136,7 @@ test('a damaged backup is reported and replaced, and does not count among those 
   assert.deepEqual([...problems], []);
 });
 
-test('a backup that the disk fails to read is replaced, and is not called damaged', async (t) => {
+test('a backup with a read error is replaced, but not reported as corrupt', async (t) => {
   const all = new Schedules(t);
   const first = all.start();
   await all.pass(minute);
@@ -151,7 +151,7 @@ test('a backup that the disk fails to read is replaced, and is not called damage
   assert.deepEqual([all.numbers, [...problems]], [[2, 1], []]);
 });
 
-test('a start takes a backup at once if all are damaged', async (t) => {
+test('a member takes a backup at startup if all existing backups are corrupt', async (t) => {
   const all = new Schedules(t);
   const first = all.start();
   await all.pass(minute);
@@ -162,7 +162,7 @@ test('a start takes a backup at once if all are damaged', async (t) => {
   assert.deepEqual(all.numbers, [2, 1]);
 });
 
-test('a backup that is not read back as it was written gets no name, and nothing is deleted', async (t) => {
+test('a backup that fails verification is discarded, and no older backup is deleted', async (t) => {
   const all = new Schedules(t);
   const { traits, problems, schedule } = all.start({ keep: 1 });
   await all.pass(minute);
@@ -170,7 +170,10 @@ test('a backup that is not read back as it was written gets no name, and nothing
   traits.writesWrong = true;
   await all.pass(10 * minute);
   assert.deepEqual(all.names(), before);
-  assert.match(`${problems.get('backup-failed')?.cause}`, /not read back as it was written/);
+  assert.match(
+    `${problems.get('backup-failed')?.cause}`,
+    /failed verification when it was read back/,
+  );
   assert.ok(schedule.failures > 1);
   traits.writesWrong = false;
   await all.pass(minute);
@@ -179,7 +182,7 @@ test('a backup that is not read back as it was written gets no name, and nothing
 
 for (const [cause, change] of [
   ['this member is damaged', { obstacle: 'this member is damaged' }],
-  ['this member reaches no majority', { hasMajority: false }],
+  ['this member cannot reach a quorum', { hasMajority: false }],
 ] as const) {
   test(`no backup is taken, and one becomes overdue, while ${cause}`, async (t) => {
     const all = new Schedules(t);
@@ -196,7 +199,7 @@ for (const [cause, change] of [
   });
 }
 
-test('a backup is dropped if its member finds damage meanwhile, or stops', async (t) => {
+test('a backup in progress is discarded if its member detects corruption or stops', async (t) => {
   const all = new Schedules(t);
   const { traits, schedule } = all.start({ takesMs: 500 });
   await all.pass(100);
@@ -211,10 +214,10 @@ test('a backup is dropped if its member finds damage meanwhile, or stops', async
 
 for (const [whose, author, isConnected, withinMs] of [
   ['this member before its crash', 'a', true, 0],
-  ['a member that is away', 'b', false, 5000],
+  ['a member that is disconnected', 'b', false, 5000],
   ['a member that has stopped writing it', 'b', true, 3 * minute],
 ] as const) {
-  test(`a draft of ${whose} is deleted`, async (t) => {
+  test(`the schedule deletes an unfinished backup left by ${whose}`, async (t) => {
     const all = new Schedules(t);
     mkdirSync(all.directory, { recursive: true });
     writeFileSync(join(all.directory, newDraftName('c1', authorTag(author))), 'half');
@@ -224,7 +227,7 @@ for (const [whose, author, isConnected, withinMs] of [
   });
 }
 
-test('a slow member keeps its draft, also if the others cannot reach it', async (t) => {
+test("a slow member's unfinished backup is not deleted, even if its peers cannot reach it", async (t) => {
   const all = new Schedules(t);
   all.start({ takesMs: minute });
   await all.pass(0);
@@ -233,7 +236,7 @@ test('a slow member keeps its draft, also if the others cannot reach it', async 
   assert.deepEqual([all.authors, all.numbers], [['a'], [1]]);
 });
 
-test('on a full disk, keeping fewer backups lets the schedule continue, as the remedy says', async (t) => {
+test('lowering --backup-keep lets scheduled backups resume on a full disk', async (t) => {
   const all = new Schedules(t);
   const spare = async (): Promise<number> => 10_000 * (3 - all.numbers.length);
   const full = all.start({ spare });
@@ -246,7 +249,7 @@ test('on a full disk, keeping fewer backups lets the schedule continue, as the r
   assert.deepEqual([all.numbers, [...problems]], [[4, 3], []]);
 });
 
-test('a path that is not a directory is a problem until it is corrected', async (t) => {
+test('a backup path that is not a directory is reported until it is fixed', async (t) => {
   const all = new Schedules(t);
   writeFileSync(join(all.root, 'some'), '');
   const { problems } = all.start();
@@ -257,7 +260,7 @@ test('a path that is not a directory is a problem until it is corrected', async 
   assert.deepEqual([all.numbers, [...problems]], [[1], []]);
 });
 
-test('a directory that hangs ends the backup, and gets no more calls until it answers', async (t) => {
+test('a hanging backup directory aborts the backup, and gets no further I/O until it responds', async (t) => {
   const all = new Schedules(t);
   const answers: ((bytes: number) => void)[] = [];
   const { traits, problems } = all.start({

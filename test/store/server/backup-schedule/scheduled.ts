@@ -23,7 +23,7 @@ import { wait } from '../../../../src/store/server/pauses.ts';
 
 export const minute = 60_000;
 
-/** What a test can change about a member, also while it runs. */
+/** The properties of a fake member, which a test may change at any time. */
 export interface Traits {
   node: string;
   directory: string;
@@ -54,10 +54,10 @@ export class Schedules {
   readonly directory: string = join(this.root, 'some', 'backups');
   /** The node of each backup that was begun. */
   readonly authors: string[] = [];
-  /** Lets time pass, although the calls that are open have not returned. */
+  /** Advances time even while file system calls are pending. */
   isHanging = false;
   readonly #clock = new VirtualClock();
-  /** The deadlines of the open calls of the file system. Time stands still meanwhile. */
+  /** The deadlines of pending file system calls. Virtual time is frozen while there are any. */
   readonly #calls = new Set<object>();
 
   constructor(t: TestContext) {

@@ -36,7 +36,7 @@ export interface BackupOptions {
 /** How many leases are handled in one step. */
 const stepLeases = 200;
 
-/** The state at the time of its creation. Later writes do not change it. */
+/** A point-in-time view of the store, taken at construction. Later writes do not change it. */
 export class BackupContents {
   readonly #options: Omit<BackupOptions, 'keys' | 'leases'>;
   readonly #state: HistoryState & Held;

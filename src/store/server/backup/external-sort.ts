@@ -8,21 +8,21 @@ import { sortSteps } from '../../mvcc/sorting.ts';
 import { awaited, type Steps } from '../../mvcc/steps.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
-/** A temporary file. If its methods return no promises, `atOnce` can run the steps of a sort. */
+/** A temporary file. If its methods are synchronous, the steps of a sort can be run synchronously. */
 export interface Scratch {
   write(bytes: Buffer, offset: number): void | Promise<void>;
   read(offset: number, length: number): Buffer | Promise<Buffer>;
-  /** Frees its space. */
+  /** Frees the file's disk space. */
   close(): void | Promise<void>;
 }
 
-/** What a string takes in memory besides its characters, in bytes. */
+/** The memory overhead of a string, excluding its characters, in bytes. */
 const overheadBytes = 40;
 
-/** A run has this many blocks. So a reader of this many runs needs as much memory as one run. */
+/** The number of blocks per run. Merging this many runs needs as much memory as building one run. */
 const blocksInRun = 512;
 
-/** Sorted strings in the file. In a block, each string follows its length, which has four bytes. */
+/** A sorted sequence of strings in the file. Within a block, each string has a four-byte length prefix. */
 interface Run {
   readonly offset: number;
   readonly blockLengths: readonly number[];
@@ -79,7 +79,7 @@ export class ExternalSort {
     }
   }
 
-  /** Begins to read. Each call of the result gives the next strings in their order, and none at the end. */
+  /** Returns a function that yields the next batch of strings in sorted order, and an empty batch at the end. */
   reader(): () => Steps<readonly string[]> {
     let open = this.#runs.map((run) => new RunReader(this.#scratch, run));
     let inMemory = this.#texts;
@@ -91,7 +91,8 @@ export class ExternalSort {
         inMemory = [];
         return texts;
       }
-      // No unread block has a string before the end of the block that ends first.
+      // Strings up to the smallest last string of the current blocks are safe to emit: no unread block has a smaller
+      // one.
       const bound = open.map(({ last }) => last).reduce((a, b) => (a < b ? a : b));
       const texts: string[] = [];
       for (const run of open) run.takeUpTo(bound, texts);
@@ -109,7 +110,7 @@ class RunReader {
   readonly #scratch: Scratch;
   readonly #lengths: Iterator<number>;
   #offset: number;
-  /** What is left of the current block, the last string first. */
+  /** The unread strings of the current block, in reverse order. */
   readonly #texts: string[] = [];
 
   constructor(scratch: Scratch, { offset, blockLengths }: Run) {

@@ -2,8 +2,8 @@
  * The entries of a backup's bucket `key`: the pairs that survived the last compaction, and then all later events, in
  * the order of their revisions.
  *
- * One scan puts all pairs into a sort. A small pair is copied, because looking up millions of them takes many times as
- * long. For a large pair, the sort holds only the key and the size.
+ * A single scan feeds all key-value pairs into an external sort. Small pairs are copied into the sort, because looking
+ * up millions of them afterwards is many times slower. For a large pair, the sort holds only the key and the size.
  */
 
 import { type KeyValue, keyValue } from '../../api/kv.ts';
@@ -16,13 +16,13 @@ import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/vers
 import type { ExternalSort } from './external-sort.ts';
 import { revisionKey, sizeOf } from './schema.ts';
 
-/** The value of an entry, which is read only if more than its length is needed. */
+/** An entry's value whose length is known up front, and whose bytes are read on demand. */
 export interface LazyValue {
   readonly length: number;
   read(): Steps<Uint8Array>;
 }
 
-/** Takes the entries of a bucket in their order. */
+/** Called for each entry of a bucket, in key order. */
 export type TakeEntry = (key: string, value: LazyValue) => Steps<void>;
 
 /** A value that is in memory already. */
@@ -35,8 +35,8 @@ export const known = (bytes: Uint8Array): LazyValue => ({
 });
 
 /**
- * In the sort, a pair is its revision, its key, one of these marks, and the encoded pair or its size. If its value is
- * kept apart, the pair without the value follows the size.
+ * A sort record consists of the revision, the key, one of these tags, and either the encoded pair or its size. If the
+ * value is stored separately from its key, the size is followed by the pair without its value.
  */
 const marks = { copied: 'c', large: 'l' } as const;
 
@@ -61,7 +61,7 @@ export function* sortPairs(
   yield* sort.finish();
 }
 
-/** @param sort what `sortPairs` has filled */
+/** @param sort the sort that `sortPairs` filled */
 export function* visitKeyBucket(
   state: HistoryState,
   sort: ExternalSort,
@@ -101,7 +101,9 @@ export function* visitKeyBucket(
   }
 }
 
-/** The pair of a put that a later change of the same revision has replaced. Only that change has it. */
+/**
+ * Finds the pair of a put that was overwritten within the same revision. It is stored only in the overwriting change.
+ */
 function* hiddenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
   const range = { from: at, to: sortable(revisionOf(at) + 1) };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {

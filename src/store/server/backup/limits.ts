@@ -9,7 +9,7 @@ const within = (value: number, least: number, most: number): number =>
 export const sortBytesOf = (budgetBytes: number): number =>
   within(budgetBytes / 32, mebibyte, 32 * mebibyte);
 
-/** Pairs up to this size go through a sort. Larger ones stay where they are, and are read again. */
+/** Key-value pairs up to this size are copied into the sort. Larger ones are read again from their source. */
 export const copiedBytes = 1024;
 
 /** How many backups a member sends at once. */

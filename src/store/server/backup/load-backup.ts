@@ -1,8 +1,8 @@
 /**
- * Fills an engine with the keys of a backup, in little memory.
+ * Loads the keys of a backup into a storage engine, using bounded memory.
  *
- * The events are sorted by their keys. Then each map of the engine is written in its own order, straight to tables. So
- * nothing is looked up, and the tables need not be merged.
+ * The events are sorted by key. Each of the engine's maps is then written directly to SSTables in its own key order,
+ * which avoids both lookups and table merges.
  */
 
 import { type Change, type Engine, MachineEngine, nodeDisk } from '../../../lsm/index.ts';
@@ -75,15 +75,15 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
 }
 
 /**
- * In the sort, an event is its key, its key in `changes`, and one of these marks. The encoded pair follows, or its
- * offset and length in the backup, and its version.
+ * A sort record consists of the event's key, its key in `changes`, and one of these tags. A small pair follows in
+ * encoded form. A large pair is represented by its offset and length in the backup, and its version record.
  */
 const marks = { deletion: 'd', copied: 'c', large: 'l' } as const;
 
 interface SortedEvent extends BackupEvent {
   /** The event's key in `changes`. */
   readonly at: string;
-  /** The mark, and what follows it. */
+  /** The tag and its payload. */
   readonly rest: string;
 }
 
@@ -92,18 +92,18 @@ type Stored = readonly [key: string, value: Uint8Array];
 
 const nothing = new Uint8Array(0);
 
-/** A table ends after this many bytes. */
+/** The target size of a table, in bytes. */
 const tableBytes = 8 * 2 ** 20;
 
 /** The free space is checked again after this many bytes of a table. */
 const roomBytes = 64 * 1024;
 
-/** The length of the mark, the offset and the size of a large pair. */
+/** The length of a large pair's location: tag, offset and size. */
 const placeLength = 17;
 
 /**
- * The version of an encoded pair, if its value is kept apart; otherwise empty. With it, the keys can be written without
- * reading their values from all over the file.
+ * Returns the version record of an encoded pair whose value is stored separately, and otherwise an empty string. The
+ * record lets the loader write the keys without random reads of their values.
  */
 function encodedVersionOf(pair: Buffer): string {
   const kv = keyValue.decode(pair);
@@ -119,7 +119,7 @@ class Loader {
   readonly #versions: EngineVersions;
   readonly #loading: Loading;
   readonly #events: ExternalSort;
-  /** The entries of the maps whose order is not that of keys. */
+  /** Sorts for the maps that are not ordered by user key. */
   readonly #changes: ExternalSort;
   readonly #leased: ExternalSort;
   readonly #values: ExternalSort;
@@ -220,7 +220,7 @@ class Loader {
     }
   }
 
-  /** A large value is left for `#largeValues`. */
+  /** Returns an event's version record. A large value is queued for `#largeValues` to write. */
   #versionOf(event: SortedEvent): Version {
     const { key, revision, rest } = event;
     const [place, version] = [rest.slice(0, placeLength), rest.slice(placeLength)];
@@ -250,7 +250,7 @@ class Loader {
     }
   }
 
-  /** Each event, between the previous and the next one of its key. */
+  /** Yields each event together with the previous and the next event of the same key. */
   *#sortedEvents(
     step: string,
   ): Iterable<readonly [SortedEvent | undefined, SortedEvent, SortedEvent | undefined]> {
@@ -283,7 +283,7 @@ class Loader {
     return isDeletion ? deleted(key, revision) : this.#pairAt(rest);
   }
 
-  /** @param rest a mark, and what follows it */
+  /** @param rest a tag and its payload */
   #pairAt(rest: string): KeyValue {
     if (rest[0] === marks.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
     const [offset, length] = [revisionOf(rest.slice(1)), revisionOf(rest.slice(9))];

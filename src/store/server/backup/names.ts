@@ -25,7 +25,7 @@ export interface NamedBackup extends BackupName {
 
 const restoredMark = '-restored';
 
-/** A cluster's id as etcdctl prints it, and whether a restore has made that cluster. */
+/** The cluster ID as etcdctl prints it, with a suffix if the cluster was created by a restore. */
 export const clusterTag = (id: bigint, isRestored: boolean): string =>
   id.toString(16) + (isRestored ? restoredMark : '');
 

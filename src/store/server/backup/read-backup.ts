@@ -1,4 +1,4 @@
-/** Reads a backup in etcd's format, of this store or of etcd, a page at a time. */
+/** Reads a backup in etcd's format page by page. It may have been written by this store or by etcd. */
 
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, readSync } from 'node:fs';
@@ -40,7 +40,7 @@ export interface ReadEvent extends BackupEvent {
   /** The pair of a deletion has only its key. */
   readonly kv: KeyValue;
   readonly entry: PlacedEntry;
-  /** About how many bytes of the file this event and those before it take. */
+  /** The approximate number of file bytes read up to and including this event. */
   readonly readBytes: number;
 }
 
@@ -146,7 +146,7 @@ class OpenFile implements BoltSource {
   read(offset: number, bytes: number, memory: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
     for (let at = 0; at < bytes; ) {
       const count = readSync(this.#file, memory, at, bytes - at, offset + at);
-      if (count === 0) throw new BoltFault('it became shorter while it was read');
+      if (count === 0) throw new BoltFault('the file shrank while it was being read');
       at += count;
     }
     return memory.subarray(0, bytes);
@@ -158,7 +158,7 @@ async function checked(
   file: OpenFile,
   { skipHashCheck = false, onProgress }: BackupReading,
 ): Promise<Backup> {
-  // Pages have a multiple of 512 bytes.
+  // The page size is a multiple of 512 bytes, so the remainder reveals a trailing hash.
   const hasHash = file.bytes % 512 === hashBytes;
   const bytes = hasHash ? file.bytes - hashBytes : file.bytes;
   const hash = createHash('sha256');
@@ -171,7 +171,7 @@ async function checked(
   const sha256 = hash.digest();
   if (hasHash && !skipHashCheck && !sha256.equals(file.read(bytes, hashBytes))) {
     throw new BadBackup(
-      `${path} is damaged or cut off: its contents do not match the SHA-256 at its end`,
+      `${path} is damaged or truncated: its contents do not match the SHA-256 at its end`,
       'Use another backup',
     );
   }
@@ -218,7 +218,8 @@ export class Backup {
     this.sha256 = sha256;
     this.meta = new Map(reader.entries('meta'));
     this.#users = readUsers(reader);
-    // The store writes a backup without a commit. etcd commits whenever it starts.
+    // The bbolt transaction ID shows which program wrote the file last: etcd commits at every start, this store never
+    // does.
     this.access = reader.transaction > 1n ? this.#users.inEtcd : this.#users.inStore;
     this.compactRevision = compactRevisionIn(this.meta);
     this.#reader = reader;
@@ -229,7 +230,10 @@ export class Backup {
     return Math.max(this.#lastRevision, this.compactRevision);
   }
 
-  /** Whether the file comes from a backup of the store, and authentication was on there. */
+  /**
+   * Whether the file originates from a backup of this store that had authentication enabled, but etcd sees it as
+   * disabled.
+   */
   get wasEnabledInStore(): boolean {
     return this.#users.inStore.isEnabled && !this.#users.inEtcd.isEnabled;
   }
@@ -238,7 +242,9 @@ export class Backup {
     return this.#users.inEtcd;
   }
 
-  /** The users of a file that etcdutl has restored, if etcd has not run since. They are known when all events have been read. */
+  /**
+   * The auth state of a file that etcdutl restored and etcd never ran on. Valid only after all events have been read.
+   */
   get accessIfUnused(): AccessState {
     return this.#users.isAsBackedUp(this.#lastChange) ? this.#users.inStore : this.#users.inEtcd;
   }
@@ -273,7 +279,7 @@ export class Backup {
   *leases(): Iterable<Pick<Lease, 'id' | 'ttl'>> {
     for (const [key, value] of this.#reader.entries('lease')) {
       const { ID, TTL } = storedLease.decode(value);
-      // The keys differ. A member could not start with two leases of one id.
+      // Bucket keys are unique, so this rules out duplicate lease IDs, which would prevent a member from starting.
       if (key !== number64(ID)) throw new BoltFault(`the lease ${ID} is stored under another id`);
       yield { id: ID, ttl: TTL };
     }

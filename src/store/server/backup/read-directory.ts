@@ -41,7 +41,7 @@ export async function checkIsDataDirectory(path: string): Promise<void> {
 /**
  * Applies the whole log, including the last entries, which may not be committed: acknowledged writes can be among them.
  *
- * @param directory of the new engine
+ * @param directory the directory of the new engine
  * @throws StoreRefusal or EngineFault when the directory is damaged or in use
  */
 export async function readDirectory(
@@ -97,7 +97,9 @@ export async function restoredFrom(
   return { machine, files, leases: keyspace.leases.all(), access, keyCount, source };
 }
 
-/** A state that begins with copies of another engine's tables. By then, the log store has locked their directory. */
+/**
+ * A state initialized with copies of another engine's tables. The log store locks the source directory before the copy.
+ */
 class CopiedState extends MemberState {
   readonly #from: string;
   readonly #to: string;

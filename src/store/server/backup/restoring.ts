@@ -1,4 +1,4 @@
-/** What the parts of a restore share. */
+/** Types and options shared by the steps of a restore. */
 
 import type { EngineOptions } from '../../../lsm/index.ts';
 import type { MachineFiles } from '../../../machine/machine.ts';
@@ -7,8 +7,8 @@ import type { Lease } from '../../mvcc/leases.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 
 /**
- * Called often with the progress of the current step. `done` and `total` have any unit. An exception ends the work,
- * which then removes what it has written.
+ * Called frequently with the progress of the current step. The unit of `done` and `total` depends on the step. Throwing
+ * aborts the operation, which then removes its partial output.
  */
 export type OnProgress = (step: string, done: number, total: number) => void;
 

@@ -6,17 +6,17 @@ import { sizeText } from '../../../common/size-text.ts';
 import { blockBytesOf } from '../directory/block-size.ts';
 import { DataFault } from '../directory/data-fault.ts';
 
-/** A file cannot be written, because its disk has too little room. */
+/** A file cannot be written, because its disk has too little free space. */
 class NoRoom extends DataFault {
-  override readonly name: string = 'NoRoom';
-  /** With this code, a member that restores at its start waits, as for any full disk. */
+  override readonly name: string = 'InsufficientSpace';
+  /** This code makes a member that restores at startup wait for space, as it does for any full disk. */
   readonly code = 'ENOSPC';
 }
 
-/** How many bytes may still be written to a directory. Negative if too few are free already. */
+/** Returns how many bytes may still be written to a directory. Negative if free space is already below the reserve. */
 export type Spare = (directory: string) => Promise<number>;
 
-/** This much of a file system stays free: a share of its size, and at most a number of bytes. */
+/** The reserve that must stay free: this fraction of the file system, capped at this many bytes. */
 const left = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
 
 /** The free space is checked again after this many bytes, because other processes write too. */
@@ -32,15 +32,15 @@ function spareOf(directory: string, found: StatsFs): number {
 
 export const spareOnDisk: Spare = async (directory) => spareOf(directory, await statfs(directory));
 
-/** @throws NoRoom */
+/** @throws InsufficientSpace */
 export function checkFits(directory: string, bytes: number, spareBytes: number): void {
   if (bytes <= spareBytes) return;
   throw new NoRoom(
-    `the disk of ${directory} is too full: it lacks at least ${sizeText(bytes - spareBytes)}, because a reserve must stay free`,
+    `the disk of ${directory} is too full: it needs at least ${sizeText(bytes - spareBytes)} more, because a reserve must stay free`,
   );
 }
 
-/** Blocks the event loop, so a serving member must not call it. @throws NoRoom */
+/** Blocks the event loop, so a serving member must not call it. @throws InsufficientSpace */
 export function checkRoom(directory: string, bytes: number): void {
   checkFits(directory, bytes, spareOf(directory, statfsSync(directory)));
 }

@@ -35,7 +35,7 @@ export const metaKeys = {
 
 export const storageVersion = '3.6.0';
 
-/** A change of a key, as the bucket `key` names it. */
+/** Identifies one change to a key. Its encoding is the key in the bucket `key`. */
 export interface Revision {
   readonly main: number;
   /** The position of the change among those of its revision. */
@@ -56,7 +56,7 @@ export function parseRevisionKey(key: string): Revision | null {
   return Number.isSafeInteger(main) && Number.isSafeInteger(sub) ? { main, sub, isDeletion } : null;
 }
 
-/** A number as eight bytes, the highest first. */
+/** Encodes a number as eight big-endian bytes. */
 export function number64(value: number | bigint): string {
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64BE(BigInt(value));
@@ -76,7 +76,7 @@ export interface StoredLease {
 
 export const storedLease: MessageType<StoredLease> = new MessageType({ ID: long(1), TTL: int(2) });
 
-/** The size of a pair in etcd's format, without writing it. */
+/** Computes the protobuf size of a key-value pair without encoding it. */
 export function sizeOf(kv: Version): { readonly length: number } {
   const { key, value, createRevision, modRevision, version, lease } = kv;
   const numbers = number(createRevision) + number(modRevision) + number(version);
@@ -85,7 +85,7 @@ export function sizeOf(kv: Version): { readonly length: number } {
   return { length: text(key.length) + text(lengthOf(value)) + numbers + ofLease };
 }
 
-/** With the tag of the field. Empty texts and zeros are left out. */
+/** The encoded size of a string field, including its tag. Protobuf omits empty strings and zeros. */
 const text = (length: number): number => (length === 0 ? 0 : number(length) + length);
 
 function number(value: number): number {

@@ -1,6 +1,6 @@
 /**
- * Temporary files for sorts. Each is created by its first write, and unlinked at once. So the system frees its space
- * when the process ends, in whatever way.
+ * Temporary files for external sorts. Each is created on its first write and unlinked immediately, so the OS frees its
+ * space however the process exits.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -14,7 +14,7 @@ import { checkedBytes, checkFits, checkRoom, type Spare } from './room.ts';
 const newName = (directory: string): string =>
   join(directory, `sorting-${randomBytes(8).toString('hex')}`);
 
-/** Creates such a file, and returns its descriptor. */
+/** Creates an unlinked temporary file, and returns its descriptor. */
 export function openNameless(directory: string): number {
   const path = newName(directory);
   const file = openSync(path, 'wx+', 0o600);
@@ -26,7 +26,7 @@ const cutOff = 'a temporary file is shorter than what was written to it';
 
 /**
  * A scratch file with blocking I/O, for a process that has nothing else to do while it waits for the disk. Its writes
- * throw `NoRoom`.
+ * throw `InsufficientSpace`.
  */
 export function blockingScratch(directory: string): Scratch {
   let file = -1;
@@ -50,12 +50,14 @@ export function blockingScratch(directory: string): Scratch {
   };
 }
 
-/** Why a member cannot write a temporary file. */
+/** Thrown when a member cannot write a temporary file. */
 export class ScratchFault extends Error {
   override readonly name: string = 'ScratchFault';
 }
 
-/** For a member: it never blocks, and never fills the disk. Its writes throw `ScratchFault`. */
+/**
+ * A scratch file for a running member, which never blocks and never fills the disk. Its writes throw `ScratchFault`.
+ */
 export function memberScratch(directory: string, spare: Spare): Scratch {
   let file: FileHandle | null = null;
   let checkedUntil = 0;
@@ -78,7 +80,7 @@ export function memberScratch(directory: string, spare: Spare): Scratch {
     write: (bytes, offset) =>
       write(bytes, offset).catch((error: unknown) => {
         throw new ScratchFault(
-          `no temporary file can be written in ${directory}: ${messageOf(error)}`,
+          `cannot write a temporary file in ${directory}: ${messageOf(error)}`,
           { cause: error },
         );
       }),

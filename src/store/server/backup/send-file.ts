@@ -1,4 +1,4 @@
-/** Sends the contents of a backup as a bbolt file, in blobs of one size, and then its SHA-256. */
+/** Sends the contents of a backup as a bbolt file in fixed-size blobs, followed by its SHA-256. */
 
 import { createHash } from 'node:crypto';
 import { BoltWriter, Planner } from '../../bolt/index.ts';
@@ -7,9 +7,9 @@ import type { BackupContents } from './contents.ts';
 import { bucketNames } from './schema.ts';
 
 /**
- * Takes the next part of the file, which is valid until the returned promise, if any, resolves.
+ * Receives the next chunk of the file. The buffer is valid until the returned promise, if any, resolves.
  *
- * @param remainingBytes how much follows, without the SHA-256
+ * @param remainingBytes the number of bytes after this chunk, excluding the SHA-256
  */
 export type SendBlob = (blob: Buffer, remainingBytes: number) => Promise<void> | null;
 

@@ -1,9 +1,9 @@
 /**
- * `Maintenance/Snapshot`: a backup in etcd's format. It is the state at one revision. It is read and
- * written in steps, while writes go on, and no faster than the client takes it.
+ * `Maintenance/Snapshot`: streams the state at one revision as a backup in etcd's format. The backup is produced
+ * incrementally while writes continue, with backpressure from the client.
  *
- * A backup holds memory, and keeps the engine's files of its revision. So there are only a few slots for backups. Other
- * calls wait for one, and a client that stops reading loses its slot.
+ * A backup holds memory and pins the engine's files, so only a few may run concurrently. Further calls wait for a slot,
+ * and a client that stops reading loses its slot.
  */
 
 import { realLoop } from '../../../replica/event-loop.ts';
@@ -34,7 +34,7 @@ const maxWaiting = 8;
 /** How many bytes may be queued for a client. */
 const maxQueuedBytes = 256 * 1024;
 
-/** For how long a client may read nothing, and for how long if another backup waits. In milliseconds. */
+/** The timeout for a client that reads nothing, in milliseconds. It is shorter while another backup is waiting. */
 const patienceMs = { alone: 300_000, withOthers: 10_000 } as const;
 
 export function snapshotService(member: Member, options: SnapshotOptions): Methods {
@@ -46,7 +46,7 @@ export function snapshotService(member: Member, options: SnapshotOptions): Metho
         if (hasAsked) return;
         hasAsked = true;
         const begin = (): void => backups.add(call);
-        // Without a leader, this member's copy is the only one available, and may have to be saved.
+        // Without a leader, back up the local state: it may be stale, but it is the only copy available.
         if (member.replica.leader === null) begin();
         else member.query(begin, { timeoutMs: call.timeoutMs, fail: begin });
       },
@@ -68,7 +68,7 @@ class Backups {
     this.#freeSlots = backupsAtOnce(options.budgetBytes);
   }
 
-  /** The calls that wait, and whose clients are still there. */
+  /** The waiting calls that have not been cancelled. */
   get #queue(): StreamCall[] {
     this.#waiting = this.#waiting.filter(({ isOver }) => !isOver);
     return this.#waiting;
@@ -133,7 +133,7 @@ class Backups {
 
   #noRoom({ message: cause }: ScratchFault): GrpcError {
     const what = 'a backup cannot be taken';
-    const remedy = 'make room on this disk, or take the backup from another member';
+    const remedy = 'free up space on this disk, or take the backup from another member';
     this.#options.problems.note('backup-room', { what, cause, remedy });
     return new GrpcError(codes.resourceExhausted, `${what}: ${cause}; ${remedy}`);
   }

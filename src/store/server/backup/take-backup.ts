@@ -51,7 +51,8 @@ export async function takeBackup(
     createSort: () => new ExternalSort(memberScratch(directory, spare), sortBytesOf(budgetBytes)),
   });
   try {
-    // Copies of pairs only save time. The backup itself may need the same disk.
+    // Copying pairs into the sort is only an optimization. Skip it when space is short: the backup may need the same
+    // disk.
     const hasRoom = (await spare(directory).catch(() => 0)) > 4 * size.bytes;
     await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);

@@ -11,7 +11,10 @@ import type { OnProgress } from './restoring.ts';
 import { checkRoom } from './room.ts';
 import { openNameless } from './scratch.ts';
 
-/** Formats that Node.js 20 cannot read: where their mark is, its bytes in hexadecimal digits, and the remedy. */
+/**
+ * Formats that Node.js 20 cannot read: the name, the offset and hex bytes of the magic number, and a command to unpack
+ * it.
+ */
 const others = [
   ['zstd', 0, '28b52ffd', 'zstd -dc FILE'],
   ['xz', 0, 'fd377a585a00', 'xz -dc FILE'],
@@ -50,7 +53,7 @@ export async function openUnpacked(
       closeSync(copy);
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (!code.startsWith('Z_')) throw error;
-      throw new BadBackup(`${path} is damaged or cut off: ${message}`, 'Use another backup');
+      throw new BadBackup(`${path} is damaged or truncated: ${message}`, 'Use another backup');
     }
   };
   let file: number;
@@ -70,7 +73,7 @@ export async function openUnpacked(
   closeSync(file);
   throw new BadBackup(
     `${path} is packed with ${format}`,
-    `Unpack it first, or name - as the backup and pipe it in: ${command}`,
+    `Unpack it first, or pass - as the backup and pipe it in: ${command}`,
   );
 }
 

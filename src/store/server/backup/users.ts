@@ -43,9 +43,10 @@ const keys = {
   isEnabled: 'authEnabled',
   revision: 'authRevision',
   /**
-   * etcd ignores this key. etcd cannot check passwords that were set in this store, and would refuse every login, so
-   * etcd's own key then says that authentication is disabled. etcd never changes or deletes this key. So from 0.4.0 on,
-   * the revisions of the keys and of the users follow the first byte of its value.
+   * Records whether authentication is enabled in this store. etcd cannot verify passwords that were set here and would
+   * reject every login, so if there are any, `authEnabled` is written as false. etcd never reads, changes or deletes
+   * this key, so it can become stale. To detect that, since 0.4.0 the flag byte is followed by the keyspace revision
+   * and the auth revision.
    */
   isEnabledHere: 'authEnabledInRaftwright',
 } as const;
@@ -79,21 +80,23 @@ export function userEntries(
 /** A bcrypt hash that no known password matches. */
 export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 
-/** The users and roles of a file, which etcd and the store read differently if the store has written it. */
+/**
+ * The users and roles in a database file. If this store wrote the file, etcd and the store interpret it differently.
+ */
 export interface StoredUsers {
   readonly inEtcd: AccessState;
   /** Equal to `inEtcd` if the file has never been a backup of the store. */
   readonly inStore: AccessState;
   /**
    * Whether etcd seems to have changed nothing since the store wrote the backup.
-   * @param keysRevision of the last change of a key
+   * @param keysRevision the revision of the last change to a key
    */
   isAsBackedUp(keysRevision: number): boolean;
 }
 
 /**
- * Takes users and roles as they are stored. Adding them one by one would lose rights, or fail: etcd can
- * hold two permissions for one range, and its earlier versions have accepted empty ranges.
+ * Loads users and roles verbatim. Replaying them through the auth API would lose permissions or fail: etcd can hold two
+ * permissions for one range, and its older versions accepted empty ranges.
  */
 export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
   const auth = new Map(reader.entries('auth'));
@@ -109,7 +112,7 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
     isEnabled: isOn(keys.isEnabled) || (!isOfEtcd && isOn(keys.isEnabledHere)),
     revision,
     users: users.map(({ name, password, roles: granted, options }) => {
-      // A user of etcd whose password was emptied can get another one.
+      // In etcd, a user with an empty password can be given a new one, so it must not become a no-password user.
       const isEmptied = isOfEtcd && password === '' && !options?.noPassword;
       return { name, password: isEmptied ? unknownPassword : password, since: 1, roles: granted };
     }),

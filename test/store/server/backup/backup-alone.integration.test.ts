@@ -19,7 +19,7 @@ after(() => rmSync(directory, { recursive: true }));
 const secret = join(directory, 'secret');
 writeFileSync(secret, randomBytes(32));
 
-/** Two members with users and a key. The second one has ended. */
+/** Starts two members with users and a key, and stops the second. */
 async function alone(flags: readonly string[] = []): Promise<Restorable> {
   const store = await Restorable.start(2, flags);
   await store.put('a', '1');
@@ -29,7 +29,7 @@ async function alone(flags: readonly string[] = []): Promise<Restorable> {
   return store;
 }
 
-/** On a slow machine, the time of a login may be over before the member misses its leader. */
+/** Retries, because on a slow machine a login may time out before the member notices that it has no leader. */
 async function logIn({ members }: Restorable): Promise<string> {
   for (;;) {
     const { body } = await post(members.ports[0], 'auth/authenticate', root);
@@ -41,7 +41,7 @@ async function logIn({ members }: Restorable): Promise<string> {
 
 for (const tokens of ['simple', `jwt,sign-method=HS256,priv-key=${secret},ttl=1h`]) {
   const kind = tokens.split(',')[0];
-  test(`root gets a backup without a majority, with ${kind} tokens`, async () => {
+  test(`root can take a backup without a quorum, using ${kind} tokens`, async () => {
     const store = await alone(['--auth-token', tokens]);
     const { members } = store;
     const wrong = post(members.ports[0], 'auth/authenticate', { ...root, password: 'wrong' });
@@ -65,7 +65,7 @@ for (const tokens of ['simple', `jwt,sign-method=HS256,priv-key=${secret},ttl=1h
   });
 }
 
-test("etcd's client is made to log in again when it watches with the token of another member", async () => {
+test("etcd's client is forced to re-authenticate when it watches with another member's token", async () => {
   const store = await alone();
   const token = await logIn(store);
   await store.members.restart(1);
@@ -80,7 +80,7 @@ test("etcd's client is made to log in again when it watches with the token of an
   assert.equal((end as { readonly code?: number }).code, codes.unavailable);
 });
 
-test('a member that was restarted without a majority names the remedy instead of a backup', async () => {
+test('a member restarted without a quorum rejects a backup request and explains what to do', async () => {
   const store = await alone();
   const { members } = store;
   await members.kill(0);

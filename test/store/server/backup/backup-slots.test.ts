@@ -92,7 +92,7 @@ async function started() {
     await replica.submit({ kind: 'query', query: () => {} }, 1e9);
     return client;
   };
-  /** Time passes with the event loop. */
+  /** Advances virtual time while letting the event loop run. */
   const until = async (isThere: () => boolean): Promise<void> => {
     while (!isThere()) {
       await nextTurn();
@@ -102,7 +102,7 @@ async function started() {
   return { clock, noted, ask, until };
 }
 
-test('a client that stops reading gets little, and loses its slot to one that waits', async () => {
+test('a backup client that stops reading is throttled, and loses its slot to a waiting client', async () => {
   const { clock, noted, ask, until } = await started();
   const stalled = await ask(false);
   await until(() => clock.now() > 60_000);
@@ -115,14 +115,14 @@ test('a client that stops reading gets little, and loses its slot to one that wa
   assert.deepEqual(noted, ['backup-unread']);
 });
 
-test('a backup that nobody reads ends after five minutes', async () => {
+test('a backup is aborted after its client reads nothing for five minutes', async () => {
   const { ask, until } = await started();
   const stalled = await ask(false);
   await until(() => stalled.isOver);
   assert.match(`${stalled.outcome}`, /has read nothing for 300 seconds/);
 });
 
-test('a slow client keeps its slot', async () => {
+test('a slow backup client keeps its slot', async () => {
   const { clock, ask, until } = await started();
   const slow = await ask(false);
   const waiting = await ask(true);
@@ -133,7 +133,7 @@ test('a slow client keeps its slot', async () => {
   assert.deepEqual([slow.outcome, waiting.outcome], ['complete', 'complete']);
 });
 
-test('eight backups wait, more are refused, and clients that leave make room', async () => {
+test('eight backup requests queue, further ones are rejected, and cancelled ones free their place', async () => {
   const { ask, until } = await started();
   const clients = [await ask(false)];
   for (let at = 0; at < 9; at++) clients.push(await ask(true));
@@ -154,7 +154,7 @@ test('eight backups wait, more are refused, and clients that leave make room', a
   );
 });
 
-test('a backup does not take the last room on the disk from the log', async (t) => {
+test('a backup does not use up the disk space that the WAL needs', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-scratch-'));
   let bavail = 256_000;
   t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 2_560_000, bsize: 4096 }));

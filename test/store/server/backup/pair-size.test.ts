@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { keyValue } from '../../../../src/store/api/kv.ts';
 import { sizeOf } from '../../../../src/store/server/backup/schema.ts';
 
-test('the size of a pair is that of its bytes', () => {
+test('the computed size of a key-value pair equals its encoded length', () => {
   const lengths = [0, 1, 127, 128, 16_383, 16_384];
   const numbers = [0, 1, 127, 128, 2 ** 31, 2 ** 35 - 1, 2 ** 35, 2 ** 49, 2 ** 53 - 1];
   const leases = [0n, 1n, 127n, 128n, 2n ** 56n - 1n, 2n ** 56n, 2n ** 63n - 1n, -1n];

@@ -1,4 +1,4 @@
-/** A store from a backup knows what the store knew of which it was taken. Tiny sorts make every step use files. */
+/** A restored store equals the store that was backed up. Tiny sort buffers force every step to spill to files. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -125,7 +125,7 @@ function randomStore(random: Random): Keyspace {
   return keyspace;
 }
 
-test('every state and event that a store still knows is in its backup', async () => {
+test('a backup contains every uncompacted revision and event of the store', async () => {
   for (let seed = 1; seed <= (isDeep ? 300 : 12); seed++) {
     const keyspace = randomStore(createRandom(seed));
     const copy = await restored(keyspace);
@@ -162,7 +162,7 @@ test('a key that one revision has deleted and put again can be replaced after a 
   assert.deepEqual(found, expected);
 });
 
-test('a store can be restored to its newest state alone', async () => {
+test('a restore can load only the latest revision, without history', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const keyspace = randomStore(createRandom(seed));
     const copy = await restored(keyspace, true);
@@ -172,7 +172,7 @@ test('a store can be restored to its newest state alone', async () => {
   }
 });
 
-test('a sort gives all strings in their order, as often as it is read, and leaves no file', async () => {
+test('the external sort returns all strings in order on every read, and leaves no temporary file', async () => {
   const random = createRandom(1);
   const character = (): string => '\0\x01a\x80\xff'[nextInteger(random, 0, 4)] ?? '';
   const texts = Array.from({ length: 5000 }, (_, at) =>

@@ -63,7 +63,7 @@ test('a backup is the state at one revision, however much is written meanwhile',
   }
 });
 
-test('a member that is busy for too long sends its own copy, and only once', async () => {
+test('a member whose linearizable read times out sends a backup of its local state, exactly once', async () => {
   let isBusy = false;
   let ready: (() => void) | null = null;
   const wait = (): Promise<void> | null =>
@@ -103,7 +103,7 @@ test('a member that is busy for too long sends its own copy, and only once', asy
       send(part: Buffer): void {
         blobs.push(Buffer.from(snapshotResponse.decode(part).blob, 'latin1'));
         if (blobs.length > 1) return;
-        // The client is slow until the member has done all that it was asked for.
+        // The client reads slowly until the member has finished all pending work.
         ready?.();
         void replica.submit({ kind: 'query', query: () => {} }, 1e9).then(() => {
           call.waitingBytes = 0;

@@ -13,7 +13,7 @@ const backup = fixture('last.db');
 const hashOf = (file: Buffer): Promise<string> =>
   readBackup(join(directoryWith({ file }), 'file'), {}, ({ sha256 }) => sha256);
 
-test('gzip and zip are read', async () => {
+test('backups compressed with gzip or zip can be read', async () => {
   // As Go writes it: the sizes follow the data.
   const head = Buffer.from(`504b0304140008000800${'00'.repeat(16)}02000000`, 'hex');
   const zip = Buffer.concat([
@@ -24,11 +24,11 @@ test('gzip and zip are read', async () => {
   ]);
   for (const file of [gzipSync(backup), zip]) {
     assert.equal(await hashOf(file), backup.subarray(-32).toString('hex'));
-    await assert.rejects(hashOf(file.subarray(0, 500)), /damaged or cut off/);
+    await assert.rejects(hashOf(file.subarray(0, 500)), /damaged or truncated/);
   }
 });
 
-test('other formats are named, with the command that unpacks them', async () => {
+test('a backup in an unsupported archive format is rejected with the command that unpacks it', async () => {
   const tar = Buffer.alloc(1024);
   tar.write('ustar', 257);
   await assert.rejects(hashOf(Buffer.from('28b52ffd00', 'hex')), /zstd -dc/);
@@ -37,7 +37,7 @@ test('other formats are named, with the command that unpacks them', async () => 
   for (const file of [tar, gzipSync(tar)]) await assert.rejects(hashOf(file), /tar -xOf/);
 });
 
-test('restore reads the standard input', async () => {
+test('restore reads a backup from standard input', async () => {
   const child = new Child(program, ['restore', '-', '--data-dir', join(newDirectory(), 'a/b')]);
   child.process.stdin.end(gzipSync(backup));
   const { status, stderr } = await child.ended;

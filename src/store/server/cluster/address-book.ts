@@ -29,7 +29,7 @@ const isIn = ({ membership }: RaftStatus, node: string): boolean => {
 const removed = (node: string, identity: string | null): string =>
   `${node} was removed from the cluster${identity === null ? '' : ` ${identity}`}`;
 
-/** From this level on, the scheme of each member's URL decides whether TLS is used. */
+/** From this feature level on, the scheme of each member's URL decides whether TLS is used. */
 const mixedTlsLevel = 3;
 
 /** Below `mixedTlsLevel`, this member's flags decide whether TLS is used with all other members. */
@@ -95,7 +95,7 @@ export class AddressBook {
     this.#level = options.bootstrap.level ?? 0;
   }
 
-  /** The cluster's level. Like the addresses, it is known before the log is read. */
+  /** The cluster's feature level. Like the addresses, it is available before the log is read. */
   get level(): number {
     return this.#level;
   }
@@ -134,7 +134,7 @@ export class AddressBook {
     this.changed();
   }
 
-  /** The machine calls this while it applies a command, so it must not throw. `tidy` tries again. */
+  /** Must not throw, because the state machine calls it while applying a command. `tidy` retries a failed save. */
   #save(): void {
     const { problems } = this.#options;
     try {
@@ -186,7 +186,7 @@ export class AddressBook {
     if (roster.removed.has(bootstrap.node)) this.#leave();
   }
 
-  /** Returns whether this is a new address. */
+  /** Records a member's address, and returns whether it changed. */
   #locate(node: string, [stated]: readonly string[]): boolean {
     const { bootstrap, flags, network, log } = this.#options;
     if (stated === undefined || node === bootstrap.node) return false;
@@ -200,10 +200,10 @@ export class AddressBook {
   }
 
   /**
-   * Adds members that joined while this one was away. The log cannot announce such a member if it is the leader,
-   * because this member must know it before it accepts its entries.
+   * Adds members that joined while this member was offline. If such a member is the leader, this member cannot learn of
+   * it from the log, because it accepts entries only from known peers.
    *
-   * A member that waits for its admission also corrects addresses. It may have got them from one that was behind.
+   * A member that is waiting for admission also updates known addresses, which may have come from a lagging peer.
    */
   learn({ members, isNewest, identity }: Introduction): void {
     const { removed } = this.#options.machine.roster;
@@ -237,7 +237,7 @@ export class AddressBook {
     return `${reason} `.startsWith(`${removed(bootstrap.node, identity())} `);
   }
 
-  /** Called when this member learns from a refusal that it was removed while it was away. */
+  /** Called when a rejected connection reveals that this member was removed while it was offline. */
   noteRemoval(): void {
     this.#isRefused = true;
     this.#leave();
@@ -271,7 +271,7 @@ export class AddressBook {
     return now.commitIndex >= this.#outAt;
   }
 
-  /** Closes the connections with removed members that are not needed any more, and saves what is not saved yet. */
+  /** Disconnects removed members that are no longer needed, and saves any pending changes. */
   tidy(): void {
     const { bootstrap, network, machine, status, hasCaughtUp } = this.#options;
     const now = status();

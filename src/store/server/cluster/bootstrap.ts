@@ -45,13 +45,13 @@ export interface Bootstrap {
   /** The cluster name that members exchange when they connect. */
   readonly cluster: string;
   readonly node: string;
-  /** The first members of the cluster. Raft's log begins with them. */
+  /** The initial members, which form the Raft configuration at the start of the log. */
   readonly first: readonly string[];
   /** The other nodes that this one can reach, and where they listen: host:port. */
   readonly addresses: { readonly [node: string]: string };
   /** Whether each of these addresses uses TLS. In earlier versions, either all or none do. */
   readonly isSecure?: { readonly [node: string]: boolean };
-  /** The first members and their URLs, if they are from the data of etcd. They replace `--initial-cluster`. */
+  /** The initial members and their URLs, if they were imported from etcd's data. They override `--initial-cluster`. */
   readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
   /** The end of the etcd log that this member has taken over. */
   readonly etcdLog?: EtcdLogEnd | undefined;
@@ -60,7 +60,7 @@ export interface Bootstrap {
    */
   readonly isOutvoted?: true;
   readonly isRemoved?: boolean;
-  /** The cluster's level: see levels.ts. */
+  /** The cluster's feature level: see levels.ts. */
   readonly level?: number;
   /** The details that this member last published: see publish.ts. */
   readonly published?: Published | undefined;
@@ -89,7 +89,7 @@ export function saveBootstrap(
 /**
  * Reads the bootstrap from the data directory, or derives it from the flags and the other members' answers.
  *
- * @param callers more addresses to ask, besides those in the flags
+ * @param callers additional addresses to query, besides those in the flags
  * @throws Error saying what the operator can do
  */
 export async function findBootstrap(
@@ -133,10 +133,10 @@ async function searchCluster(
       const cause = `${flags.name} has been a member of this cluster, and its data directory is empty`;
       throw lostData(cause, flags);
     }
-    // No member knows the cluster yet, or it is being founded.
+    // Either no member knows the cluster yet, or the cluster is still bootstrapping.
     const isFounding = found === null || (self?.node === name && !found.identity && !isJoining);
     if (isSure && isFounding) return statedBootstrap(flags);
-    // Only a majority knows whether this member was added.
+    // Only a quorum-confirmed response can establish whether this member was added.
     if (
       found !== null &&
       self !== undefined &&
@@ -158,7 +158,7 @@ async function searchCluster(
   }
 }
 
-/** Null for a directory without a log store. Once there is one, the token in the flags has no effect. */
+/** Returns the stored bootstrap, or null for a new directory. Once a log store exists, the token flag is ignored. */
 async function storedBootstrap(
   flags: MemberFlags,
   host: Host,
@@ -229,8 +229,8 @@ export const statedAddresses = (
   Object.fromEntries([...initialCluster].map(([member, [url = '']]) => [member, hostOf(url)]));
 
 /**
- * `restore` has decided who the members of a new cluster are. Until the first start, which stores a
- * level, their addresses may still change, unless they are from the data of etcd.
+ * Applies the addresses from the flags to a freshly restored directory. `restore` fixes the set of members, but their
+ * addresses may change until the first start, which stores a feature level. Addresses imported from etcd are kept.
  */
 function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): Bootstrap | null {
   if (stored === null || stored.level !== undefined || stored.etcdPeerURLs) return stored;
@@ -240,12 +240,12 @@ function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): B
 }
 
 /**
- * Refuses a copy of another member's directory, because both processes would vote as that member. The address reveals
- * the copy. A member is accepted if it has moved to an unused address, or if its flags contain its first one.
+ * Rejects a copy of another member's directory, because both processes would vote as that member. A copy is detected by
+ * its address. A member is accepted if it has moved to an unused address, or if its flags contain its original address.
  */
 function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
-  // Members may also have exchanged their addresses.
+  // A matching name is sufficient, because two members may have swapped addresses.
   if (name === (published?.name ?? node)) return;
   const hosts = [...listenPeerUrls, ...(initialCluster.get(name) ?? [])].map(hostOf);
   const owner = addresses[node];
@@ -275,13 +275,13 @@ export function readBootstrap(
   const text = files.read(path);
   if (text === null) return null;
   const fields = unsealed(path, text);
-  if (!isBootstrap(fields)) throw damagedFile(path, 'a field is missing, or has another type');
+  if (!isBootstrap(fields)) throw damagedFile(path, 'a field is missing, or has the wrong type');
   return fields;
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string';
 
-/** Earlier versions write no checksum. */
+/** Validates the fields, because files written by older versions have no checksum. */
 function isBootstrap(fields: object): fields is Bootstrap {
   const { cluster, node, first, addresses } = fields as Partial<Bootstrap>;
   if (!Array.isArray(first) || typeof addresses !== 'object' || addresses === null) return false;

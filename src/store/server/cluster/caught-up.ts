@@ -4,13 +4,13 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
 import { wait } from '../pauses.ts';
 
-/** Clients wait at least this long for a member that finds no leader, in milliseconds. */
+/** The minimum time that a starting member waits for a leader before it serves clients anyway, in milliseconds. */
 const leaderlessMs = 3000;
 
 /** The interval between checks for a leader, and between retries of the catch-up read. In milliseconds. */
 const lookMs = 100;
 
-/** Resolves when the member has applied all that was acknowledged before, however long that takes, or has stopped. */
+/** Resolves when the member has applied all previously acknowledged writes, or has stopped. There is no timeout. */
 export async function catchUp(member: Member, clock: Clock): Promise<void> {
   const query = (): void => {
     member.hasCaughtUp = true;

@@ -33,20 +33,20 @@ export function membersOf(member: Member): MemberMessage[] {
   const { committedMembership: committed } = member.replica.status();
   const { roster } = member.machine;
   return nodesOf(member).map((node) => {
-    // One of the first members that has not started yet.
+    // The defaults for an initial member that has not started yet.
     const unstarted = {
       name: node,
       peerURLs: member.firstPeerURLs.get(node) ?? [],
       clientURLs: [],
     };
     const { name, peerURLs, clientURLs } = roster.get(node) ?? unstarted;
-    // A new member has no vote until it has the data.
+    // A new member is a learner until it has caught up.
     const isLearner = !isVoter(committed, node) && !isIn(committed.outgoing, node);
     return { ID: member.idOfMember(node), name, peerURLs, clientURLs, isLearner };
   });
 }
 
-/** The members, each with the change that is decided for it and not complete yet. */
+/** The members, each annotated with its pending removal or promotion, if any. */
 export function listedMembers(member: Member): MemberMessage[] {
   const { roster } = member.machine;
   const nodes = nodesOf(member);
@@ -58,7 +58,7 @@ export function listedMembers(member: Member): MemberMessage[] {
   });
 }
 
-/** The node ids of the members, in the order of their lists. */
+/** The node IDs of the members, in member list order. */
 export function nodesOf({ replica, machine: { roster } }: Member): string[] {
   const { membership, committedMembership } = replica.status();
   // A new leader may undo a removal that is not committed, and then needs that member again.
@@ -81,7 +81,7 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly levels: Pick<Levels, 'toldBy'>;
   /** Whether to refuse changes that would leave no working majority. */
   readonly isChecked: boolean;
-  /** The most members that clients have added as learners, and not promoted. */
+  /** The maximum number of unpromoted learners that clients may add. */
   readonly maxLearners: number;
   readonly isReady: () => boolean;
 }
@@ -91,7 +91,7 @@ export function clusterService(
   { clock, guard, levels, isChecked, maxLearners, isReady, randomBytes }: ClusterServiceOptions,
 ): Methods {
   const { replica } = member;
-  /** The voters that stay, as this member sees them. */
+  /** The voters that are not being removed, as seen by this member. */
   const voters = (): Voter[] => {
     const { roster } = member.machine;
     const staying = replica.status().membership.voters.filter((node) => !roster.removed.has(node));
@@ -105,7 +105,7 @@ export function clusterService(
   const checkedURLs = (stated: readonly string[]): string[] => {
     const urls = stated.map(tidy);
     if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
-    // A member before 0.5.0 stops at an address with a zone, at each start.
+    // Versions before 0.5.0 fail at every start if any member's address has an IPv6 zone ID.
     const isEarlier = (node: string): boolean =>
       /^0\.[0-4]\./.test(levels.toldBy(node)?.version ?? '');
     const hasZone = urls.some((url) => /^https?:.*%/.test(url));
@@ -130,7 +130,7 @@ export function clusterService(
   };
   /** The learners that this member is adding, and that the roster may not have yet. */
   const coming = new Map<string, UnaryCall>();
-  /** @throws GrpcError when there is no room for another learner */
+  /** @throws GrpcError when the learner limit is reached */
   const reserveLearner = (node: string, call: UnaryCall): void => {
     for (const [other, { isOver }] of coming) if (isOver) coming.delete(other);
     const present = [...member.machine.roster.members].filter(({ isLearner }) => isLearner);

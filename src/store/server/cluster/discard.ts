@@ -10,7 +10,7 @@ import { type Bootstrap, saveBootstrap } from './bootstrap.ts';
 
 /**
  * Deletes the store's files. Other files, such as certificates, stay.
- * @param next replaces the bootstrap, when all else is gone
+ * @param next the new bootstrap, saved after everything else has been deleted
  */
 export function discardStore(directory: string, next?: Bootstrap): void {
   removeAll(directory, next === undefined ? [stateFile, membersFile] : [stateFile]);

@@ -1,4 +1,4 @@
-/** Finds the first members of a cluster, if the flags do not name them. */
+/** Discovers the initial members of a cluster when the flags do not list them. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { membersInDns } from './dns-discovery.ts';
 import { membersAtService } from './service-discovery.ts';
 
 /**
- * The flags as if they had named the members. As in etcd, a member that has data discovers nothing.
+ * Returns the flags with the discovered members filled in. As in etcd, a member that has data skips discovery.
  *
  * @throws Error saying what the operator can do
  */

@@ -26,12 +26,11 @@ const systemNames: Names = {
 };
 
 /**
- * SRV records do not contain the names of members, and all members must agree on the node ids. So a node's id is its
- * host and port. A host that does not resolve yet is included, because otherwise members would found different
- * clusters.
+ * SRV records contain no member names, and all members must agree on the node IDs, so a node's ID is its host and port.
+ * Hosts that do not resolve yet are included, because members could otherwise bootstrap different clusters.
  *
  * @param advertised this member's peer URLs
- * @throws Error when there are no records, or not exactly one of this member
+ * @throws Error when there are no records, or when not exactly one record matches this member
  */
 export async function membersInDns(
   { domain, suffix }: DnsDiscovery,
@@ -65,7 +64,7 @@ export async function membersInDns(
   return { founder, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
 }
 
-/** The node whose record has an advertised address, or else resolves to one. */
+/** Finds this member's record: the one that equals an advertised address or, failing that, resolves to one. */
 async function ownOf(
   urls: readonly string[],
   advertised: readonly string[],

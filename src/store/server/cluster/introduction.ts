@@ -1,4 +1,4 @@
-/** A member's description of its cluster, and the function that requests it. */
+/** An introduction is a member's description of its cluster. This module requests introductions from peers. */
 
 import { parseAddress, type Reply } from '../../../transport/index.ts';
 import { defaults } from '../config/flag-table.ts';
@@ -37,7 +37,7 @@ export interface IntroducedMember {
   /** The name that the operator gave it. */
   readonly name?: string | undefined;
   readonly peerURLs: readonly string[];
-  /** Whether it has ever served clients. If so, it has voted, and needs its data to come back. */
+  /** Whether the member has ever served clients. If so, it has voted, and cannot restart without its data. */
   readonly hasStarted: boolean;
 }
 
@@ -51,7 +51,7 @@ const answerMs = { joining: 10_000, new: 5000 } as const;
 export type NoAnswer = Exclude<Reply, { readonly kind: 'answer' }>;
 
 /**
- * Asks at all these addresses at once. Answers that a majority has confirmed come first.
+ * Queries all addresses concurrently. Quorum-confirmed responses are sorted first.
  *
  * @param onAsked called for each address, with null if it has answered
  */
@@ -75,8 +75,9 @@ export async function ask(
 }
 
 /**
- * Finds the member that these flags describe. A rejoining member may have a new address, so its name also matches,
- * unless it was given the token of another cluster: an outdated address may lead to one with the same names.
+ * Finds the member that these flags describe. A rejoining member may have a new address, so it is also matched by name,
+ * unless its token belongs to a different cluster: a stale address may point to another cluster with the same member
+ * names.
  */
 export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
   const own = [...(flags.initialCluster.get(flags.founder) ?? []), ...flags.advertisePeerUrls].map(
@@ -98,7 +99,7 @@ export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMembe
 export function ownAmong(answers: readonly Answer[], flags: MemberFlags): Answer | null {
   const hasOwnToken = ({ cluster }: Answer): boolean => hasToken(cluster, flags.clusterToken);
   const possible = answers.filter((answer) => flags.isJoining || hasOwnToken(answer));
-  // A member that is behind may still know an earlier member at this address.
+  // Prefer confirmed responses: a lagging peer may still list a previous member at this address.
   const newest = possible.filter(
     (answer) => answer.isNewest || !possible.some((it) => it.isNewest && isSameCluster(it, answer)),
   );

@@ -10,7 +10,9 @@ export interface LeadershipOptions {
   readonly peers: Pick<Peers, 'nameOf'>;
 }
 
-/** This many elections within `windowMs` are a series. It ends when half of that time has passed without one. */
+/**
+ * This many elections within `windowMs` count as leader flapping, which ends after half a window without an election.
+ */
 const manyElections = 5;
 const windowMs = 5 * 60_000;
 
@@ -19,7 +21,7 @@ export class Leadership {
   #leader: string | null = null;
   /** The term of the last leader; null before the first one. */
   #term: number | null = null;
-  /** When the latest leaders after the first one were elected. */
+  /** The times of the most recent elections, excluding the first one that this member saw. */
   #electedMs: readonly number[] = [];
 
   constructor(options: LeadershipOptions) {
@@ -45,7 +47,7 @@ export class Leadership {
     this.#term = term;
   }
 
-  /** The latest elections, if they were many and have not stopped. */
+  /** The number and time span of recent elections while leadership is flapping; otherwise null. */
   get series(): { readonly count: number; readonly spanMs: number } | null {
     const count = this.#electedMs.length;
     const lastMs = this.#electedMs.at(-1) ?? 0;

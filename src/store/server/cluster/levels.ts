@@ -1,15 +1,15 @@
 /**
  * Lets members of two versions form one cluster during a rolling upgrade.
  *
- * Each version understands commands up to a level. Members send their level when they connect; one that sends
- * nothing has level 0. The cluster has the lowest level of all members:
+ * Each version supports commands up to a feature level (compare etcd's cluster version). Members send their level in
+ * the handshake; a member that sends none has level 0. The cluster's level is the minimum over all members:
  *
- * - The leader raises it by a command in the log, when all members have a higher one. It never falls.
- * - `Member.command` refuses commands that need a higher level. So such commands always follow the command that raised
- *   the level, and their effects in a snapshot follow the snapshot's level.
- * - An older member stops at that command, and at such snapshots. So it never applies a command that it does not
- *   understand, even if it joins, or replaces a newer member, just when the level rises.
- * - From then on, the others accept no connection from it, so that it cannot become a voter.
+ * - The leader raises the level with a log entry once all members support a higher one. The level never decreases.
+ * - `Member.command` rejects commands that need a higher level. Such commands therefore always follow the entry that
+ *   raised the level, and a snapshot records the level before their effects.
+ * - An older member stops when it reaches that entry or such a snapshot. It thus never applies an unsupported command,
+ *   even if it joins, or replaces a newer member, just as the level is raised.
+ * - From then on, the other members reject its connections, so that it cannot become a voter.
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
@@ -37,7 +37,7 @@ function parseAbout(about: string | null): About {
   return { ...sent, version: trueVersion(sent) };
 }
 
-/** The address that a caller has sent. Earlier versions send none. */
+/** Extracts the peer URL from a handshake. Older versions send none. */
 export function urlIn(about: string | null | undefined): string | null {
   try {
     const { url } = JSON.parse(about ?? '');
@@ -50,11 +50,11 @@ export function urlIn(about: string | null | undefined): string | null {
 export class Levels {
   readonly #own: About;
   readonly #clusterLevel: () => number;
-  /** What each other member last sent. */
+  /** The latest handshake details of each peer. */
   readonly #told = new Map<string, About>();
 
   /**
-   * @param version of the package
+   * @param version the package version
    * @param clusterLevel the cluster's level, as far as this member knows
    */
   constructor(version: string, clusterLevel: () => number, url?: string) {
@@ -68,9 +68,9 @@ export class Levels {
   }
 
   /**
-   * Another member connects.
+   * Checks the version of a connecting peer.
    *
-   * @throws Error when it is too old. The message is for the log of that member
+   * @throws Error when the peer is too old. The message is worded for that peer's log
    */
   check(about: string | null): void {
     const { level, version } = parseAbout(about);
@@ -86,12 +86,15 @@ export class Levels {
     this.#told.set(node, parseAbout(about));
   }
 
-  /** What another member has said about itself; undefined if it has not connected. */
+  /** A peer's handshake details; undefined if it has not connected. */
   toldBy(node: string): About | undefined {
     return this.#told.get(node);
   }
 
-  /** Raises the cluster's level when this member leads, and all members have a higher one. */
+  /**
+   * Starts a timer that raises the cluster's feature level when this member is leader and all members support a higher
+   * one.
+   */
   keep(member: Member, clock: Clock): Cancel {
     const { node, replica, machine } = member;
     const levelOf = (other: string): number =>

@@ -20,13 +20,13 @@ import {
 } from '../net/fault-codes.ts';
 
 export interface Failure extends Fault {
-  /** The other member cannot be reached, refuses this one, is refused by this one, or does not call it. */
+  /** The peer is unreachable, rejects this member, is rejected by this member, or does not dial this member. */
   readonly kind: 'unreachable' | 'refused' | 'turnedAway' | 'oneWay';
 }
 
 export interface OtherMember {
   readonly name: string;
-  /** Where this member calls it. */
+  /** The URL at which this member dials the peer. */
   readonly url: string;
   /** The member's ID for etcdctl, if that is known. */
   readonly id?: bigint | null;
@@ -34,7 +34,7 @@ export interface OtherMember {
   readonly toldUrl?: string | null;
 }
 
-/** The names that a remedy uses. */
+/** The values substituted into a remedy message. */
 interface Words {
   readonly other: string;
   /** The member whose certificate is not accepted, and the one that checks it. */
@@ -55,13 +55,13 @@ const passing: Remedies = {
   unreachable: ({ other, readdress }) =>
     phrase`check that the machine of ${other} is up, and that no firewall drops the packets. If the address is wrong, ${readdress}`,
   silent: ({ other }) =>
-    `check that the process of ${other} is not stopped or overloaded, and that no other program has its port`,
+    `check that the process of ${other} is not stopped or overloaded, and that no other program is using its port`,
   hungUp: ({ other, readdress }) =>
     phrase`if ${other} listens at https, its address must begin with https: ${readdress}. If a proxy is in between, check that ${other} runs`,
   tlsHungUp: ({ other }) =>
-    phrase`check that ${other} runs, that this is its peer port, and that its ${bareSetting('peer-trusted-ca-file')} has the authority of this member's certificate`,
+    phrase`check that ${other} runs, that this is its peer port, and that its ${bareSetting('peer-trusted-ca-file')} contains the CA of this member's certificate`,
   noPeer: () =>
-    phrase`add a new member by "${etcdctl} member add" before it starts. Stop one that does not belong here`,
+    phrase`add a new member with "${etcdctl} member add" before starting it. Stop the peer if it does not belong to this cluster`,
   removed: ({ holder }) => `stop ${holder}, because it is no longer a member`,
   twin: () => 'stop the second process with this name, or correct the address that leads to it',
 };
@@ -72,7 +72,7 @@ const peerTls = either({
 });
 
 const sameScheme = (): Text =>
-  phrase`use the same scheme, http or https, in ${setting('listen-peer-urls')} here and in the address that the caller has`;
+  phrase`use the same scheme, http or https, in ${setting('listen-peer-urls')} here and in the address that the peer dials`;
 
 const sameTls = (): Text =>
   phrase`compare ${either({ operator: 'the --peer- flags', programmer: 'the option tls' })}, ${setting('cipher-suites')}, ${setting('tls-min-version')} and ${setting('tls-max-version')} of both sides`;
@@ -87,32 +87,32 @@ const lasting: Remedies = {
   allowedHost: ({ holder, checker }) =>
     phrase`give ${holder} a certificate for a host in ${setting('peer-cert-allowed-hostname')} of ${checker}, or add its host there`,
   callerAddress: ({ holder, checker }) =>
-    phrase`give ${holder} a certificate for the address from which it calls, or start ${checker} with ${setting('peer-skip-client-san-verification', true)}`,
+    phrase`give ${holder} a certificate for the address from which it connects, or start ${checker} with ${setting('peer-skip-client-san-verification', true)}`,
   calledHost: ({ holder, readdress }) =>
     phrase`give ${holder} a certificate for this host, or ${readdress}`,
   expired: ({ holder, checker }) =>
-    phrase`renew ${setting('peer-cert-file')} of ${holder}. If it is valid, check its authority, and the clock of ${checker}`,
+    phrase`renew ${setting('peer-cert-file')} of ${holder}. If it is valid, check its CA certificate, and the clock of ${checker}`,
   notValidYet: ({ holder, checker }) =>
     phrase`check the clock of ${checker}, and the date from which ${setting('peer-cert-file')} of ${holder} is valid`,
   unacceptable: ({ holder }) =>
-    `issue the certificate of ${holder}, or the authority that the cause names, again without this fault`,
+    `reissue the certificate of ${holder}, or the CA certificate named in the cause, without this defect`,
   authority: ({ holder, checker }) =>
-    phrase`give ${holder} a certificate of the cluster's authority, or add its authority to ${setting('peer-trusted-ca-file')} of ${checker}`,
+    phrase`give ${holder} a certificate signed by the cluster's CA, or add its CA to ${setting('peer-trusted-ca-file')} of ${checker}`,
   purpose: ({ holder }) =>
     phrase`give ${holder} a ${bareSetting('peer-cert-file')} whose extended key usage has both serverAuth and clientAuth`,
   noCertificate: ({ holder }) => phrase`start ${holder} with ${peerTls}`,
   portLacksTls: ({ other, readdress }) =>
-    phrase`let ${other} listen at https. If it is meant to use http, ${readdress}`,
+    phrase`configure ${other} to listen on https. If it is meant to use http, ${readdress}`,
   callerHasTls: sameScheme,
   callerLacksTls: sameScheme,
   http: () =>
     phrase`send clients to ${setting('listen-client-urls')}. Members of etcd itself cannot join this cluster`,
   otherProtocol: ({ other, readdress }) =>
-    phrase`this is not the peer port of a member, but perhaps one for clients. Look up ${setting('listen-peer-urls')} of ${other}, and ${readdress}`,
+    phrase`this is not the peer port of a member, but may be a client port. Look up ${setting('listen-peer-urls')} of ${other}, and ${readdress}`,
   handshake: sameTls,
   distrusted: sameTls,
   otherRestore: () =>
-    'restore all members from the same file, with the same flags: copy the file that one has used to the others. Or correct the address if it leads to another cluster',
+    'restore all members from the same file, with the same flags: copy the file that one member used to the others. Or correct the address if it leads to another cluster',
   otherCluster: () =>
     phrase`correct the address if it leads to another cluster. Members of a new cluster need the same ${bareSetting('initial-cluster-token')}`,
   otherNode: ({ checker }) =>
@@ -130,7 +130,7 @@ const remedyIn = (remedies: Remedies, fault: Fault): Remedies[FaultCode] => {
 /** Whether the fault should be reported at once. */
 export const isLasting = (fault: Fault): boolean => remedyIn(lasting, fault) !== undefined;
 
-/** Whether a change of the members may cause it for a moment. */
+/** Whether the failure can occur briefly during a restart or a membership change. */
 export const isPassing = (fault: Fault): boolean => remedyIn(passing, fault) !== undefined;
 
 const remedyFor = (fault: Fault, words: Words): Text | null =>
@@ -175,7 +175,7 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
   if (toldUrl !== null && dialled(toldUrl) !== dialled(url)) {
     return {
       ...problem,
-      cause: `${problem.cause}. It calls this member, and says that it is at ${toldUrl}`,
+      cause: `${problem.cause}. It connects to this member, and advertises ${toldUrl}`,
       remedy: phrase`if it has moved, ${update(toldUrl)}. If that is a copy, stop it`,
     };
   }
@@ -184,15 +184,16 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
   return { ...problem, remedy: remedy ?? `check the network, and read the log of ${name}` };
 }
 
-/** For a caller that is not known to be a member. */
+/** Describes a rejected inbound connection from an unknown peer. */
 export function callerProblem(fault: Fault): Problem {
-  const [other, checker] = ['the caller', 'this member'];
+  const [other, checker] = ['the peer', 'this member'];
   const words = { other, holder: other, checker, readdress: 'correct its address' };
   return {
-    what: 'a caller at the peer port is refused',
+    what: 'a connection to the peer port was rejected',
     inEtcd: 'rejected connection on peer endpoint',
     cause: fault.reason,
     remedy:
-      remedyFor(fault, words) ?? 'find the program that calls: only members may use this port',
+      remedyFor(fault, words) ??
+      'find the program that is connecting: only members may use this port',
   };
 }

@@ -1,4 +1,4 @@
-/** Reports each member with which this one is not connected in both directions, and callers that it refuses. */
+/** Reports peers that are not connected in both directions, and rejected inbound connections. */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from '../log/problems.ts';
@@ -16,17 +16,17 @@ export interface LinkWatchOptions {
   readonly idOf: (node: string) => bigint | null;
 }
 
-/** Members may start one after the other, or start again, within this time without a warning. In milliseconds. */
+/** How long a link may be down without a warning, which allows for staggered starts and restarts. In milliseconds. */
 export const patienceMs = 10_000;
 
-/** The same for a failure that needs a person. After a renewal, the next attempt comes within this time. */
+/** The grace period for failures that need an operator. It allows for one reconnect after a certificate renewal. */
 const shortPatienceMs = 3000;
 
 /** This member's connection to another one. */
 export interface LinkState {
   readonly node: string;
   readonly isUp: boolean;
-  /** How often it has broken or could not be made. */
+  /** How many times the connection has dropped or failed to open. */
   readonly failures: number;
 }
 
@@ -34,15 +34,15 @@ class Link {
   failures = 0;
   /** Why the connection to the member fails; null while it works. */
   outgoing: Failure | null = { kind: 'unreachable', reason: 'it has not answered yet' };
-  /** A refusal on the connection to the member, until that has ended. */
+  /** A rejection on the outbound connection, kept until that connection closes. */
   verdict: Failure | null = null;
   /** Set while the member is connected to this one, with the address that it has reported. */
   call: { readonly url: string | null } | null = null;
-  /** The last refusal of a caller with its name. */
+  /** The last rejected inbound connection that claimed this peer's name. */
   refusal: { readonly failure: Failure; readonly atMs: number } | null = null;
-  /** Since when a direction has failed; null while both work. */
+  /** When the link started failing in either direction; null while both directions work. */
   sinceMs: number | null = null;
-  /** The key of its problem, while it has one. */
+  /** The key of the open problem for this link, if any. */
   key: string | null = null;
 
   /** Null if both directions work. */
@@ -50,7 +50,10 @@ class Link {
     const { outgoing, call, refusal } = this;
     if (outgoing !== null || call !== null) return outgoing;
     if (refusal !== null && nowMs - refusal.atMs < patienceMs) return refusal.failure;
-    return { kind: 'oneWay', reason: 'this member reaches it, but it does not call back' };
+    return {
+      kind: 'oneWay',
+      reason: 'the outbound connection works, but there is no inbound connection',
+    };
   }
 }
 
@@ -68,7 +71,7 @@ export class LinkWatch {
     return this.#links.get(node)?.outgoing === null;
   }
 
-  /** Whether the member's host answers that nothing listens at its port. */
+  /** Whether connections to the peer are refused because nothing listens on its port. */
   isStopped(node: string): boolean {
     const failure = this.#links.get(node)?.outgoing ?? null;
     return failure !== null && codeOf(failure) === 'portClosed';
@@ -84,7 +87,7 @@ export class LinkWatch {
     this.#linkOf(node).outgoing = null;
   }
 
-  /** One side has refused the other on the connection to this member, which ends next. */
+  /** Records that either side rejected the outbound connection to `node`, which is about to close. */
   noteVerdict(node: string, verdict: Failure): void {
     this.#linkOf(node).verdict = verdict;
   }
@@ -107,7 +110,8 @@ export class LinkWatch {
   }
 
   /**
-   * A caller was refused. Any caller can claim a name, so the refusal is only used to explain why a member is missing.
+   * Records a rejected inbound connection. The claimed name is unauthenticated, so it is only used to explain why a
+   * member is not connected.
    */
   noteCaller(caller: { readonly host: string; readonly name: string | null }, fault: Fault): void {
     const { clock, problems, peers, nameOf } = this.#options;
@@ -159,7 +163,7 @@ export class LinkWatch {
     problems.set(key, linkProblem(failure, other, hasTls));
   }
 
-  /** A member may get another name while it has a problem. */
+  /** Closes the link's previous problem if its key changes, as it does when the member is renamed. */
   #setKey(link: Link, key: string | null): void {
     if (link.key !== null && link.key !== key) this.#options.problems.set(link.key, null);
     link.key = key;

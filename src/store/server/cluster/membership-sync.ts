@@ -1,4 +1,4 @@
-/** Changes the voters and learners of Raft until they are the members that clients want. */
+/** Reconciles the Raft configuration with the roster, which is the member list that clients have requested. */
 
 import { bindingOf, type ClusterRecord, type Guard } from '../../../identity/index.ts';
 import { asNodeId, type Membership, type RaftStatus } from '../../../raft/index.ts';
@@ -6,7 +6,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 
-/** How often the leader compares the two, in milliseconds. */
+/** How often the leader compares the Raft configuration with the roster, in milliseconds. */
 const lookMs = 200;
 
 export interface Wanted {

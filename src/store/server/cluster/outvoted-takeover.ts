@@ -1,13 +1,14 @@
 /**
- * The voters of an etcd may have stopped at different entries. Only those with the same log found the new cluster, and
- * if they are a majority, that log has every acknowledged write. Another voter then drops its state, and joins them.
+ * The voters of an etcd cluster may have stopped at different log entries. Only voters with identical logs bootstrap
+ * the new cluster together. If they are a majority, their log contains every acknowledged write. A voter with a
+ * different log is outvoted: it discards its state and joins them.
  */
 
 import { type Bootstrap, statedAddresses } from './bootstrap.ts';
 import type { Answer } from './introduction.ts';
 
 /**
- * For a member that belongs to no cluster yet.
+ * Checks whether a member that belongs to no cluster yet has been outvoted.
  *
  * @returns the bootstrap with which it joins the cluster of the others, or null if it must keep its state
  */

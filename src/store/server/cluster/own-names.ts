@@ -1,4 +1,7 @@
-/** Waits for the host names at which a member listens. A pod's name resolves late, and first to its previous address. */
+/**
+ * Waits until the host names in the listen URLs resolve. A Kubernetes pod's name resolves late, and at first to its old
+ * address.
+ */
 
 import { createServer, isIP } from 'node:net';
 import { messageOf } from '../../../common/message-of.ts';
@@ -13,7 +16,7 @@ import { wait } from '../pauses.ts';
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 1000;
 
-/** The errors of a name that is unknown, or leads to another machine. */
+/** The error codes for a name that does not resolve, or resolves to another machine. */
 const lateCodes: readonly unknown[] = ['ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'];
 
 /** Whether a URL depends on DNS or /etc/hosts. */
@@ -22,7 +25,7 @@ export function hasHostName(url: string): boolean {
   return path === undefined && host !== 'localhost' && isIP(host) === 0;
 }
 
-/** Resolves when each name in the listen addresses leads to this machine. */
+/** Resolves when each name in the listen addresses resolves to this machine. */
 export async function awaitOwnNames(
   flags: MemberFlags,
   clock: Clock,

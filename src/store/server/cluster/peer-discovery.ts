@@ -1,7 +1,7 @@
 /**
  * Finds members that are not at their stored addresses, and the cluster of a member that has lost its data.
  *
- * It only suggests addresses to dial. The guard verifies the node that answers.
+ * This module only suggests addresses to dial. The identity guard verifies the node that responds.
  */
 
 import { bindingOf, type Guard } from '../../../identity/index.ts';
@@ -32,10 +32,10 @@ export interface PeerDiscoveryOptions {
 /** The minimum time between two rounds of queries, in milliseconds. */
 const pauseMs = 2000;
 
-/** How long to call one address of a member before its other one is tried, in milliseconds. */
+/** How long to dial one of a member's two addresses before switching to the other, in milliseconds. */
 const attemptMs = 6000;
 
-/** The most unknown callers that are asked in one round. */
+/** The maximum number of unknown peers to query in one round. */
 const maxCallers = 8;
 
 export class PeerDiscovery {
@@ -53,7 +53,7 @@ export class PeerDiscovery {
     this.#options = options;
   }
 
-  /** A member says that it is at this address. */
+  /** Records the address that a member advertises. */
   noteSighting(node: string, url: string): void {
     const { clock, guard, addressBook, log } = this.#options;
     // Without a cluster identity, the guard cannot verify the node at that address.
@@ -64,7 +64,7 @@ export class PeerDiscovery {
     if (this.#mayFollow(node, stored)) log('info', 'a member is at another address', { node, url });
   }
 
-  /** A caller was refused. It may be a member that was added while this one was away. */
+  /** Records a rejected inbound connection. It may come from a member that was added while this member was offline. */
   noteCaller(url: string | null): void {
     if (url !== null && this.#callers.size < maxCallers) this.#callers.add(url);
     this.#isNewsWanted = true;
@@ -97,7 +97,10 @@ export class PeerDiscovery {
     return `${stored} ${bindingOf(this.#options.guard.cluster, node)?.generation}`;
   }
 
-  /** Whether to try a reported address. In a working cluster, a copy must not replace a member that is briefly down. */
+  /**
+   * Whether to try an advertised address. While there is a leader, a process running on a copied directory must not
+   * displace a member that is briefly down.
+   */
   #mayFollow(node: string, stored: string): boolean {
     return !this.#options.hasLeader() || this.#answered.get(node) !== this.#keyOf(node, stored);
   }
@@ -139,7 +142,7 @@ export class PeerDiscovery {
     const found = ownAmong(answers, flags);
     const self = found && selfIn(found, flags);
     if (!found?.identity || !self || !isDispensable()) return;
-    // If this member has a cluster, it founded that alone before the others reached it.
+    // If this member already has a cluster, it bootstrapped a single-member one before its peers reached it.
     if (guard.cluster === null ? found.isNewest : self.hasStarted) startOver(found.url);
   }
 }

@@ -1,4 +1,4 @@
-/** A member's connections with the others: where they are, who they are, and which version they run. */
+/** Manages a member's peer connections, and tracks the peers' addresses, identities and versions. */
 
 import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
@@ -48,9 +48,9 @@ export interface PeersOptions {
   readonly checkFiles: () => Promise<void>;
   /** Stops this member after its removal from the cluster. */
   readonly leave: () => void;
-  /** Stops this member because it must not take part. */
+  /** Stops this member because it must not participate in the cluster. */
   readonly fail: (error: Error) => void;
-  /** Stops this member, deletes its data, and bootstraps again, also asking at this address, or as `next` says. */
+  /** Stops this member, deletes its data and bootstraps again: from `next` if given, otherwise also querying `url`. */
   readonly startOver: (url: string | null, next?: Bootstrap) => void;
 }
 
@@ -58,8 +58,8 @@ export interface PeersOptions {
 const lookMs = 250;
 
 /**
- * How long a member without a leader waits for one before it answers from local state, in milliseconds. A new member must
- * get that answer before it gives up: see `answerMs` in introduction.ts.
+ * How long a member without a leader waits for one before it responds from local state, in milliseconds. This must be
+ * shorter than a new member's timeout: see `answerMs` in introduction.ts.
  */
 const introductionMs = 1000;
 
@@ -164,8 +164,8 @@ export class Peers {
   }
 
   /**
-   * Not null if a comparison has found that this member's keys differ, and the renewal after a healing would end that
-   * alarm.
+   * Reports corruption if a hash check found that this member's keys differ, provided that the renewal command sent
+   * after a self-repair would clear that alarm. Otherwise null.
    */
   otherKeys(): FileDamage | null {
     const member = this.#member;
@@ -178,7 +178,7 @@ export class Peers {
     };
   }
 
-  /** Uses other certificates for new links, and for requests for an introduction. */
+  /** Switches to new certificates for future connections and introduction requests. */
   renewTls(tls: Certificates): void {
     this.network.renewTls(tls);
     this.#tls = tls;
@@ -193,7 +193,7 @@ export class Peers {
     if (peerTls?.cert !== undefined && plain.length > 0) {
       problems.set('peer-tls', {
         what: 'members connect without certificates at an http address',
-        cause: `this member has a peer certificate, but everyone can connect at ${plain.join()}`,
+        cause: `this member has a peer certificate, but anyone can connect at ${plain.join()}`,
         remedy:
           'when all members have certificates, move this one to https: see docs/store/security.md',
       });
@@ -298,7 +298,7 @@ export class Peers {
     });
   }
 
-  /** Whether this member has never taken part, or has always been alone and holds no client data. */
+  /** Whether this member has never participated in Raft, or has always been alone and holds no client data. */
   #isDispensable(): boolean {
     const { bootstrap, machine } = this.#options;
     const { keys, leases, access, roster } = machine;

@@ -1,4 +1,4 @@
-/** The identity and the peer connections of a member that is too damaged to run. */
+/** Builds the identity and peer connections with which a member that is too corrupt to run sends its repair request. */
 
 import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
@@ -23,10 +23,10 @@ export interface PetitionerOptions {
   readonly wrapNetwork?: (network: Network) => Network;
 }
 
-/** Limits the number of peers, because a caller can claim any name. */
+/** Limits the number of peers, because an inbound connection can claim any name. */
 const maxPeers = 64;
 
-/** @param urls gets the URL of each member, also of those that call later */
+/** @param urls is filled with the URL of each member, including members that connect later */
 export async function petitionerOf(
   options: PetitionerOptions,
   urls: Map<string, string>,
@@ -77,7 +77,7 @@ async function networkOf(
     listen: listened(flags.listenPeerUrls),
     about: new Levels(version, () => 0, flags.advertisePeerUrls[0]).about,
     ...(tls && { tls }),
-    // The damaged files may be those that had the addresses.
+    // Learn addresses from inbound connections, because the files that stored them may be corrupt.
     admit: (peer, about) => {
       const url = urlIn(about);
       if (url === null || peer === node || urls.has(peer) || urls.size >= maxPeers) return;

@@ -1,8 +1,9 @@
 /**
  * Moves leadership to the member that `--preferred-leader` names.
  *
- * The preferred member asks the leader for a transfer. The core's priorities are fixed, and only look at the log: they
- * would also return leadership to a member that is drained, still applies its log, or has just handed it over.
+ * The preferred member asks the leader for a transfer. The Raft core's election priorities are not used, because they
+ * are static and consider only the log: they would return leadership to a member that is drained, is still applying its
+ * log, or has just transferred leadership away.
  */
 
 import { bareSetting, etcdctl, phrase, setting } from '../../../common/phrase.ts';
@@ -28,7 +29,10 @@ export interface PreferredLeaderOptions {
 
 const lookMs = 500;
 
-/** How long the member must keep up before it asks, in milliseconds. Each request doubles it, so nothing flaps. */
+/**
+ * How long the member must keep up with the log before it requests leadership, in milliseconds. Doubles with each
+ * request to prevent flapping.
+ */
 const steadyMs = { least: 2000, most: 300_000 } as const;
 
 /** After leading for this long, the member returns to the shortest wait. In milliseconds. */
@@ -65,7 +69,7 @@ export class PreferredLeader {
     return name === preferredLeader;
   }
 
-  /** This member never asks again. */
+  /** Permanently stops requesting leadership. */
   withdraw(): void {
     this.#wish = 'withdrawn';
   }
@@ -79,7 +83,7 @@ export class PreferredLeader {
     });
   }
 
-  /** Another member asks for leadership. This member grants it also if it has no preference itself. */
+  /** Handles a peer's request for leadership. It is granted even if this member has no `--preferred-leader`. */
   receive(from: string): void {
     const { member, log, problems } = this.#options;
     if (member.replica.status().role !== 'leader') return;
@@ -92,7 +96,7 @@ export class PreferredLeader {
         remedy: phrase`give all members the same ${bareSetting('preferred-leader')}`,
       });
     }
-    log('info', 'leadership is handed over to the preferred leader', { peer });
+    log('info', 'transferring leadership to the preferred leader', { peer });
     void member.replica.transferLeadership(asNodeId(from));
   }
 

@@ -22,7 +22,7 @@ export interface PublishOptions {
   readonly onReady: () => void;
 }
 
-/** Tries until it succeeds, or the member has ended. */
+/** Retries until publishing succeeds or the member stops. */
 export function publish(options: PublishOptions): void {
   const { member, flags, clock, log, hasEnded, whenReady, onReady } = options;
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
@@ -62,8 +62,8 @@ export interface KeepPublishedOptions
 const lookMs = 250;
 
 /**
- * Publishes a renewal when this member has rejoined with a new data directory, or when its flags have another address
- * than at its last start. So a start with unchanged flags does not undo `member update`.
+ * Proposes a renewal command when this member has rejoined with a new data directory, or when its advertised address
+ * has changed since its last start. A restart with unchanged flags therefore does not undo `member update`.
  */
 export function keepPublished(options: KeepPublishedOptions): Cancel {
   const { member, flags, clock, log, guard, addressBook } = options;
@@ -77,7 +77,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const listed = machine.roster.get(node)?.peerURLs;
     const mayTell = member.hasCaughtUp && member.supports(commandKinds.renewal);
     if (isBusy || !mayTell || listed === undefined || isSame(published, now)) return;
-    // Under earlier versions, the list of members need not say whether an address has TLS.
+    // A member list written by an older version may not record whether an address uses TLS.
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
@@ -99,7 +99,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
       () => {
         isBusy = false;
         addressBook.notePublished(now);
-        if (isMoved) log('info', 'the others know the new address of this member', { peerURLs });
+        if (isMoved) log('info', 'published the new address of this member', { peerURLs });
         if (isReplaced) log('info', 'this member has replaced its previous incarnation');
       },
     );

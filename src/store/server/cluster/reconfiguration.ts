@@ -6,11 +6,11 @@
 import { majority } from '../../../raft/index.ts';
 import { apiError } from '../../api/errors.ts';
 
-/** A voter, as the member that was asked sees it. */
+/** A voter, as seen by the member that received the request. */
 export interface Voter {
   readonly node: string;
   readonly hasStarted: boolean;
-  /** For how long the two have been connected, in milliseconds; null if they are not. */
+  /** How long the voter has been connected, in milliseconds; null if it is disconnected. */
   readonly connectedMs: number | null;
 }
 

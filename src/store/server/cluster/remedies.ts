@@ -23,19 +23,19 @@ export interface Obstacle extends Pick<Problem, 'cause' | 'remedy'> {
 export const noAnswer: Obstacle = {
   code: 'NO_MAJORITY',
   cause: phrase`no member of ${setting('initial-cluster')} answers`,
-  remedy: 'start this one when the others run, and can be reached',
+  remedy: 'start this member when the others are running and reachable',
 };
 
 export const noMajority: Obstacle = {
   code: 'NO_MAJORITY',
   cause: 'the members have no leader',
-  remedy: 'start this one when a majority of them runs',
+  remedy: 'start this member when a majority of them is running',
 };
 
 export const notAdded = (flags: MemberFlags): Obstacle => ({
   code: 'MEMBER_NOT_ADDED',
   cause: `the cluster has no member at ${flags.advertisePeerUrls.join()}`,
-  remedy: phrase`add it by "${add(flags)}"`,
+  remedy: phrase`add it with "${add(flags)}"`,
 });
 
 /** @param causes why each address has not answered */
@@ -54,9 +54,9 @@ export const wasRemoved = (flags: MemberFlags): Error =>
   });
 
 export const replacement = (flags: MemberFlags): Text =>
-  phrase`remove ${flags.name} by "${etcdctl} member remove ID"; ${addAgain(flags)}`;
+  phrase`remove ${flags.name} with "${etcdctl} member remove ID"; ${addAgain(flags)}`;
 
-/** For a member that has lost its votes or log entries. */
+/** The error for a member that has lost its vote or log entries. */
 export const lostData = (cause: string, flags: MemberFlags): Error =>
   new PhrasedError(
     joined([

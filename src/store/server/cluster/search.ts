@@ -22,7 +22,7 @@ export class Search {
   readonly #problems: Problems;
   readonly #sinceMs: number;
   #untilMs: number;
-  /** The addresses that have not answered the last question. */
+  /** The addresses that did not respond to the last query. */
   readonly #failures = new Map<string, NoAnswer>();
 
   constructor(flags: MemberFlags, clock: Clock, problems: Problems) {
@@ -33,7 +33,7 @@ export class Search {
     this.#untilMs = this.#sinceMs + searchMs;
   }
 
-  /** Whether to give up. A member that rejoins never does, because nobody may be there to start it again. */
+  /** Whether to give up. A rejoining member never gives up, because it may be running unattended. */
   get isOver(): boolean {
     return !this.#flags.isRejoining && this.#clock.now() > this.#untilMs;
   }
@@ -52,7 +52,7 @@ export class Search {
     else if (this.#failures.delete(url)) this.#problems.set(`peer:${url}`, null);
   };
 
-  /** Called after each round of questions that has not found the cluster. */
+  /** Called after each round of queries that has not found the cluster. */
   noteObstacle({ cause, remedy }: Obstacle): void {
     const isLate = this.#clock.now() - this.#sinceMs >= patienceMs;
     for (const [url, failure] of this.#failures) {

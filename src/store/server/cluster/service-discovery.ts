@@ -1,6 +1,6 @@
 /**
- * etcd's v3 discovery. The operator puts the size of the cluster into another store, each member registers there, and
- * the first ones are the cluster.
+ * etcd's v3 discovery. The operator writes the cluster size N to another store, each member registers there, and the
+ * first N to register form the cluster.
  */
 
 import { createHash } from 'node:crypto';
@@ -78,7 +78,7 @@ async function register(
     throw new Error(`the discovery service needs the number of members in ${registry}_config/size`);
   }
   const prefix = `${registry}members/`;
-  // A member that starts again finds its own key.
+  // The key is deterministic, so that a restarted member does not register twice.
   const key =
     prefix +
     createHash('sha1')

@@ -1,4 +1,4 @@
-/** Changes of real members while one of them is down, and of their TLS. */
+/** Membership changes while one member is down, and enabling peer TLS, with real members. */
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const names = async (port: number | undefined): Promise<string> =>
     .sort()
     .join(' ');
 
-test('the removal of a healthy member is refused while another is dead, and never happens', async () => {
+test('removing a healthy member while another is dead is rejected, and never takes effect', async () => {
   const members = await Members.start(3);
   const [port] = members.ports;
   const [healthy, dead] = [await headerAt(members.ports[1]), await headerAt(members.ports[2])];
@@ -33,12 +33,12 @@ test('the removal of a healthy member is refused while another is dead, and neve
   assert.equal(await names(port), 'n0 n1');
 });
 
-test('without the check, such a removal has an unknown outcome, and is shown until it is done', async () => {
+test('with --strict-reconfig-check=false, a removal that lacks a quorum has an unknown outcome and is listed as pending', async () => {
   const members = await Members.start(3, ['--strict-reconfig-check=false']);
   const [port] = members.ports;
   const id = BigInt((await headerAt(members.ports[1])).member_id).toString(16);
-  // A leader that has heard the dead member lately would begin the change, and lose its majority.
-  // After a restart of the others, no leader has heard it.
+  // A leader that recently heard from the dead member would start the change and lose its quorum. Restarting the others
+  // rules that out.
   for (const at of [2, 1, 0]) await members.kill(at);
   await Promise.all([members.restart(0), members.restart(1)]);
   await put(port, 'x');
@@ -56,7 +56,7 @@ test('without the check, such a removal has an unknown outcome, and is shown unt
   assert.equal(await names(port), 'n0 n2');
 });
 
-test('members turn on TLS between them one after the other', async () => {
+test('peer TLS can be enabled by a rolling restart', async () => {
   const members = await Members.start(3);
   const [key, cert] = ['key', 'cert'].map((name) => join(members.directory, name)) as [
     string,

@@ -69,7 +69,7 @@ test('a store grows from one member to three, and loses no write on the way', as
   }
 });
 
-test('a member comes back although one leads that was added while it was away', async () => {
+test('a restarted member catches up from a leader that was added while it was down', async () => {
   const members = await Members.start(3, ['--strict-reconfig-check=false']);
   await members.kill(2);
   await members.add();
@@ -85,7 +85,7 @@ test('a member comes back although one leads that was added while it was away', 
   while ((await post(ports[2], 'kv/put', put('back'))).status !== 200);
 });
 
-test('a member is added as what was asked for', async () => {
+test('MemberAdd reports the requested role, and rejects invalid peer URLs', async () => {
   const { ports } = await Members.start(1);
   const [first = 0, second = 0] = await freePorts(2);
   const add = (isLearner: boolean, place: number | string) =>
@@ -122,7 +122,7 @@ test('the last member cannot be removed', async () => {
   assert.equal(((await list()).body['members'] as MemberMessage[]).length, 1);
 });
 
-test('two members that are removed at once do not leave a store without any', () => {
+test('concurrent removals of the last two members do not leave the cluster empty', () => {
   const roster = new Roster();
   for (const node of ['a', 'b']) roster.publish({ node, name: node, clientURLs: ['http://c:1'] });
   roster.change({ kind: 'add', node: 'c', peerURLs: ['http://c:2'], isLearner: false });
@@ -147,12 +147,12 @@ test('a member without its data is refused, and replaced by a new one', async ()
   await members.restart(0);
 });
 
-test('a member without its own data is refused, even if the others have no majority without it', async () => {
+test('a member without its own data is rejected, even if the others lack a quorum without it', async () => {
   const members = await Members.start(3);
   await members.kill(1);
   await members.kill(2);
   rmSync(members.dataOf(2), { recursive: true });
-  // If n0 has not applied the publication of n2 yet, the identity of the cluster refuses it.
+  // If n0 has not yet applied n2's publish command, the identity check rejects n2 instead.
   assert.match(await members.refusal(2), /n2 has been a member of (this|the) cluster/);
   const isData = (path: string): boolean => !path.includes('lock-');
   cpSync(members.dataOf(1), members.dataOf(2), { recursive: true, filter: isData });
@@ -161,7 +161,7 @@ test('a member without its own data is refused, even if the others have no major
   assert.match(await members.refusal(2), /members.json is damaged.*--rejoin/);
 });
 
-test('a removed leader hands over, ends, and does not come back', async () => {
+test('a removed leader transfers leadership, exits, and cannot restart', async () => {
   const members = await Members.start(3);
   const { body } = await post(members.ports[0], 'maintenance/status', {});
   const all = await list(members.ports[0]);
@@ -173,7 +173,7 @@ test('a removed leader hands over, ends, and does not come back', async () => {
   assert.match(await members.refusal(leader), /was removed from the cluster: to add it again/);
 });
 
-test('a drained member leads no more, serves nobody, and still has its vote', async () => {
+test('a drained member gives up leadership and serves no clients, but still votes', async () => {
   const members = await Members.start(3);
   const { body } = await post(members.ports[0], 'maintenance/status', {});
   const all = await list(members.ports[0]);
@@ -192,7 +192,7 @@ test('a drained member leads no more, serves nobody, and still has its vote', as
   });
 });
 
-test('a new voter counts only when it answers', () => {
+test('a new member is promoted to voter only once it responds', () => {
   const roster = new Roster();
   const [a, b] = ['a', 'b'].map(asNodeId) as [
     ReturnType<typeof asNodeId>,
@@ -212,7 +212,7 @@ test('a new voter counts only when it answers', () => {
   assert.deepEqual(nextMembers(answering, roster), { voters: ['a', 'b'], learners: [] });
 });
 
-test('a member is removed only if a majority of the others answers', () => {
+test('a member is removed only if a majority of the remaining voters responds', () => {
   const roster = new Roster();
   roster.change({ kind: 'remove', node: 'c' });
   const [a, b, c] = ['a', 'b', 'c'].map(asNodeId);
@@ -231,7 +231,7 @@ test('a member is removed only if a majority of the others answers', () => {
   assert.deepEqual(nextMembers(status(1), roster)?.voters, ['a', 'b']);
 });
 
-test('a removed member ends when the others can do without it, even if it was away', async (t) => {
+test('a removed member exits once its removal is committed, even if it was offline at the time', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'raftwright-removed-'));
   t.after(() => rmSync(dataDir, { recursive: true }));
   const clock = new VirtualClock();
@@ -284,7 +284,7 @@ test('a removed member ends when the others can do without it, even if it was aw
   assert.deepEqual(ended.sort(), ['away', 'present']);
 });
 
-test('members are listed from the start, and until their vote counts no more', () => {
+test('the member list includes initial members before they start, and removed voters until the removal commits', () => {
   const before = new Roster();
   const peerURLs = ['http://c:1'];
   before.change({ kind: 'add', node: 'c', peerURLs, isLearner: false });

@@ -74,7 +74,7 @@ class Site {
   }
 
   async healed(): Promise<void> {
-    await this.logged(/has set its damaged files aside/);
+    await this.logged(/quarantined its damaged files/);
     await this.logged(/has replaced its previous incarnation/);
     await until(() => this.isReady());
   }
@@ -106,7 +106,7 @@ const alarmsAt = async ({ port }: Site): Promise<string[]> => {
 
 const rejoin = { flags: ['--rejoin'] };
 
-test('a damaged leader hands over, is not ready, and heals after the restart that it advises', async (t) => {
+test('a corrupt leader transfers leadership, is not ready, and heals after a restart with --rejoin', async (t) => {
   const [a, b, c] = await threeSites(t);
   await Promise.all([a, b, c].map((site) => site.start({ flags: ['--preferred-leader=n0'] })));
   await put(a.port, 'kept');
@@ -126,14 +126,14 @@ test('a damaged leader hands over, is not ready, and heals after the restart tha
   assert.deepEqual([await keysAt(a.port), await alarmsAt(b)], [['kept'], []]);
 });
 
-test('a request to rejoin reveals unknown damage, so no files move until the operator acts', async (t) => {
+test('when a repair request uncovers corruption on a peer, no files are quarantined until the operator acts', async (t) => {
   const [a, b, c] = await threeSites(t);
   const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
   await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
   await put(a.port, 'kept');
   b.damage();
   a.damage();
-  await a.logged(/waits for the consent.*n1 is damaged too/);
+  await a.logged(/to approve its repair.*n1 is damaged too/);
   assert.deepEqual([a.healings, b.healings], [0, 0]);
   await put(c.port, 'later');
 
@@ -146,7 +146,7 @@ test('a request to rejoin reveals unknown damage, so no files move until the ope
   for (const { port } of [a, b, c]) assert.deepEqual(await keysAt(port), ['kept', 'later']);
 });
 
-test('a member whose keys differ heals itself once, also beside the files of etcd', async (t) => {
+test("a member whose keys diverge heals itself once, even if its directory also holds etcd's files", async (t) => {
   const [a, b, c] = await threeSites(t);
   let isFaulty = true;
   /** Changes a key in memory, before a checksum covers it. */
@@ -175,7 +175,7 @@ test('a member whose keys differ heals itself once, also beside the files of etc
   assert.ok(fs.existsSync(join(c.directory, 'member', 'snap')));
 });
 
-test('damage on all members takes none out of service, and its report ends when it is gone', async (t) => {
+test('corruption on all members takes none out of service, and the warning clears when it is fixed', async (t) => {
   const sites = await threeSites(t);
   const [a, b, c] = sites;
   await Promise.all(sites.map((site) => site.start()));

@@ -1,4 +1,4 @@
-/** Members that the flags do not name. */
+/** Member discovery through DNS and through a discovery service. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -37,7 +37,7 @@ function names(records: { [name: string]: string[] }, settings = ''): Names {
 
 const dns = { kind: 'dns', domain: 'x', suffix: '' } as const;
 
-test('all members find the same nodes in DNS, also those whose hosts do not resolve yet', async () => {
+test('DNS discovery gives all members the same list, including hosts that do not resolve yet', async () => {
   const records = names({ '_etcd-server._tcp.x': ['late', 'a'], '_etcd-server-ssl._tcp.x': ['B'] });
   const nodes = { 'a:1': ['http://a:1'], 'b:1': ['https://B:1'], 'late:1': ['http://late:1'] };
   const selves = { 'http://10.0.0.1:1': 'a:1', 'https://b:1': 'b:1', 'http://late:1': 'late:1' };
@@ -47,7 +47,7 @@ test('all members find the same nodes in DNS, also those whose hosts do not reso
   }
 });
 
-test('a domain is completed by the search list, and a service by its name', async () => {
+test('DNS discovery applies the resolv.conf search list and --discovery-srv-name', async () => {
   const records = { '_etcd-server-y._tcp.x.svc': ['a'], '_etcd-server-y._tcp.x': ['a', 'b'] };
   const { discovery } = parse('--discovery-srv=x', '--discovery-srv-name=y');
   assert.ok(discovery?.kind === 'dns');
@@ -57,7 +57,7 @@ test('a domain is completed by the search list, and a service by its name', asyn
   assert.equal(await count('search ns.svc svc\n'), 2);
 });
 
-test('a member founds nothing unless exactly one record is its own', async () => {
+test('DNS discovery fails unless exactly one SRV record matches this member', async () => {
   const find = (url: string, hosts: string[]) =>
     membersInDns(dns, [url], names({ '_etcd-server._tcp.x': hosts }));
   await assert.rejects(find('http://a:1', []), /finds no members in x: no _etcd-server-ssl/);
@@ -66,7 +66,7 @@ test('a member founds nothing unless exactly one record is its own', async () =>
   await assert.rejects(find('http://10.0.0.1:1', ['a', 'alias']), /more than one of them/);
 });
 
-test('a member from DNS has the node id that the others give it', async () => {
+test('a member discovered through DNS uses the node ID that its peers derive for it', async () => {
   const flags = {
     ...parse('--name=n1'),
     founder: 'a:1',
@@ -76,7 +76,7 @@ test('a member from DNS has the node id that the others give it', async () => {
   assert.deepEqual([node, first], ['a:1', ['a:1']]);
 });
 
-test('empty flags and the options of discovery ask for nothing, and two ways are refused', () => {
+test('empty or auxiliary discovery flags do not enable discovery, and two bootstrap methods are rejected', () => {
   const idle = ['discovery=', 'discovery-srv=', 'discovery-fallback=proxy', 'discovery-user=u'];
   assert.equal(parse(...idle.map((flag) => `--${flag}`)).discovery, null);
   const srv = '--discovery-srv=x';
@@ -86,7 +86,7 @@ test('empty flags and the options of discovery ask for nothing, and two ways are
   assert.throws(() => parse('--discovery-endpoints=h:1'), /needs --discovery-token/);
 });
 
-test('a configuration file says how to reach the service', () => {
+test('a configuration file can set the connection options of the discovery service', () => {
   const file = join(empty, 'etcd.json');
   const client = {
     endpoints: ['h:1'],
@@ -99,12 +99,12 @@ test('a configuration file says how to reach the service', () => {
   assert.deepEqual([discovery.files.ca, discovery.auth], ['ca', { name: 'u', password: 'p' }]);
 });
 
-test('a restore needs the members by name', async () => {
+test('restore rejects discovery, and requires an explicit member list', async () => {
   const options = { source: empty, skipHashCheck: false, bumpRevision: 0, onProgress: () => {} };
   await assert.rejects(restore(options, parse('--discovery-srv=x')), /cannot use discovery/);
 });
 
-test('flags that cannot found a cluster do no harm once there is data', async () => {
+test('unusable bootstrap flags are ignored once the member has data', async () => {
   const v2 = '--discovery=http://127.0.0.1:1/token';
   await assert.rejects(discover(v2), /needs the v2 API/);
   writeFileSync(join(empty, 'members.json'), '{}');
@@ -118,7 +118,7 @@ test('flags that cannot found a cluster do no harm once there is data', async ()
   );
 });
 
-test('the first members that register at a service are the cluster', async () => {
+test('the first members to register with the discovery service form the cluster', async () => {
   const { endpoints } = await Members.start(1);
   const register = (token: string, name: string, port: number) =>
     discover(

@@ -1,5 +1,6 @@
 /**
- * Founding, changes of members and moves of the leader on high-latency, low-bandwidth and lossy links, on virtual time.
+ * Bootstrap, membership changes and leadership transfers on high-latency, low-bandwidth and lossy links, in virtual
+ * time.
  */
 
 import assert from 'node:assert/strict';
@@ -21,7 +22,7 @@ const isVoter = (at: Machine, node: string): boolean =>
 
 for (const size of [3, 5]) {
   for (const flags of [[], timerFlags]) {
-    test(`${size} members on bad links add and remove one, with the flags [${flags}]`, async () => {
+    test(`a cluster of ${size} on slow, lossy links adds and removes a member, with flags [${flags}]`, async () => {
       const cluster = await FarCluster.found({ size, flags, linkOf: badLink });
       await cluster.pass(6000);
       const [, follower] = cluster.byRole;
@@ -42,7 +43,7 @@ for (const size of [3, 5]) {
       assert.ok(!isVoter(follower, node));
     });
 
-    test(`${size} members on bad links move, stop and replace a leader, with the flags [${flags}]`, async () => {
+    test(`a cluster of ${size} on slow, lossy links transfers, stops and replaces its leader, with flags [${flags}]`, async () => {
       const cluster = await FarCluster.found({
         size,
         flags: [...flags, '--rejoin'],
@@ -63,7 +64,7 @@ for (const size of [3, 5]) {
   }
 }
 
-test('a member with a long catch-up proposes its name once, and then takes calls', async () => {
+test('a member with a long catch-up publishes its name only once, and then serves requests', async () => {
   const cluster = await FarCluster.found({
     size: 3,
     flags: ['--preferred-leader=n1'],
@@ -84,7 +85,7 @@ test('a member with a long catch-up proposes its name once, and then takes calls
   assert.equal(entries, 2, 'its session and its name');
 });
 
-test('leadership returns to a far preferred leader while clients write', async () => {
+test('leadership returns to a high-latency preferred leader while clients write', async () => {
   const flags = ['--preferred-leader=n1'];
   const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({ roundTripMs: 600 }) });
   const [preferred, other] = cluster.machines as [Machine, Machine];
@@ -117,7 +118,7 @@ test("with etcd's timer flags, a member is isolated after two to three election 
   await cluster.until('the isolation', () => isIsolated, 5000);
 });
 
-test('a member that rejoins corrects an outdated address from its introduction', async (t) => {
+test('a rejoining member corrects a stale peer address that it received at bootstrap', async (t) => {
   const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}) });
   const { hosts } = cluster;
   const [, rejoining] = cluster.machines as [Machine, Machine];

@@ -36,7 +36,7 @@ async function used(count: number, flags: readonly string[] = []): Promise<Membe
 const healingsOf = (directory: string): string[] =>
   readdirSync(join(directory, 'damaged')).map((name) => join(directory, 'damaged', name));
 
-test('a member with a damaged log names --rejoin, and heals itself with it', async () => {
+test('a member with a corrupt log recommends --rejoin, and heals itself when given that flag', async () => {
   const members = await used(3);
   const directory = members.dataOf(2);
   const before = await headerAt(members.ports[2]);
@@ -59,14 +59,14 @@ test('a member with a damaged log names --rejoin, and heals itself with it', asy
   assert.ok(readFileSync(join(folder, segment)).equals(damaged));
 });
 
-test('two damaged members of three move nothing, until one of them is intact again', async () => {
+test('two corrupt members of three quarantine no files until one of them is intact again', async () => {
   const members = await used(3, ['--rejoin']);
   const paths = [1, 2].map((at) => join(members.dataOf(at), segment));
   await Promise.all([members.kill(1), members.kill(2)]);
   for (const path of paths) flipBit(path);
   await Promise.all([
-    members.restart(1, /waits for the consent.*n0 is intact, n2 is damaged too/),
-    members.restart(2, /waits for the consent.*n0 is intact, n1 is damaged too/),
+    members.restart(1, /to approve its repair.*n0 is intact, n2 is damaged too/),
+    members.restart(2, /to approve its repair.*n0 is intact, n1 is damaged too/),
   ]);
   for (const at of [1, 2]) assert.ok(!existsSync(join(members.dataOf(at), 'damaged')));
 
@@ -77,7 +77,7 @@ test('two damaged members of three move nothing, until one of them is intact aga
   assert.equal((await keysAt(members.ports[2])).length, 20);
 });
 
-test('a sole member keeps its files, and is told to restore a backup', async () => {
+test('a corrupt single member keeps its files, and recommends restoring a backup', async () => {
   const members = await used(1, ['--rejoin']);
   await members.kill(0);
   flipBit(join(members.dataOf(0), segment));
@@ -89,7 +89,7 @@ test('a sole member keeps its files, and is told to restore a backup', async () 
   );
 });
 
-test('a member heals three times a day, and again when the operator deletes the folder', async () => {
+test('a member heals at most three times a day, unless the operator deletes the quarantine folder', async () => {
   const members = await used(3, ['--rejoin']);
   const directory = members.dataOf(2);
   await members.kill(2);
@@ -107,7 +107,7 @@ test('a member heals three times a day, and again when the operator deletes the 
   assert.equal((await keysAt(members.ports[2])).length, 20);
 });
 
-test('a log in its own directory is set aside there, and the old files still belong together', async () => {
+test('a log in --wal-dir is quarantined there, and stays linked to the quarantined data directory', async () => {
   const members = await used(3, ['--rejoin']);
   const walDir = join(members.directory, 'wal');
   await members.kill(2);
@@ -123,12 +123,12 @@ test('a log in its own directory is set aside there, and the old files still bel
   assert.match(stdout, /0000000001\.wal.*byte \d+/);
 });
 
-test('one of two voters does not promise to heal, and each remedy works', async () => {
+test('a corrupt voter in a two-member cluster does not claim that it will heal, and each suggested remedy works', async () => {
   const members = await used(2, ['--rejoin']);
   const state = join(members.dataOf(1), 'cluster.json');
   await members.kill(1);
   flipBit(state, 30);
-  assert.match(await members.refusal(1), /To go on, delete \S+cluster\.json/);
+  assert.match(await members.refusal(1), /To recover, delete \S+cluster\.json/);
   rmSync(state);
   await members.restart(1);
 
@@ -145,7 +145,7 @@ test('one of two voters does not promise to heal, and each remedy works', async 
   assert.equal((await keysAt(members.ports[1])).length, 20);
 });
 
-test('the doctor explains a replacement that was too quick, and the old directory helps', async () => {
+test('the doctor diagnoses members that were wiped too quickly, and the old directory restores the quorum', async () => {
   const members = await used(3, ['--rejoin']);
   await Promise.all([members.kill(1), members.kill(2)]);
   for (const at of [1, 2]) {

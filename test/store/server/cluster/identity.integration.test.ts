@@ -13,7 +13,7 @@ import { headerAt, keysAt, listed, put, untilVoters } from '../operator.ts';
 const isData = (path: string): boolean => !path.includes('lock-');
 const listens = /serving client traffic/;
 
-test('a reused address leads to another cluster, and neither is harmed', async (t) => {
+test('two clusters stay intact when one reuses a peer address of the other', async (t) => {
   const [a, b] = [await Members.start(3), await Members.start(3)];
   await put(a.ports[0], 'a');
   await a.kill(2);
@@ -25,7 +25,7 @@ test('a reused address leads to another cluster, and neither is harmed', async (
   });
   await listening(proxy, portOf(a));
   t.after(() => void proxy.close());
-  await b.untilLogged(2, /port is refused.*n[01] belongs to the cluster \w+, and n2 to \w+/);
+  await b.untilLogged(2, /port was rejected.*n[01] belongs to the cluster \w+, and n2 to \w+/);
   await put(a.ports[0], 'a2');
   await put(b.ports[2], 'b');
   assert.deepEqual(await keysAt(b.ports[2]), ['b']);
@@ -35,7 +35,7 @@ test('a reused address leads to another cluster, and neither is harmed', async (
   assert.notEqual(ofA.member_id, ofB.member_id);
 });
 
-test('a member on an older copy ends with the remedy, and its own directory is accepted', async () => {
+test('a member started on a stale copy exits with a remedy, and its current directory is still accepted', async () => {
   const members = await Members.start(3);
   const [own, copy] = [members.dataOf(2), `${members.dataOf(2)}.copy`];
   await members.kill(2);
@@ -73,7 +73,7 @@ test('a wiped member rejoins by itself with a new ID, also at a new address', as
   assert.deepEqual(await keysAt(members.ports[2]), ['x']);
 });
 
-test('a wiped founder whose flags name only itself gives way to its cluster, and rejoins', async () => {
+test('a wiped initial member whose flags list only itself abandons its empty cluster and rejoins the existing one', async () => {
   const members = await Members.start(1, ['--strict-reconfig-check=false']);
   await members.add();
   await members.add();
@@ -81,7 +81,7 @@ test('a wiped founder whose flags name only itself gives way to its cluster, and
   await put(members.ports[0], 'x');
   for (const at of [0, 1, 2]) await members.kill(at);
   rmSync(members.dataOf(0), { recursive: true });
-  // Nobody calls it, so it cannot know better. But it has taken no write when the others come.
+  // No peer connects, so the member bootstraps its own cluster. It has accepted no write when the others return.
   await members.restart(0);
   await Promise.all([members.restart(1), members.restart(2)]);
   assert.match(await members.untilEnded(0), /n0 has been a member of this cluster.*--rejoin/);
@@ -105,12 +105,12 @@ test('a member that was refused while it was empty joins when it is added again'
     await post(port, 'cluster/member/remove', { ID: old.ID });
   }
   while (!(await find())) await post(port, 'cluster/member/add', { peerURLs });
-  // Its directory still has the place that it has guessed.
+  // Its directory still holds the node ID that it guessed.
   await members.restart(2);
   await untilVoters(members.ports[0], 3);
 });
 
-test('members join and restart without the token', async () => {
+test('members join and restart without --initial-cluster-token', async () => {
   const members = await Members.start(1, ['--initial-cluster-token', 'production']);
   await members.add();
   await untilVoters(members.ports[0], 2);
@@ -136,7 +136,7 @@ for (const how of ['new', 'exchanged', 'new, and known only to later members']) 
       const cluster = how.includes('later') ? all.slice(0, at + 1) : all;
       members.setFlags(at, '--listen-peer-urls', url, '--initial-cluster', cluster.join());
     }
-    await Promise.all(urls.map((_, at) => members.restart(at, /know the new address/)));
+    await Promise.all(urls.map((_, at) => members.restart(at, /published the new address/)));
     assert.deepEqual(
       (await listed(members.ports[0])).flatMap((it) => it.peerURLs).sort(),
       urls.toSorted(),

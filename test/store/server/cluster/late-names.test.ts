@@ -12,7 +12,7 @@ import { Problems } from '../../../../src/store/server/log/problems.ts';
 const minuteMs = 60_000;
 const flagsOf = (line: string) => parseMemberFlags(line.split(' '), {});
 
-test('a member waits until its own name leads to its machine', async () => {
+test('a member waits until its listen host name resolves to its own machine', async () => {
   const clock = new VirtualClock();
   const flags = flagsOf(
     '--listen-peer-urls http://pod:2380 --listen-metrics-urls http://[::1]:1,http://localhost:2',
@@ -40,7 +40,7 @@ for (const [url, more, minutes] of [
   ['http://b:2380', '', 30],
   ['http://10.0.0.2:2380', ' --rejoin', Number.POSITIVE_INFINITY],
 ] as const) {
-  test(`the search at ${url}${more} lasts ${minutes} minutes`, async () => {
+  test(`a member keeps searching for its cluster at ${url}${more} for ${minutes} minutes`, async () => {
     const clock = new VirtualClock();
     const flags = flagsOf(`--name a --initial-cluster a=http://a:2380,b=${url}${more}`);
     const search = new Search(flags, clock, new Problems(clock, () => {}));
@@ -52,7 +52,7 @@ for (const [url, more, minutes] of [
   });
 }
 
-test('a member does not rejoin by its name where the token is not the one that it was given', () => {
+test('a member does not rejoin by name a cluster that has a different token', () => {
   const member = { node: 'a', name: 'a', peerURLs: ['http://a.test:2380'], hasStarted: true };
   const found = { cluster: 'test', isNewest: true, first: ['a'], members: [member] };
   const line = '--name a --initial-cluster a=http://a.live:2380 --initial-cluster-state existing';

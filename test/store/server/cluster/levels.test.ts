@@ -40,7 +40,7 @@ function leader() {
       result: machine.apply(command),
     }),
   } as unknown as Member['replica'];
-  // As if puts were new.
+  // Pretend that puts require a new feature level.
   const needed = new Map([[commandKinds.put, 1]]);
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, neededLevels: needed });
   const levels = new Levels('2.0.0', () => machine.roster.level);
@@ -54,10 +54,10 @@ function leader() {
   return { clock, machine, levels, put };
 }
 
-test('a command that an older member does not understand is refused until that is upgraded', async () => {
+test('a command that an older member does not support is rejected until that member is upgraded', async () => {
   const { clock, machine, levels, put } = leader();
   levels.admit('b', levels.about);
-  // A learner of a version that tells nothing.
+  // A learner whose version reports no feature level.
   levels.admit('c', null);
   await clock.advance(1000);
   assert.match(await put(), /etcdserver: not capable/);
@@ -68,7 +68,7 @@ test('a command that an older member does not understand is refused until that i
   assert.throws(() => levels.check(null), /too old for the cluster/);
 });
 
-test('a refused member is told its true version, and the oldest one that the cluster accepts', () => {
+test('the error for a member that is too old names its actual version and the minimum required version', () => {
   const levels = new Levels('2.0.0', () => 5);
   const message =
     "this member's version (0.2.0) is too old for the cluster: start it with 0.3.0 or newer";
@@ -78,7 +78,7 @@ test('a refused member is told its true version, and the oldest one that the clu
   levels.check('{"level":5,"version":"0.1.0"}');
 });
 
-test('members are known by their true versions', () => {
+test("a peer's actual version is derived from its feature level if it misreports its version", () => {
   const levels = new Levels('2.0.0', () => 0);
   const versionOf = (level: number, sent: string): string | undefined => {
     levels.admit('b', JSON.stringify({ level, version: sent }));
@@ -98,7 +98,7 @@ test('a command that is too long for an older member is refused', async () => {
   assert.match(await put('v'.repeat(16 * 2 ** 20)), /etcdserver: not capable/);
 });
 
-test('a member that is added while the level rises prevents that, because it may be older', () => {
+test('adding a member cancels a concurrent feature level increase, because it may run an older version', () => {
   const roster = new Roster();
   roster.change({ kind: 'add', node: 'b', peerURLs: ['http://b:1'], isLearner: false });
   roster.raise({ level: 1, members: ['a'] });
@@ -114,7 +114,7 @@ const remedy = RegExp(
     'start this member with the version of the others',
 );
 
-test('a member applies nothing that stands behind a level that it does not know', () => {
+test('a member stops applying the log at a feature level that it does not support', () => {
   const level = ownLevel + 1;
   assert.throws(() => new Roster().raise({ level, members: [] }), remedy);
   assert.throws(() => new Roster({ members: [], removed: [], level }), remedy);
@@ -148,7 +148,7 @@ test('a member that is too old for a cluster does not join it', async (t) => {
   );
 });
 
-test('each command that is newer than levels says which one it needs', () => {
+test('every command kind added since feature levels declares its required level', () => {
   const newer = Object.values(commandKinds).filter((kind) => kind > commandKinds.level);
   // This version only reads `puts`.
   assert.deepEqual([commandKinds.puts, ...neededLevels.keys()], newer);

@@ -77,17 +77,17 @@ async function served(t: TestContext, server: Server): Promise<string> {
   return addressOf(await listening(server));
 }
 
-test('a closed port, a silent one, and one for HTTP', async (t) => {
+test('a closed port, a silent port and an HTTP port each produce the matching remedy', async (t) => {
   assert.match(await remedyAt((await freeAddresses('a'))['a'] ?? ''), /^start a/);
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   assert.match(await remedyAt(await served(t, silent), undefined, turningClock), /not stopped/);
   assert.match(await remedyAt(await served(t, createHttpServer())), /not the peer port/);
 });
 
-test('http against https is told on both sides', async (t) => {
+test('a mismatch of http and https is reported by both peers', async (t) => {
   const tls = { ...own, ca: own.cert };
   const [plain, secure] = [await nodeWith(t, undefined), await nodeWith(t, tls)];
-  assert.match(await remedyAt(plain.address, tls), /let a listen at https/);
+  assert.match(await remedyAt(plain.address, tls), /configure a to listen on https/);
   assert.match(await remedyAt(secure.address), /must begin with https/);
   for (const node of [plain, secure]) assert.match(await node.remedy(), /same scheme/);
 });
@@ -95,19 +95,24 @@ test('http against https is told on both sides', async (t) => {
 for (const [what, asCaller, asCalled, remedy] of [
   ['has expired', expired, expired, /^renew --peer-cert-file of WHO/],
   ['is not valid yet', early, early, /^check the clock.*--peer-cert-file of WHO/],
-  ['is of another authority', foreign, foreign, /^give WHO a certificate of the cluster's/],
-  ['lacks a purpose', serverOnly, clientOnly, /^give WHO .*both serverAuth and clientAuth/],
+  ['is from an untrusted CA', foreign, foreign, /^give WHO a certificate signed by the cluster's/],
+  [
+    'lacks an extended key usage',
+    serverOnly,
+    clientOnly,
+    /^give WHO .*both serverAuth and clientAuth/,
+  ],
 ] as const) {
   const about = (who: string): RegExp => new RegExp(remedy.source.replace('WHO', who));
 
-  test(`a caller whose certificate ${what} learns only that, and both sides say so`, async (t) => {
+  test(`an inbound peer whose certificate ${what} is rejected, and both sides report the remedy`, async (t) => {
     const ca = asCaller === foreign ? own.cert : asCaller.cert;
     const node = await nodeWith(t, { ...own, ca });
     assert.match(await remedyAt(node.address, { ...asCaller, ca: own.cert }), about('this member'));
-    assert.match(await node.remedy(), about('the caller'));
+    assert.match(await node.remedy(), about('the peer'));
   });
 
-  test(`a node whose certificate ${what} is not asked`, async (t) => {
+  test(`a member does not query a peer whose certificate ${what}`, async (t) => {
     const node = await nodeWith(t, { ...asCalled, ca: own.cert });
     const ca = asCalled === foreign ? own.cert : asCalled.cert;
     assert.match(await remedyAt(node.address, { ...own, ca }), about('a'));
@@ -115,7 +120,7 @@ for (const [what, asCaller, asCalled, remedy] of [
 }
 
 for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
-  test(`a caller without a good certificate stays refused when it resumes its session: ${maxVersion}`, async (t) => {
+  test(`a peer with an invalid certificate is still rejected when it resumes its session with ${maxVersion}`, async (t) => {
     const node = await nodeWith(t, { ...own, ca: own.cert });
     const { host, port } = parseAddress(node.address);
     const names = { cluster: 'test', from: 'b', to: 'a', life: '', isDurable: true };
@@ -134,14 +139,14 @@ for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
   });
 }
 
-test('a caller that never begins its handshake is closed, and is not reported', async (t) => {
+test('an inbound connection that never starts its handshake is closed without a warning', async (t) => {
   const node = await nodeWith(t, { ...own, ca: own.cert });
   const stranger = new Stranger(node.address);
   await until('it is closed', () => stranger.isClosed);
   assert.deepEqual(node.faults, []);
 });
 
-test('errors of the network that a test cannot cause have their remedies', () => {
+test('synthetic network errors map to their remedies', () => {
   for (const [code, remedy] of [
     ['ENOTFOUND', /DNS/],
     ['EHOSTUNREACH', /firewall/],
@@ -153,14 +158,14 @@ test('errors of the network that a test cannot cause have their remedies', () =>
   }
 });
 
-test('a name in a refusal does not change its remedy', () => {
+test('the remedy for a rejected connection does not depend on names in the error message', () => {
   for (const name of ['a', 'certificate has expired', 'timed out', 'too old', 'the caller']) {
     for (const [reason, remedy] of [
       [`this is node ${name}, and not b`, /leads to the wrong member/],
       [`this is the cluster "${name}", and not "b"`, /same --initial-cluster-token/],
       [`${name} is no peer of b, which was not told its address`, /member add/],
       [`its certificate has a common name that is not allowed: "${name}"`, /allowed-cn/],
-      [`its certificate is not acceptable: its authority "${name}" is odd`, /without this fault/],
+      [`its certificate is not acceptable: its authority "${name}" is odd`, /without this defect/],
       [`its certificate is not acceptable: its authority "${name}" has expired`, /^renew/],
     ] as const) {
       assert.match(remedyOf({ kind: 'refused', reason }), remedy);

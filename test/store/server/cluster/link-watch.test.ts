@@ -33,7 +33,7 @@ function connected() {
   return { ...world, peers, links, connect, disconnect };
 }
 
-test('a quick restart causes no warning, and a long absence causes one', async () => {
+test('a quick peer restart causes no warning, and a long outage causes one', async () => {
   const { clock, lines, textOf, connect, disconnect } = connected();
   disconnect();
   await clock.advance(9000);
@@ -48,7 +48,7 @@ test('a quick restart causes no warning, and a long absence causes one', async (
   assert.deepEqual(lines, ['warn: a member cannot be reached', ended]);
 });
 
-test('the problem of a member ends with its removal', async () => {
+test('the warning about an unreachable member clears when that member is removed', async () => {
   const { clock, peers, lines, disconnect } = connected();
   disconnect();
   await clock.advance(11_000);
@@ -57,7 +57,7 @@ test('the problem of a member ends with its removal', async () => {
   assert.equal(lines.at(-1), ended);
 });
 
-test('a refusal is told soon, with the side that must act', async () => {
+test('a rejected peer connection is reported promptly, naming the member that needs fixing', async () => {
   const { clock, links, textOf } = connected();
   links.noteVerdict('b', { kind: 'refused', ...expired });
   links.noteDisconnected('b', { reason: 'not welcome' });
@@ -65,7 +65,7 @@ test('a refusal is told soon, with the side that must act', async () => {
   assert.match(textOf('peer:bert'), /refuses this one.*renew --peer-cert-file of this member/);
 });
 
-test('a member that does not call is reported, with the refusal if there is one', async () => {
+test('a peer with no inbound connection is reported, with the rejection reason if there is one', async () => {
   const { clock, links, problems, textOf } = connected();
   links.noteCallEnded('b');
   await clock.advance(11_000);
@@ -76,7 +76,7 @@ test('a member that does not call is reported, with the refusal if there is one'
   assert.equal(problems.open.length, 1);
 });
 
-test('a stranger with the name of a member that is down does not hide that', async () => {
+test('an unknown peer that claims the name of a dead member does not hide that the member is down', async () => {
   const { clock, links, textOf, disconnect } = connected();
   disconnect();
   clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name: 'b' }, expired));
@@ -85,7 +85,7 @@ test('a stranger with the name of a member that is down does not hide that', asy
   assert.match(textOf('caller:10.0.0.7'), /expired/);
 });
 
-test('a member that calls from another address gets the command to move it', async () => {
+test('the warning about a peer that advertises a different address includes the member update command', async () => {
   const { clock, links, textOf, disconnect } = connected();
   disconnect();
   links.noteCall('b', 'http://10.0.0.9:2380');
@@ -97,17 +97,17 @@ for (const [name, reason] of [
   ['b', expired.reason],
   ['new', 'new is no peer of a, which was not told its address'],
 ] as const) {
-  test(`a caller is only reported if it goes on, and is no member's problem: ${reason}`, async () => {
+  test(`rejected inbound connections are reported only if they persist, and not as a member's fault: ${reason}`, async () => {
     const { clock, links, lines } = connected();
     clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name }, { reason }));
     await clock.advance(name === 'b' ? 4000 : 9000);
     assert.equal(lines.length, 0);
     await clock.advance(100_000);
-    assert.deepEqual(lines, ['warn: a caller at the peer port is refused']);
+    assert.deepEqual(lines, ['warn: a connection to the peer port was rejected']);
   });
 }
 
-test('a member that joins says why each address does not answer', async () => {
+test('a joining member reports why each peer address is unreachable', async () => {
   const { clock, problems, lines, textOf } = told();
   const cluster = `a=http://127.0.0.1:2380,bert=${url}`;
   const flags = parseMemberFlags(['--name', 'a', '--initial-cluster', cluster], {});

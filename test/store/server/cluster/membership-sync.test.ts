@@ -8,7 +8,7 @@ import { syncMembership } from '../../../../src/store/server/cluster/membership-
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 
-/** The learners that a leader asks for, if its roster has "b" and Raft has not. */
+/** The learners that the leader proposes when "b" is in the roster but not in the Raft configuration. */
 async function learnersAfter(catchUp: (roster: Roster) => void): Promise<string[]> {
   const clock = new VirtualClock();
   const roster = new Roster();
@@ -32,7 +32,7 @@ async function learnersAfter(catchUp: (roster: Roster) => void): Promise<string[
   return asked;
 }
 
-test('a member that the roster has is added', async () => {
+test('the leader adds a requested member that is missing from the Raft configuration', async () => {
   assert.deepEqual(await learnersAfter(() => {}), ['b']);
 });
 

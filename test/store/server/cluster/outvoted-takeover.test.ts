@@ -49,11 +49,11 @@ const storedAfter = `{
   "isOutvoted": true
 }`;
 
-test('an outvoted member joins a majority that has all its committed entries', () => {
+test('after an etcd takeover, a member with a different log joins a majority that has all its committed entries', () => {
   assert.deepEqual(bootstrapIfOutvoted(own, [majority]), read(storedAfter));
 });
 
-test('a member keeps its state in every other case', () => {
+test('after an etcd takeover, a member keeps its state unless a majority is known to have its committed entries', () => {
   for (const other of [
     { isNewest: false },
     { cluster: own.cluster },

@@ -50,7 +50,7 @@ function world(preferredLeader = 'a') {
 }
 
 for (const index of ['durableIndex', 'appliedIndex'] as const) {
-  test(`the preferred member asks only when its ${index} keeps up`, async () => {
+  test(`the preferred leader requests leadership only while its ${index} keeps up`, async () => {
     const { clock, status, asks } = world();
     status[index] = 4;
     await clock.advance(60_000);
@@ -60,7 +60,7 @@ for (const index of ['durableIndex', 'appliedIndex'] as const) {
   });
 }
 
-test('it waits twice as long after each request, until it has led for long', async () => {
+test('the preferred leader doubles its backoff after each request, and resets it after leading for a long time', async () => {
   const { clock, status, asks } = world();
   await clock.advance(30_000);
   status.role = 'leader';
@@ -70,7 +70,7 @@ test('it waits twice as long after each request, until it has led for long', asy
   assert.deepEqual(asks, [2000, 6000, 14_000, 30_000, 632_000]);
 });
 
-test('after move-leader, it does not ask until it has led again', async () => {
+test('after move-leader, the preferred leader stops requesting leadership until it has led again', async () => {
   const { clock, status, asks, preference } = world();
   preference.noteMoved();
   await clock.advance(600_000);
@@ -82,7 +82,7 @@ test('after move-leader, it does not ask until it has led again', async () => {
   assert.equal(asks.length, 1);
 });
 
-test('a drained member asks no more, and returns leadership that was on its way', async () => {
+test('a drained preferred leader stops requesting leadership, and gives it back if a transfer was in flight', async () => {
   const { clock, status, asks, transfers, preference } = world();
   await clock.advance(2000);
   preference.withdraw();
@@ -93,21 +93,21 @@ test('a drained member asks no more, and returns leadership that was on its way'
   assert.deepEqual([asks, transfers], [[2000], [undefined]]);
 });
 
-test('a member with corrupt keys does not ask', async () => {
+test('a preferred leader with corrupt keys does not request leadership', async () => {
   const { clock, asks, roster } = world();
   roster.noteCorrupt('a');
   await clock.advance(60_000);
   assert.deepEqual(asks, []);
 });
 
-test('of two preferred members, the one that leads stays, and says so', () => {
+test('if two members both claim to be preferred, the current leader stays and logs a warning', () => {
   const { status, transfers, problems, preference } = world();
   status.role = 'leader';
   preference.receive('b');
   assert.deepEqual([transfers, problems.open[0]?.peer], [[], 'b']);
 });
 
-test('a name that is no voter is told, until it is one', async () => {
+test('a --preferred-leader that is not a voter is reported until it becomes one', async () => {
   const { clock, roster, problems } = world('c');
   await clock.advance(5000);
   assert.equal(problems.open[0]?.remedy, 'name one of a, b, or leave the flag out');
@@ -121,7 +121,7 @@ test('a name that is no voter is told, until it is one', async () => {
 });
 
 integrationTest(
-  'leadership returns to the preferred member after its restart, and move-leader counts',
+  'leadership returns to the preferred member after its restart, and move-leader overrides the preference',
   async () => {
     const members = await Members.start(3, ['--preferred-leader', 'n2']);
     const [other, , port] = members.ports;

@@ -25,7 +25,7 @@ function verdictOf(check: () => void): string {
   }
 }
 
-test('a voter is removed only if the others have a majority, or it is down', () => {
+test('a voter can be removed only if it is down or the remaining voters have a healthy quorum', () => {
   const removingFirst = (letters: string): string =>
     verdictOf(() => checkRemoval(votersOf(letters), 'n0'));
   const table = {
@@ -43,7 +43,7 @@ test('a voter is removed only if the others have a majority, or it is down', () 
   assert.doesNotThrow(() => checkRemoval(votersOf('hjd'), 'a learner'));
 });
 
-test('a member is added only if the healthy voters stay a majority with it', () => {
+test('a member can be added only if the healthy voters are a quorum of the enlarged cluster', () => {
   const table = {
     h: 'accepted',
     hhh: 'accepted',

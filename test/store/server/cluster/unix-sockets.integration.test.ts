@@ -1,4 +1,4 @@
-/** A cluster that has no port. */
+/** A cluster that uses only Unix sockets. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';

@@ -1,6 +1,7 @@
 /**
- * The unit in which `statfs` counts blocks. On Linux, that is `f_frsize`, which Node.js has only with libuv 1.52 or newer.
- * `f_bsize` is the best size of a transfer. Both are large on ZFS and NFS, but virtiofs has 4 KiB and 1 MiB. (libuv#4983)
+ * The unit in which `statfs` counts blocks. On Linux, that is `f_frsize`, which needs libuv 1.52 or newer.
+ * `f_bsize` is the optimal transfer size. Both are large on ZFS and NFS, but on virtiofs they are 4 KiB and 1 MiB.
+ * (libuv#4983)
  */
 
 import { execFileSync } from 'node:child_process';
@@ -8,7 +9,7 @@ import type { StatsFs } from 'node:fs';
 
 const usualBytes = 4096;
 
-/** The type of all file systems in user space, also of virtiofs. (statfs(2)) */
+/** The file system type of FUSE, which includes virtiofs. (statfs(2)) */
 const fuse = 0x65735546;
 
 const known = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** Sets the files of a damaged member aside: see src/startup/damaged-files.ts. */
+/** Quarantines the files of a corrupt member: see src/startup/damaged-files.ts. */
 
 import { basename, join } from 'node:path';
 import { type Consent, stateFile } from '../../../identity/index.ts';
@@ -17,7 +17,7 @@ import { dataPointer, logPointer, writePointers } from './log-directory.ts';
 
 export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'deleteBut'> {
   /**
-   * Returns the folder that has the files afterwards.
+   * Moves the files to a quarantine folder, and returns its path.
    *
    * @param kept small files of the data directory that are intact, and that the next incarnation needs
    */
@@ -43,7 +43,7 @@ export function damagedFilesOf(
     const segments = segmentsIn(walDir).map((name) => join(walDir, name));
     const pointers = [join(walDir, dataPointer), join(dataDir, logPointer)];
     const folder = await files.setAside([...paths, ...segments, ...pointers], consent);
-    // The pointers make `wal verify` and `restore` find the log that was set aside, and not the new one.
+    // The pointers make `wal verify` and `restore` find the quarantined log, and not the new one.
     const logFolder = join(walDir, damagedFolder, basename(folder));
     if (segments.length > 0) writePointers(folder, logFolder);
     return folder;

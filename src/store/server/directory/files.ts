@@ -1,4 +1,4 @@
-/** The files of a data directory, as a whole. */
+/** File names and file operations for a data directory. */
 
 import {
   closeSync,
@@ -32,7 +32,7 @@ export const samplesFile = 'compaction.json';
  */
 export const forcedMark = 'force-new-cluster-was-set';
 
-/** The names in a directory, in order. One that does not exist has none. */
+/** Lists a directory in sorted order. Returns an empty list if it does not exist. */
 export function namesIn(directory: string): string[] {
   try {
     return readdirSync(directory).sort();
@@ -66,7 +66,7 @@ export function removeAll(directory: string, names: readonly string[]): void {
   for (const name of names) rmSync(join(directory, name), { recursive: true, force: true });
 }
 
-/** Makes the names in a directory durable. */
+/** Fsyncs a directory, which makes its entries durable. */
 export function sync(directory: string): void {
   try {
     syncFile(directory);
@@ -117,7 +117,7 @@ export function isSameDirectory(...paths: readonly [string, string]): boolean {
 }
 
 /**
- * Creates a directory if necessary, and keeps members out of it while `work` runs.
+ * Creates a directory if necessary, and holds its lock while `work` runs.
  *
  * @throws StoreRefusal when it is in use
  */

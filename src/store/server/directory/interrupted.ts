@@ -6,14 +6,14 @@ import { identityFile } from '../../../persistence/identity.ts';
 import { DataFault } from './data-fault.ts';
 import { isOfEtcd } from './etcd-files.ts';
 
-/** The barrier is named like a snapshot, so that a log store of any version refuses the directory, too. */
+/** The marker is named like a snapshot, so that the log store of every version also rejects the directory. */
 export const barrier = 'restore-was-interrupted.snapshot';
 
 /** @throws DataFault when a restore has begun in this directory, and is not complete */
 export function checkNotInterrupted(path: string): void {
   if (!existsSync(join(path, barrier)) || existsSync(join(path, identityFile))) return;
   const remedy = isOfEtcd(path)
-    ? "take etcd's data over again"
+    ? "repeat the takeover of etcd's data"
     : 'empty the directory, and restore again';
   throw new DataFault(
     `${path} holds a restore that is not complete. If it is not running any more, ${remedy}`,

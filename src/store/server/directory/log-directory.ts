@@ -1,6 +1,6 @@
 /**
- * `--wal-dir`: the segments of the Raft log are in a directory of their own. The data directory has all other files,
- * and records where the segments are. Neither directory opens without the other, also in earlier versions.
+ * `--wal-dir` keeps the segments of the Raft log in a separate directory. The data directory holds all other files and
+ * records where the segments are. No version, including older ones, opens one directory without the other.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -25,13 +25,13 @@ import {
 } from './files.ts';
 import { damagedFile, realFiles, type TextFiles } from './text-files.ts';
 
-/** In the data directory: the path of the log's directory, and a line feed. */
+/** A file in the data directory that contains the path of the WAL directory, followed by a newline. */
 export const logPointer = 'log-directory';
 
-/** In the log's directory: the path of the data directory. */
+/** A file in the WAL directory that contains the path of the data directory. */
 export const dataPointer = 'data-directory';
 
-/** Null if the file is missing or damaged. A start with `--wal-dir` then writes it again. */
+/** Reads a pointer file. Null if it is missing or damaged; a start with `--wal-dir` then rewrites it. */
 function pointerIn(
   directory: string,
   name: string,
@@ -54,7 +54,7 @@ function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | Fi
   }
 }
 
-/** Finds damage in the pointer files between the data and log directories. A changed path looks like a move. */
+/** Finds damaged pointer files. A corrupted but well-formed path cannot be distinguished from a moved directory. */
 export function pointerDamage(
   dataDir: string,
   walDir: string | null = pointerIn(dataDir, logPointer),
@@ -80,7 +80,10 @@ function otherOwner(dataDir: string, walDir: string): string | null {
   return isUsed && segmentsIn(walDir).length > 0 ? owner : null;
 }
 
-/** The paths of all files of a member, as words for a shell. Those of etcd may be beside them. */
+/**
+ * The shell-quoted paths of all of a member's files. They are listed one by one, because etcd's files may share the
+ * directory.
+ */
 export function memberFiles(dataDir: string): string {
   const walDir = pointerIn(dataDir, logPointer);
   const paths = storeFilesIn(dataDir).map((name) => join(dataDir, name));
@@ -92,7 +95,7 @@ export function memberFiles(dataDir: string): string {
 }
 
 function missingLog(dataDir: string, walDir: string): Error {
-  // This file shows that the right disk is mounted.
+  // A valid pointer back to the data directory proves that the right disk is mounted.
   const isMounted = isSameDirectory(dataDirectoryOf(walDir) ?? walDir, dataDir);
   if (isMounted && !isSameDirectory(walDir, dataDir)) {
     return damagedFile(
@@ -104,7 +107,7 @@ function missingLog(dataDir: string, walDir: string): Error {
     joined([
       `the log of ${dataDir} is not in ${walDir}.`,
       phrase`Mount its disk, or start the member with the ${bareSetting('wal-dir')} that has it,`,
-      `also if ${join(dataDir, logPointer)} is damaged.`,
+      `even if ${join(dataDir, logPointer)} is damaged.`,
       phrase`If the log is lost, start the member with ${rejoinSetting}`,
       `after you have moved these files away: ${memberFiles(dataDir)}`,
     ]),
@@ -112,9 +115,9 @@ function missingLog(dataDir: string, walDir: string): Error {
 }
 
 /**
- * The files of a member's log store, wherever its segments are.
+ * Returns a `Disk` for the log store that spans the data directory and the WAL directory.
  *
- * @throws DataFault or StoreRefusal when the log's own directory has no log
+ * @throws DataFault or StoreRefusal when the WAL directory contains no log
  */
 export function logStoreDisk(
   dataDir: string,
@@ -125,7 +128,7 @@ export function logStoreDisk(
   if (walDir === null) return data;
   if (hasStore(dataDir) && segmentsIn(walDir).length === 0) throw missingLog(dataDir, walDir);
   const log = diskOf(walDir);
-  // The drafts and copies of a repair begin with the name of their segment.
+  // Also matches the temporary files and backups of a repair, whose names start with the segment's name.
   const isOfLog = (name: string): boolean => /^\d{10}\.wal/.test(name);
   const at = (name: string): Disk => (isOfLog(name) ? log : data);
   return {
@@ -153,7 +156,7 @@ export function logStoreDisk(
   };
 }
 
-/** Deletes a log that is in a directory of its own. The next one begins in the data directory. */
+/** Deletes a log that is in a separate WAL directory. The next log is created in the data directory. */
 export function removeLogDirectory(dataDir: string): void {
   const walDir = pointerIn(dataDir, logPointer);
   if (walDir === null) return;
@@ -163,17 +166,17 @@ export function removeLogDirectory(dataDir: string): void {
 }
 
 /**
- * Makes `walDir` the directory of the log. A log in the data directory moves there. A log elsewhere stays, because
- * this data directory may be a copy, and the log that of the original.
+ * Makes `walDir` the WAL directory. A log in the data directory is moved there. A log anywhere else is never moved,
+ * because this data directory may be a copy, and the log may belong to the original.
  *
- * @throws Error when the member would start without its log, or with another one
+ * @throws Error when the member would start without its log, or with another member's log
  */
 export async function placeLog(dataDir: string, walDir: string | null): Promise<void> {
   const [from, to] = [pointerIn(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
   const isHome = (path: string): boolean =>
     resolve(path) === resolve(dataDir) || isSameDirectory(path, dataDir);
   const stays = resolve(from) === resolve(to) || isSameDirectory(from, to);
-  // If the data directory was moved or copied, the log's directory names another one.
+  // If the data directory was moved or copied, the WAL directory's pointer is stale and must be checked.
   if (stays && (isHome(to) || isHome(dataDirectoryOf(to) ?? to))) return;
   await whileLocked(dataDir, async () => {
     const owner = otherOwner(dataDir, to);
@@ -224,7 +227,7 @@ export function writePointers(dataDir: string, walDir: string): void {
   replaceFile(join(dataDir, logPointer), `${within.startsWith('..') ? resolve(walDir) : within}\n`);
 }
 
-/** The first record of each segment has the id of its store. */
+/** Whether `directory` holds the log of `dataDir`, judged by the store ID in each segment's first record. */
 async function hasLogOf(dataDir: string, directory: string): Promise<boolean> {
   const segments = segmentsIn(directory);
   if (!hasStore(dataDir)) return segments.length > 0 && existsSync(join(dataDir, identityDraft));
@@ -235,7 +238,7 @@ async function hasLogOf(dataDir: string, directory: string): Promise<boolean> {
   return false;
 }
 
-/** Copies all segments before it deletes the first. So after a crash, it can begin again. */
+/** Copies all segments before deleting any, so that the move can be repeated after a crash. */
 function moveSegments(names: readonly string[], from: string, to: string): void {
   if (names.length === 0) return;
   const present = segmentsIn(to);
@@ -244,7 +247,7 @@ function moveSegments(names: readonly string[], from: string, to: string): void 
   const isSame = copied.every((name) => read(from, name).equals(read(to, name)));
   if (!isSame || (present.length > 0 && copied.length === 0)) {
     throw new Error(
-      `both ${from} and ${to} have a log of this member. It has last used the one in ${from}: ` +
+      `both ${from} and ${to} have a log of this member. It last used the one in ${from}: ` +
         `move ${shellWord(to)}/??????????.wal away`,
     );
   }

@@ -1,8 +1,8 @@
 /**
  * JSON with a checksum, which earlier versions read and write as plain JSON.
  *
- * The text begins with `{"checksum":"…",` and a line feed, and the checksum covers all that follows. An earlier version
- * or a tool such as jq keeps the field, but writes it in another layout. The checksum is then ignored.
+ * The file begins with `{"checksum":"…",` and a newline, and the checksum covers the rest. An older version or a tool
+ * such as jq keeps the field but changes the layout, in which case the checksum is ignored.
  */
 
 import { crc32c } from '../../../persistence/crc32c.ts';
@@ -13,14 +13,14 @@ const seal = /^\{"checksum":"(.*)",\n/;
 const checksumOf = (text: string): string =>
   crc32c(Buffer.from(text)).toString(16).padStart(8, '0');
 
-/** @param fields at least one */
+/** Serializes an object with a checksum. @param fields must not be empty */
 export function sealed(fields: object, indent = 0): string {
   const rest = `${JSON.stringify(fields, null, indent).slice(1).replace(/^\n/, '')}\n`;
   return `{"checksum":"${checksumOf(rest)}",\n${rest}`;
 }
 
 /**
- * The fields of a file's text.
+ * Verifies the checksum of a file's contents, and parses them.
  *
  * @throws StoreRefusal when it is damaged
  */

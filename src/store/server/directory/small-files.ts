@@ -1,4 +1,4 @@
-/** Remembers the small text files of a running member, so that the scrub can write a damaged one again. */
+/** Caches the small text files of a running member, so that the scrubber can rewrite a damaged one. */
 
 import {
   changedText,

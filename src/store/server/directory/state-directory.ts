@@ -1,5 +1,5 @@
 /** The folder of the storage engine in a member's data directory. */
 export const stateDirectory = 'state';
 
-/** The folder of the reserve, in the data directory and in the log directory: see space/reserve.ts. */
+/** The folder for reserved disk space, in both the data and the WAL directory: see space/reserve.ts. */
 export const reserveDirectory = 'reserve';

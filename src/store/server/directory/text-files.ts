@@ -1,4 +1,4 @@
-/** Small files of text, which are read and written whole. */
+/** Small text files that are read and written in one piece. */
 
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

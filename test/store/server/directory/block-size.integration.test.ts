@@ -31,7 +31,7 @@ test('the transfer size is not mistaken for the block size', onLinux, () => {
   assert.equal(blockBytesOf('/proc', { type, bsize: 2 ** 20 }), bsize);
 });
 
-test('stat is run only once', onLinux, (t) => {
+test('the block size lookup runs the stat program only once', onLinux, (t) => {
   const path = withoutPrograms(t);
   writeFileSync(join(path, 'stat'), '#!/bin/sh\necho >>"$0.calls"; echo 16384', { mode: 0o755 });
   assert.equal(blockBytesOf(path, virtiofs), 16_384);
@@ -39,8 +39,12 @@ test('stat is run only once', onLinux, (t) => {
   assert.equal(readFileSync(join(path, 'stat.calls'), 'utf8'), '\n');
 });
 
-test('without stat, ZFS and NFS keep their large blocks, and virtiofs does not', onLinux, (t) => {
-  const path = withoutPrograms(t);
-  const sizes = [zfs, nfs, virtiofs].map((found) => blockBytesOf(path, found));
-  assert.deepEqual(sizes, [zfs.bsize, nfs.bsize, 4096]);
-});
+test(
+  'without the stat program, the reported block size is trusted on ZFS and NFS, but not on virtiofs',
+  onLinux,
+  (t) => {
+    const path = withoutPrograms(t);
+    const sizes = [zfs, nfs, virtiofs].map((found) => blockBytesOf(path, found));
+    assert.deepEqual(sizes, [zfs.bsize, nfs.bsize, 4096]);
+  },
+);

@@ -1,4 +1,6 @@
-/** Damages each file of a used directory in each way, and compares a start, the scrub and `wal verify`. */
+/**
+ * Corrupts each file of a data directory in several ways, and checks how startup, the scrubber and `wal verify` react.
+ */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -200,7 +202,7 @@ const rows: readonly Row[] = [
   },
   { name: 'cluster.json', ways: ['missing'], outcomes: always('repaired') },
   { name: 'members.json', ways: ['changed', 'cut', 'empty'], outcomes: onlyWhileRunning },
-  // Only a start has the flags, which name the same members.
+  // Only startup can repair this file, because it has the flags, which list the same members.
   { name: 'members.json', ways: ['missing'], outcomes: ['repaired', 'repaired', 'damaged'] },
   { name: 'compaction.json', ways: ['changed', 'cut', 'empty'], outcomes: always('repaired') },
   { name: 'compaction.json', ways: ['missing'], outcomes: ['repaired', 'harmless', 'harmless'] },
@@ -254,7 +256,7 @@ const rows: readonly Row[] = [
 for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of rows) {
   const [scrub, onStart, verify] = outcomes;
 
-  test(`the scrub: ${name}, ${tried.join(' or ')}`, async () => {
+  test(`the scrubber classifies corruption correctly: ${name}, ${tried.join(' or ')}`, async () => {
     for (const way of tried) {
       reset();
       const { member, lines } = await start();
@@ -279,7 +281,7 @@ for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of
   });
 
   if (onStart === null && verify === null) continue;
-  test(`wal verify and a start: ${name}, ${tried.join(' or ')}`, async () => {
+  test(`wal verify and startup classify corruption correctly: ${name}, ${tried.join(' or ')}`, async () => {
     for (const way of tried) {
       reset();
       const file = await fileOf();
@@ -290,7 +292,7 @@ for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of
   });
 }
 
-test('the table of cases covers each file of the directory', () => {
+test('the corruption test cases cover every file in the data directory', () => {
   const files = readdirSync(original, { recursive: true, encoding: 'utf8' })
     .filter((name) => statSync(join(original, name)).isFile())
     .filter((name) => !/\.(wal|snapshot|table)$|^reserve/.test(name));
@@ -300,7 +302,7 @@ test('the table of cases covers each file of the directory', () => {
   );
 });
 
-test('calls that read a damaged table end as UNAVAILABLE, and the doctor names it', async () => {
+test('reads of a corrupt table fail with UNAVAILABLE, and the doctor names the file', async () => {
   reset();
   const { member, lines } = await start([], 3_600_000);
   try {
@@ -338,7 +340,7 @@ test('calls that read a damaged table end as UNAVAILABLE, and the doctor names i
   }
 });
 
-test('wal verify names the file as damaged, also in JSON, and its advice for members.json works', async () => {
+test('wal verify reports a corrupt file in text and JSON, and its advice for members.json works', async () => {
   reset();
   damage('members.json', 'changed');
   const { status, stdout } = await run(program, ['wal', 'verify', data]);

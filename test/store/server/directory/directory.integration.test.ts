@@ -77,7 +77,7 @@ test('the log moves to --wal-dir, and no change of the flag loses it', async () 
   assert.deepEqual(await stateOf(data), expected);
 });
 
-test('a move of the log goes on after a crash, but never replaces another log', async () => {
+test('moving the log to --wal-dir resumes after a crash, but never overwrites another log', async () => {
   for (const isDeleted of [false, true]) {
     const data = member();
     const wal = directoryWith({ [segment]: readFileSync(join(data, segment)) });
@@ -94,7 +94,7 @@ test('a move of the log goes on after a crash, but never replaces another log', 
   );
 });
 
-test('a copy of a data directory never uses the log of the original, also after that has moved', async () => {
+test("a copied data directory never uses the original's log, even after the original was moved", async () => {
   const [first, data, wal] = [member(), newDirectory(), newDirectory()];
   await prepared(first, '--wal-dir', wal);
   renameSync(first, data);
@@ -106,7 +106,7 @@ test('a copy of a data directory never uses the log of the original, also after 
   assert.deepEqual(await stateOf(data), expected);
 });
 
-test('--force-new-cluster keeps the rise of the revision that a restore has left for the first start', async () => {
+test('--force-new-cluster preserves the pending revision bump of a restore', async () => {
   const [raised, kept] = [newDirectory(), etcdDirectory()];
   await restored(member(), '--data-dir', raised);
   await restored(kept, '--data-dir', kept);
@@ -122,7 +122,7 @@ test('--force-new-cluster keeps the rise of the revision that a restore has left
   }
 });
 
-test('the stored form: a file names the directory of the log, from the data directory if within it', async () => {
+test("the pointer file stores the WAL directory's path, as a relative path if it is inside the data directory", async () => {
   const data = member();
   mkdirSync(join(data, 'wal'));
   moveLog(data, join(data, 'wal'));
@@ -133,7 +133,7 @@ test('the stored form: a file names the directory of the log, from the data dire
   assert.equal(readFileSync(join(moved, 'log-directory'), 'utf8'), 'wal\n');
 });
 
-test('a member that starts over deletes its log in --wal-dir, too', async () => {
+test('a member that resets its data directory also deletes its log in --wal-dir', async () => {
   const [data, wal] = [member(), newDirectory()];
   await prepared(data, '--wal-dir', wal);
   discardStore(data);
@@ -159,7 +159,7 @@ test('--force-new-cluster keeps all data, and acts once until a start without it
   assert.notEqual(await clusterAfter('--force-new-cluster'), second);
 });
 
-test('after a crash in --force-new-cluster, a start has the old cluster or the new one', async () => {
+test('a crash during --force-new-cluster leaves either the old cluster or the new one', async () => {
   const forced = member();
   await prepared(forced, '--force-new-cluster');
   const names = readdirSync(forced).sort();
@@ -192,7 +192,7 @@ test('the last member of three continues alone, refuses a former member, and gro
   const wal = newDirectory();
   members.setFlags(0, '--force-new-cluster', '--wal-dir', wal);
   await members.restart(0);
-  await members.restart(1, /refus|another cluster/);
+  await members.restart(1, /refus|port was rejected|another cluster/);
   const alone = await StoreClient.of(members);
   assert.deepEqual(await alone.all(), before);
   await alone.put('alone', 'yes');

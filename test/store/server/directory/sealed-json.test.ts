@@ -62,7 +62,7 @@ test('0.3.0 and an operator can rewrite members.json', () => {
   assert.deepEqual(read(edited.replace(/^.*/, '{')), moved);
 });
 
-test('JSON of another shape is damage', () => {
+test('a members.json with the wrong structure is reported as corrupt', () => {
   for (const text of ['null', '7', '[]', '{}', JSON.stringify({ ...bootstrap, addresses: null })]) {
     assert.throws(() => read(text), /members\.json is damaged/, text);
   }

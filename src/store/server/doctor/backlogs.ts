@@ -1,4 +1,4 @@
-/** Detects when a link between members is full, and reports one that is too slow for its load. */
+/** Detects saturated ("full") peer links, and reports links that are too slow for their load. */
 
 import type { LinkMeasures } from '../../../replica/index.ts';
 import type { Link } from '../../api/doctor.ts';
@@ -8,8 +8,9 @@ import type { OpenProblem, Problems } from '../log/problems.ts';
 export const lookMs = 250;
 
 /**
- * A link is full if `bytes` are queued, the oldest for both `ms` and `roundTrips`. A lost packet alone delays only a
- * few bytes. On a high-latency link, TCP slow start needs six round trips for the largest request.
+ * A link is full if at least `bytes` are queued, and the oldest have waited for at least `ms` and `roundTrips`. The
+ * size threshold ignores a single lost packet, which delays only a few bytes. The round trip threshold allows for TCP
+ * slow start, which needs six round trips for the largest request.
  */
 const full = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
 
@@ -35,7 +36,7 @@ export function backlogReasons(
     cause: `the link was full for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.ofMs / 1000} s${rate}`,
     remedy:
       'give the link more bandwidth, or write fewer bytes. If it should carry more, look for lost packets ("ss -ti") ' +
-      'and busy processors. If a member is catching up, wait. See docs/store/networks.md',
+      'and high CPU load. If a member is catching up, wait. See docs/store/networks.md',
   };
 }
 
@@ -60,7 +61,7 @@ class Backlog {
     this.#emptyRoundTripMs = isQueued ? Math.min(this.#emptyRoundTripMs, roundTripMs) : roundTripMs;
     const looks = [...this.#looks, false].slice(-tooSlow.ofMs / lookMs);
     if (isBusy && backlogMs >= Math.max(full.ms, full.roundTrips * this.#emptyRoundTripMs)) {
-      // The link has been full since the oldest bytes began to wait for a member that answers.
+      // Backdate the saturation to when the oldest bytes were queued, but only for as long as the peer was responsive.
       looks.fill(true, -Math.min(this.#busyLooks, Math.ceil(backlogMs / lookMs)));
     }
     const isCalm = !looks.slice(-calmMs / lookMs).includes(true);
@@ -82,7 +83,7 @@ export class Backlogs {
     return this.#backlogs.get(name)?.fullMs ?? 0;
   }
 
-  /** Called every `lookMs`, with the links to the members that answer, by their names. */
+  /** Must be called every `pollMs` with the links to responsive members, keyed by member name. */
   look(links: ReadonlyMap<string, LinkMeasures>): void {
     for (const name of links.keys()) {
       if (!this.#backlogs.has(name)) this.#backlogs.set(name, new Backlog());

@@ -1,4 +1,4 @@
-/** Findings and facts on what members store: alarms, the quota, the history, and disks. */
+/** The doctor's findings about stored data: alarms, the quota, the history, and disks. */
 
 import { durationText } from '../../../common/duration-text.ts';
 import { sizeText } from '../../../common/size-text.ts';
@@ -7,7 +7,9 @@ import { isAbout } from './member-findings.ts';
 import type { Picture, Seen } from './picture.ts';
 import { counted, groupsOf, reasonsOf, subject, type Take } from './wording.ts';
 
-/** At this share of the quota, the operator of etcd should make room. Members of this store report that themselves. */
+/**
+ * The quota usage at which the doctor warns about an etcd member. Members of this store raise the warning themselves.
+ */
 const fullShare = 0.8;
 
 /** A history that is never compacted gets a note at this length, in revisions. */
@@ -121,9 +123,9 @@ export function corruptionFindings({ members }: Picture, take: Take): Finding[] 
     if (state !== 'up') take((complaint) => isAbout(one, complaint));
     const what =
       own?.what.replace('this member', name) ??
-      `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'takes no part'}`;
+      `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'does not participate'}`;
     const usual =
-      'check its disk ("dmesg"). With --rejoin, it heals itself as soon as an intact majority consents. Its log says what it waits for';
+      'check its disk ("dmesg"). With --rejoin, it heals itself as soon as an intact majority approves. Its log says what it waits for';
     return [{ severity, what, cause: damage, remedy: own?.remedy ?? usual }];
   });
 }
@@ -148,7 +150,7 @@ export function historyFindings(picture: Picture): Finding[] {
         : `The history was not compacted for ${since}`,
       cause: `the store keeps every version of every key, ${counted(length, 'revision')} so far, and grows with each write`,
       remedy:
-        'start all members with --auto-compaction-retention 1h, or with the time that your watches may be behind',
+        'start all members with --auto-compaction-retention 1h, or with the longest time by which your watches may lag',
     },
   ];
 }
@@ -160,7 +162,7 @@ export function diskFindings(_: Picture, take: Take): Finding[] {
   return [{ severity: 'attention', what, ...reasonsOf(slow) }];
 }
 
-/** A member whose backup is overdue reports that as a problem. */
+/** Describes the newest backup. Overdue backups are not covered here, because members report them as problems. */
 function backupFacts(picture: Picture): string[] {
   const [newest] = reporting(picture)
     .flatMap(({ name, report }) => (report.backups ? { name, ...report.backups } : []))
@@ -193,7 +195,7 @@ export function factsOf(picture: Picture): string[] {
     `The history has ${counted(lengthOfHistory(main), 'revision')}, and ${compaction}.`,
     ...backupFacts(picture),
     ...(first
-      ? [`The certificate that expires first, of ${first.name}, is valid until ${day}.`]
+      ? [`The certificate that expires first belongs to ${first.name}, and is valid until ${day}.`]
       : []),
   ];
 }

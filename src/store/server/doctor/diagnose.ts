@@ -1,6 +1,6 @@
 /**
- * Derives the doctor's answer from the reports of members. The code is pure, and runs in members and in `raftwright
- * ctl`.
+ * Derives the doctor's diagnosis from the members' reports. The code is pure, and runs both in members and in
+ * `raftwright ctl`.
  */
 
 import type { Diagnosis, Finding, MemberHealth, Report, Verdict } from '../../api/doctor.ts';
@@ -41,7 +41,7 @@ const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
 
 const severities: readonly Finding['severity'][] = ['broken', 'attention', 'note'];
 
-/** The kinds of problems that any client or stranger can cause, even in a healthy cluster. */
+/** The kinds of problems that any client or unknown peer can cause, even in a healthy cluster. */
 const fromOutside: readonly string[] = [
   'slow-request',
   'caller',
@@ -54,12 +54,12 @@ const fromOutside: readonly string[] = [
 const verdictTexts: { readonly [verdict in Verdict]: string } = {
   well: 'The cluster is healthy.',
   attention: 'The cluster works, but needs attention.',
-  broken: 'The cluster does not take writes.',
+  broken: 'The cluster does not accept writes.',
 };
 
 /**
- * @param reports of different members of one cluster, at least one
- * @param more findings of the client
+ * @param reports one or more reports, each from a different member of the same cluster
+ * @param more additional findings made by the client
  */
 export function diagnose(reports: readonly Report[], more: readonly Finding[] = []): Diagnosis {
   const picture = pictureOf(reports);
@@ -73,7 +73,7 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
   };
   const lost = take(({ kind }) => kind === 'majority' && picture.leader === undefined);
   const examined = examinations.flatMap((examine) => examine(picture, take));
-  // Empty members look like dead ones, or like broken links. Findings on those would mislead.
+  // Members that lost their data look like dead members or broken links, so the other findings would mislead.
   const all: Finding[] =
     lost.length > 0
       ? [{ severity: 'broken', what: 'Too many voters have lost their data', ...reasonsOf(lost) }]
@@ -111,7 +111,7 @@ function quorumText({ members, leader, voters, spareVoters }: Picture): string {
   const count = `${working} of ${counted(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
   const witnesses = namesOf(members.filter(({ report }) => report !== undefined));
   if (spareVoters < 0) return `As far as ${witnesses} can see, ${count}, which is not a quorum.`;
-  if (leader === undefined) return `${count}, but none leads.`;
+  if (leader === undefined) return `${count}, but there is no leader.`;
   const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
   return `${leader.name} leads, and ${count}. It survives ${reserve}.`;
 }

@@ -1,6 +1,6 @@
 /**
- * Serves the doctor's answer. The member that is asked collects the reports of the others over the links between
- * members, so a client needs to reach only one. Nothing here uses the log, so it also works without a leader.
+ * Serves the doctor RPC. The member that receives it collects the other members' reports over the peer links, so a
+ * client needs to reach only one member. The Raft log is not involved, so this also works without a leader.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -15,7 +15,7 @@ import { diagnose } from './diagnose.ts';
 import { isEarlier } from './picture.ts';
 import type { Reporter } from './reporter.ts';
 
-/** A request for a report, or the answer if it contains one. */
+/** A request for a report or, if `report` is set, the response. */
 interface Note {
   readonly round: number;
   readonly report: Report | undefined;
@@ -34,8 +34,8 @@ export interface DoctorOptions {
 }
 
 /**
- * The limits of the wait for a missing report, in milliseconds. Between them, it follows the links and the timers. The
- * answer must come before a client gives up, which `raftwright ctl` does after 5 s.
+ * Bounds on the timeout for a missing report, in milliseconds. Within them, the timeout follows the link latency and
+ * the Raft timers. The response must arrive before the client times out, which is after 5 s for `raftwright ctl`.
  */
 const waitMs = { least: 1000, most: 3000 };
 
@@ -45,7 +45,7 @@ const waitMs = { least: 1000, most: 3000 };
  */
 const maxAttempts = 4;
 
-/** The most calls that wait for one round. */
+/** The maximum number of calls that may wait for one round. */
 const maxCalls = 100;
 
 /** One collection of reports. All calls that arrive meanwhile share it. */
@@ -66,7 +66,7 @@ export class Doctor {
     this.#options = options;
   }
 
-  /** Handles a message that another member has sent by `tell`. */
+  /** Handles a report request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
     const { reporter, tell } = this.#options;
     const { round, report } = note.decode(bytes);
@@ -127,10 +127,10 @@ export class Doctor {
 
 const hidden = {
   cause: 'only root may see it',
-  remedy: 'ask again as root, or read the log of the member',
+  remedy: 'retry as root, or read the log of the member',
 };
 
-/** The causes of problems name files, keys and users. Those of slow links have only figures. */
+/** Redacts problem details, which name files, keys and users. Slow link problems contain only numbers, and are kept. */
 const withoutDetails = (full: Report): Report => ({
   ...full,
   members: full.members.map((known) => (known.damage ? { ...known, damage: hidden.cause } : known)),

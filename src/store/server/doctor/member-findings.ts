@@ -22,14 +22,14 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     );
     const answering = members.filter(({ report }) => report !== undefined);
     const isCutOff = missing.some(({ state }) => state !== 'up');
-    const doubt = `. If the others run, the network is divided, and they may work without ${namesOf(answering)}`;
+    const doubt = `. If the others are running, the network is partitioned, and they may work without ${namesOf(answering)}`;
     return [
       {
         severity,
         what: 'There is no quorum',
-        cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'takes', 'take')} no part${isCutOff ? doubt : ''}`,
+        cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'does', 'do')} not participate${isCutOff ? doubt : ''}`,
         remedy:
-          'bring these members up, each on its own data directory. Only if they are lost for good, see "When a majority is lost" in docs/store/backup.md',
+          'bring these members up, each on its own data directory. Only if they are permanently lost, see "When a majority is lost" in docs/store/backup.md',
       },
     ];
   }
@@ -37,10 +37,10 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     const usual = {
       cause:
         'an election is under way, or the voters cannot reach each other or write to their disks',
-      remedy: 'ask again in a few seconds. If it lasts, repair the links and disks of the voters',
+      remedy: 'retry in a few seconds. If it persists, repair the links and disks of the voters',
     };
     const complaints = take(({ kind }) => kind === 'leader');
-    const what = 'Enough voters run, but none leads';
+    const what = 'Enough voters are running, but there is no leader';
     return [{ severity, what, ...(complaints.length > 0 ? reasonsOf(complaints) : usual) }];
   }
   if (main !== leader.report || !main.isStuck || isHeldUpByLinks(picture)) return [];
@@ -48,7 +48,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     {
       severity,
       what: `${leader.name} leads, but has not committed a write for several seconds`,
-      cause: 'no majority of the voters gets the write to its disks',
+      cause: 'the write has not been persisted by a majority of the voters',
       remedy: 'check the disks of the voters, and the network between them',
     },
   ];
@@ -68,12 +68,12 @@ export function absenceFindings({ members, spareVoters }: Picture, take: Take): 
     const complaints = take((complaint) => isAbout(one, complaint));
     const removal = `"raftwright ctl member remove ${hex(one)}"`;
     // A removal needs the quorum.
-    const lastResort = spareVoters < 0 ? '' : `. If it is lost for good, run ${removal}`;
+    const lastResort = spareVoters < 0 ? '' : `. If it is permanently lost, run ${removal}`;
     const isAdded = one.state === 'not started';
     const usual = isAdded
       ? {
           cause: `no member has joined from ${addressOf(one)}`,
-          remedy: `start it with --initial-cluster-state existing, or undo the change by ${removal}`,
+          remedy: `start it with --initial-cluster-state existing, or undo the change with ${removal}`,
         }
       : {
           cause: one.isConnected
@@ -96,7 +96,7 @@ interface Link {
   readonly to: Seen;
 }
 
-/** The links between running members that are not open. Each member opens one to each other. */
+/** The links between running members that are down. Links are directed: every member dials every other member. */
 function brokenLinks({ members }: Picture): Link[] {
   const running = members.filter(({ state }) => state === 'up');
   return running.flatMap((from) => {
@@ -163,14 +163,14 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
         what: `${name} runs, but its report has not arrived`,
         cause:
           'it is overloaded or has just stopped, or its link to the member that was asked is cut',
-        remedy: 'ask again. If it lasts, check its log, its load and the network',
+        remedy: 'retry. If it persists, check its log, its load and the network',
       };
     }
     if (report?.takesPart === false && !isExplained) {
       return {
         what: `${name} runs, but is not admitted yet`,
         cause: 'a majority of the members has not admitted it, or it has lost data',
-        remedy: 'let a majority of the members run. Its log says what it waits for',
+        remedy: 'start a majority of the members. Its log says what it waits for',
         ...logged,
       };
     }
@@ -178,20 +178,20 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
     if (one.isLagging && !(isExplained && report?.leader === '')) {
       const what = `${name} lags ${counted(lag, 'entry', 'entries')} behind`;
       if (report?.problems.some(({ kind }) => kind === 'space'))
-        return { what, cause: 'it is short of disk space', remedy: 'add space, and ask again' };
+        return { what, cause: 'it is short of disk space', remedy: 'add disk space, and retry' };
       return {
         what,
         cause:
-          'it catches up after a start or an outage, or its disk, processor or network is too slow',
+          'it is catching up after a start or an outage, or its disk, CPU or network is too slow',
         remedy:
-          'ask again in a minute. If the lag does not shrink, check its disk, its load and the network',
+          'retry in a minute. If the lag does not shrink, check its disk, its load and the network',
       };
     }
     if (report?.leader !== '' || isExplained) return undefined;
     return {
-      what: `${name} does not hear the leader ${leader.name}`,
+      what: `${name} has no contact with the leader ${leader.name}`,
       cause: 'it has just started, or messages between the two are lost or late',
-      remedy: 'ask again. If it lasts, check the network between the two',
+      remedy: 'retry. If it persists, check the network between the two',
       ...logged,
     };
   };
@@ -200,7 +200,7 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
     .map((fault) => ({ severity: 'attention', ...fault }));
 }
 
-/** Changes of the members that have begun and not ended. */
+/** Findings about membership changes in progress. */
 export function changeFindings({ members, leader, voters }: Picture): Finding[] {
   const isJoint = members.some(({ known }) => known.isOutgoing);
   const findings = members.flatMap((one): Finding[] => {
@@ -214,8 +214,8 @@ export function changeFindings({ members, leader, voters }: Picture): Finding[] 
         what: `The ${change} of ${name} is pending`,
         cause:
           change === 'removal'
-            ? 'it is decided, and is completed when the voters that stay have a majority'
-            : 'it is decided, and is completed when the member answers and has nearly all data',
+            ? 'the change was accepted, and completes when the remaining voters have a quorum'
+            : 'the change was accepted, and completes when the member responds and has nearly caught up',
         remedy: `keep ${name} and the other members running until the change is complete`,
       });
     } else if (one.role === 'learner' && state === 'up' && leader !== undefined) {
@@ -236,14 +236,14 @@ export function changeFindings({ members, leader, voters }: Picture): Finding[] 
     }
     return found;
   });
-  // A member without a vote may be about to get one.
+  // Do not flag an even number of voters while a learner may be about to be promoted.
   if (voters.length % 2 === 1 || voters.length < members.length || isJoint) return findings;
   return [
     ...findings,
     {
       severity: 'note',
       what: `The cluster has ${counted(voters.length, 'voter')}`,
-      cause: `they survive no more failures than ${voters.length - 1}`,
+      cause: `an even number of voters tolerates no more failures than ${voters.length - 1} would`,
       remedy: 'add or remove a voter',
     },
   ];

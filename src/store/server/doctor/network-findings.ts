@@ -5,7 +5,7 @@ import { backlogReasons } from './backlogs.ts';
 import { type Picture, quorumOf, type Seen } from './picture.ts';
 import { namesOf, type Take } from './wording.ts';
 
-/** The measured links between the members that run, by their names. */
+/** The measured links between running members, identified by member name. */
 export function linksOf({ members }: Picture): Link[] {
   const running = members.filter(({ state }) => state === 'up');
   return running.flatMap((from) =>
@@ -16,10 +16,10 @@ export function linksOf({ members }: Picture): Link[] {
   );
 }
 
-/** Bytes that have waited this long explain a late commit, in milliseconds. */
+/** A send backlog of this age is enough to explain a slow commit, in milliseconds. */
 const explainingMs = 1000;
 
-/** Whether the leader's entries wait on the links to its majority. Its writes are then late, but not stuck. */
+/** Whether saturated links keep the leader's entries from reaching a quorum. Writes are then slow, but not stuck. */
 export function isHeldUpByLinks({ main, voters }: Picture): boolean {
   const isBehindLink = ({ known }: Seen): boolean =>
     main.links.some(

@@ -1,25 +1,25 @@
-/** Joins the reports of some members into one picture of the cluster: who runs, who leads, and who lags. */
+/** Merges the members' reports into one view of the cluster: which members are up, which one leads, and which lag. */
 
 import { majority } from '../../../raft/index.ts';
 import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
 import { trueVersion } from '../config/version.ts';
 
-/** The level of the first version that makes reports. */
+/** The feature level of the first version that sends reports. */
 const reportingLevel = 4;
 
 /** Whether a member runs a version that makes no reports. */
 export const isEarlier = ({ version, level }: Pick<KnownMember, 'version' | 'level'>): boolean =>
   version !== '' && level < reportingLevel;
 
-/** All that is known of one member. */
+/** The merged information about one member. */
 export interface Seen extends MemberHealth {
-  /** As the most advanced member knows it. */
+  /** The member's entry in the main report. */
   readonly known: KnownMember;
   readonly report: Report | undefined;
   readonly isEarlier: boolean;
   /** The damage that the member reports, or last reported to another member. Empty if there is none. */
   readonly damage: string;
-  /** Whether the connection of any member to it is open. */
+  /** Whether any other member has an open connection to this one. */
   readonly isConnected: boolean;
   /** Whether it lacks entries that were committed some seconds ago. */
   readonly isLagging: boolean;
@@ -37,7 +37,7 @@ export interface Picture {
   readonly spareVoters: number;
 }
 
-/** @param reports of different members of one cluster, at least one */
+/** @param reports one or more reports, each from a different member of the same cluster */
 export function pictureOf(reports: readonly Report[]): Picture {
   const leaderNode = leaderIn(reports);
   const full = reports.filter(({ isBrief }) => !isBrief);
@@ -67,7 +67,7 @@ export const quorumOf = (voters: readonly Seen[]): number => majority(voters.len
 const spareOf = (voters: readonly Seen[]): number =>
   voters.filter(({ works }) => works).length - quorumOf(voters);
 
-/** The node that leads in the newest term, unless it denies that. */
+/** The reported leader of the highest term, unless that node's own report contradicts it. */
 function leaderIn(reports: readonly Report[]): string | undefined {
   const newest = Math.max(...reports.map(({ term, takesPart }) => (takesPart ? term : 0)));
   const current = reports.filter(({ term }) => term === newest);
@@ -124,13 +124,13 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
 
 const lagOf = ({ commitIndex }: Report, index: number): number => Math.max(0, commitIndex - index);
 
-/** What the reports say about a member, its own first. */
+/** A member's entries in all reports, starting with its own report. */
 const viewsOf = (node: string, reports: readonly Report[]): KnownMember[] =>
   reports
     .toSorted((a, b) => Number(b.node === node) - Number(a.node === node))
     .flatMap(({ members }) => members.filter((one) => one.node === node));
 
-/** Adds the level to versions, if only the level tells two of them apart. */
+/** Appends the feature level to version strings that differ only in their level. */
 function withLevels(members: readonly Seen[], reports: readonly Report[]): Seen[] {
   const levelOf = ({ known }: Seen): number | undefined =>
     viewsOf(known.node, reports).find(({ version }) => version !== '')?.level;

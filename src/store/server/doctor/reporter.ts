@@ -1,4 +1,4 @@
-/** Makes a member's report on itself, which the doctor joins with others. It needs no leader. */
+/** Builds this member's report, which the doctor merges with those of the others. Works without a leader. */
 
 import type { Guard } from '../../../identity/index.ts';
 import { asNodeId, type RaftStatus } from '../../../raft/index.ts';
@@ -42,20 +42,19 @@ export interface ReporterOptions {
 }
 
 /**
- * How old the sample is with which a member's progress is compared. The age grows with the time that an answer may
- * take.
+ * Bounds on the age of the status sample against which progress is measured. The age grows with the peer timeout.
  */
 const earlierSeconds = { least: 3, most: 30 };
 
-/** The most problems of one kind in a report. Outsiders can cause many. */
+/** The maximum number of problems of one kind in a report. Untrusted clients can cause many. */
 const maxOfKind = 10;
 
-/** The most characters of a problem's text. It may quote a client. */
+/** The maximum length of a problem's cause, which may quote client input. */
 const maxTextLength = 1000;
 
 export class Reporter {
   readonly #options: ReporterOptions;
-  /** One for each of the last seconds, oldest first. */
+  /** Recent Raft status samples, one per second, oldest first. */
   readonly #earlier: RaftStatus[] = [];
   readonly #backlogs: Backlogs;
   #compaction: { readonly revision: number; readonly atMs: number };
@@ -75,7 +74,7 @@ export class Reporter {
     });
   }
 
-  /** How long an answer of the farthest member may take, in milliseconds. */
+  /** The response timeout for the slowest peer, in milliseconds. */
   get patienceMs(): number {
     const { member } = this.#options;
     return Math.max(0, ...nodesOf(member).map((node) => member.replica.patienceMs(asNodeId(node))));

@@ -1,4 +1,4 @@
-/** Parts of the doctor's sentences. */
+/** Helpers for formatting the doctor's findings. */
 
 import type { Finding, ReportedProblem } from '../../api/doctor.ts';
 import type { Seen } from './picture.ts';
@@ -24,7 +24,7 @@ export const counted = (count: number, one: string, many = `${one}s`): string =>
 export const timeText = (micros: number): string =>
   `${(micros / 1000).toFixed(micros < 10_000 ? 1 : 0)} ms`;
 
-/** The items with equal keys, in the order of their first ones. */
+/** Groups items by key, in order of first appearance. */
 export function groupsOf<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
@@ -41,13 +41,13 @@ export function groupsOf<Item>(
 /** A problem, with the name of the member that has it. */
 export interface Complaint extends ReportedProblem, Named {}
 
-/** Takes the problems that explain a finding, so that they are not listed a second time. */
+/** Removes and returns the problems that explain a finding, so that they are not listed twice. */
 export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
 
-/** What a member says about a fault. */
+/** The cause and remedy that one member reports for a problem. */
 export type Reason = Pick<Complaint, 'name' | 'cause' | 'remedy'>;
 
-/** The most causes or remedies in one finding, so that all findings fit on a screen. */
+/** The maximum number of causes or remedies in one finding, so that all findings fit on a screen. */
 const maxReasons = 3;
 
 /** The causes and remedies of some problems, without duplicates. */

@@ -25,7 +25,7 @@ const dead = { sees: { n3: gone } };
 const withoutN3 = [reportOf('n1', dead), reportOf('n2', dead)];
 const alone = reportOf('n3', { leader: '', sees: { n1: gone, n2: gone } });
 
-test('a cluster that is well says how many failures it survives', () => {
+test('the doctor reports how many failures a healthy cluster tolerates', () => {
   const { summary, findings } = diagnose(three());
   assert.equal(
     summary,
@@ -39,7 +39,7 @@ test('a cluster that is well says how many failures it survives', () => {
   assert.deepEqual(sized(5), ['well', 2]);
 });
 
-test('a dead member is no follower, and its cause in two logs is said once', () => {
+test('the doctor does not list a dead member as a follower, and merges a cause that two members report', () => {
   const problems = [problem('peer', { peer: 'n3' })];
   const { members, findings } = diagnose(withoutN3.map((one) => ({ ...one, problems })));
   assert.deepEqual(
@@ -50,7 +50,7 @@ test('a dead member is no follower, and its cause in two logs is said once', () 
   assert.deepEqual(findings, [{ severity: 'attention', what: 'n3 is unreachable', ...reasons }]);
 });
 
-test('without a quorum, nobody is told to remove a member', () => {
+test('the doctor does not recommend removing a member when there is no quorum', () => {
   const reports = [{ ...alone, problems: [problem('leader')] }];
   assert.deepEqual(outline(reports), [
     'broken',
@@ -62,7 +62,7 @@ test('without a quorum, nobody is told to remove a member', () => {
   assert.doesNotMatch(JSON.stringify(diagnose(reports).findings), /member remove/);
 });
 
-test('paused members do not count, although their connections are still open', () => {
+test('the doctor treats paused members as down, although their connections are still open', () => {
   assert.deepEqual(outline([reportOf('n3', { leader: '' })]).slice(0, 2), ['broken', -1]);
   const silent = { isFollowing: false };
   assert.deepEqual(outline([reportOf('n1', { sees: { n2: silent, n3: silent } })]).slice(0, 2), [
@@ -71,7 +71,7 @@ test('paused members do not count, although their connections are still open', (
   ]);
 });
 
-test('both sides of a partition make one finding, and the majority decides', () => {
+test("the doctor merges both sides of a partition into one finding, using the majority's view", () => {
   const expected = ['attention', 0, 'n3 has no connection to or from n1 and n2'];
   assert.deepEqual(outline([{ ...alone, appliedIndex: 10 }, ...withoutN3]), expected);
   // The former leader has not noticed yet.
@@ -79,10 +79,10 @@ test('both sides of a partition make one finding, and the majority decides', () 
   assert.deepEqual(outline([former, ...withoutN3]), expected);
 });
 
-test('a link that is cut in one direction is named with its direction', () => {
+test('the doctor reports the direction of a one-way link failure', () => {
   const reports = three({}, { n2: { sees: { n3: { isConnected: false } } } });
   assert.deepEqual(outline(reports), ['attention', 1, 'n2 cannot connect to n3']);
-  // n2 was asked, so its question is lost. Or n3 was, and the answer is lost.
+  // Either n2 collects the reports and its request is lost, or n3 does and the response is lost.
   assert.deepEqual(outline(reports.slice(0, 2)), ['attention', 1, 'n2 cannot connect to n3']);
   assert.deepEqual(outline(reports.toSpliced(1, 1)), [
     'attention',
@@ -91,11 +91,11 @@ test('a link that is cut in one direction is named with its direction', () => {
   ]);
 });
 
-test('a cluster does not work without a leader, or if its leader commits nothing', () => {
+test('the doctor reports a cluster as broken if it has no leader, or its leader commits nothing', () => {
   assert.deepEqual(outline(three({ leader: '' })), [
     'broken',
     1,
-    'Enough voters run, but none leads',
+    'Enough voters are running, but there is no leader',
   ]);
   assert.equal(diagnose(three({}, { n1: { leader: '' } })).verdict, 'broken');
   assert.deepEqual(outline(three({ isStuck: true })), [
@@ -105,13 +105,13 @@ test('a cluster does not work without a leader, or if its leader commits nothing
   ]);
 });
 
-test('a report from before an election does not cost the quorum', () => {
+test('a report from before an election does not make the doctor report a lost quorum', () => {
   const sees = { n1: gone };
   const reports = [reportOf('n2', { sees }), reportOf('n3', { leader: 'n2', term: 3, sees })];
   assert.deepEqual(outline(reports).slice(0, 3), ['attention', 0, 'n1 is unreachable']);
 });
 
-test('a member lags if it lacks what was committed seconds ago, and not because the cluster is busy', () => {
+test('the doctor reports lag only for entries committed seconds ago, not merely because the cluster is busy', () => {
   const busy = { n1: { commitIndex: 50_000, appliedIndex: 50_000 } };
   assert.deepEqual(outline(three({}, busy)), ['well', 1]);
   assert.deepEqual(outline(three({}, { n3: { appliedIndex: 80 } })), [
@@ -123,14 +123,14 @@ test('a member lags if it lacks what was committed seconds ago, and not because 
   assert.deepEqual(outline(three({}, stalled)), ['attention', 0, 'n3 lags 30 entries behind']);
 });
 
-test('the lag of a member without space is not blamed on its speed', () => {
+test('the doctor attributes the lag of a member with a full disk to space, not to speed', () => {
   const { findings } = diagnose(
     three({}, { n3: { appliedIndex: 80, problems: [problem('space')] } }),
   );
   assert.match(findings.find(({ what }) => what.includes('lags'))?.cause ?? '', /disk space/);
 });
 
-test('a disk is listed as slow only if its member reports that', () => {
+test('the doctor lists a disk as slow only if its member reports it', () => {
   const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
   assert.deepEqual(outline(three(slow)), ['well', 1]);
   const reports = three(
@@ -140,7 +140,7 @@ test('a disk is listed as slow only if its member reports that', () => {
   assert.deepEqual(outline(reports), ['attention', 1, 'n2 and n3 have slow disks']);
 });
 
-test('the quota needs attention before it stops writes', () => {
+test('the doctor warns about the quota before writes are rejected', () => {
   const filled = (stateBytes: number, more = {}): unknown[] =>
     outline(three({ stateBytes, compactsRegularly: true, ...more }));
   assert.deepEqual(filled(790_000), ['well', 1]);
@@ -159,7 +159,7 @@ test('the quota needs attention before it stops writes', () => {
   ]);
 });
 
-test('a history that nothing compacts is a note, and later needs attention', () => {
+test('the doctor notes an uncompacted history, and warns once it is large', () => {
   const never = 'The history is never compacted';
   assert.deepEqual(outline(three({ revision: 2000 })), ['well', 1, never]);
   assert.deepEqual(outline(three({ revision: 200_000 })), ['attention', 1, never]);
@@ -176,7 +176,7 @@ test('a history that nothing compacts is a note, and later needs attention', () 
   ]);
 });
 
-test('a corrupt member is named once', () => {
+test('the doctor reports a corrupt member only once', () => {
   const reports = three({ sees: { n2: { isCorrupt: true } }, problems: [problem('alarm')] });
   assert.deepEqual(outline(reports), [
     'attention',
@@ -185,7 +185,7 @@ test('a corrupt member is named once', () => {
   ]);
 });
 
-test('a damaged member is named with its file, even if it only asks to rejoin', () => {
+test('the doctor names a corrupt member and its file, even if that member only sends repair requests', () => {
   const damage = '/d/0000000001.wal, byte 7 is damaged: a record has changed';
   const own = { ...problem('damage'), what: 'this member is damaged, and is not ready' };
   const running = three({ sees: { n2: { damage } } }, { n2: { problems: [own] } });
@@ -193,14 +193,18 @@ test('a damaged member is named with its file, even if it only asks to rejoin', 
   const petitioning = ['n1', 'n3'].map((node) =>
     reportOf(node, { sees: { n2: { ...gone, damage } } }),
   );
-  assert.deepEqual(outline(petitioning), ['attention', 0, 'n2 is damaged, and takes no part']);
+  assert.deepEqual(outline(petitioning), [
+    'attention',
+    0,
+    'n2 is damaged, and does not participate',
+  ]);
   for (const reports of [running, petitioning])
     assert.equal(diagnose(reports).findings[0]?.cause, damage);
   // The others may not have heard yet that the member has healed.
   assert.deepEqual(outline(three({ sees: { n2: { damage } } }, { n2: { sees: {} } })), ['well', 1]);
 });
 
-test('members of the earlier version are up without a report, also as the leader', () => {
+test('the doctor shows older members that send no report as up, including the leader', () => {
   const reports = [reportOf('n3', { sees: { n1: earlier, n2: earlier } })];
   assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
 });
@@ -224,7 +228,7 @@ test('two builds of one version are shown with their levels, if those differ', (
   );
 });
 
-test('changes of the members are shown until they are complete', () => {
+test('the doctor shows membership changes until they complete', () => {
   const added = { ...gone, isVoter: false, listed: listing(3, { name: '', ID: 0xabn }) };
   const two = ['n1', 'n2'].map((node) => reportOf(node, { sees: { n3: added } }));
   assert.deepEqual(outline(two), ['attention', 0, 'ab was added, and has not started']);
@@ -245,7 +249,7 @@ test('changes of the members are shown until they are complete', () => {
   ]);
 });
 
-test('other problems of the logs are findings, but a client cannot make a cluster unwell', () => {
+test('the doctor lists other logged problems, but those caused by clients do not make the cluster unhealthy', () => {
   assert.deepEqual(outline(three({ problems: [problem('certificate')] })), [
     'attention',
     1,
@@ -258,11 +262,11 @@ test('other problems of the logs are findings, but a client cannot make a cluste
   ]);
 });
 
-test('the facts name the certificate that ends first', () => {
+test('the doctor names the certificate that expires first', () => {
   const reports = three({ certificateEnd: 2e9 }, { n2: { certificateEnd: 1.9e9 } });
   assert.deepEqual(diagnose(reports).facts, [
     'The state takes 1.0 kB, 0 % of the quota of 1.0 MB.',
     'The history has 49 revisions, and was never compacted.',
-    'The certificate that expires first, of n2, is valid until 2030-03-17.',
+    'The certificate that expires first belongs to n2, and is valid until 2030-03-17.',
   ]);
 });

@@ -1,4 +1,4 @@
-/** How a member collects the reports of the others, and whom it shows them. */
+/** How a member collects its peers' reports, and which users may see the details. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,7 +9,7 @@ import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/
 import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
 import { earlier, gone, reportOf, three } from './reports.ts';
 
-/** Members that have these reports. Their messages take a millisecond, unless they are far. */
+/** Fake members with these reports. Messages take one millisecond by default. */
 class World {
   readonly clock = new VirtualClock();
   readonly #doctors = new Map<string, Doctor>();
@@ -56,7 +56,7 @@ class World {
   }
 }
 
-test('the answer waits neither for a dead member nor for one of the earlier version', async () => {
+test('the doctor does not wait for reports from dead members or older versions', async () => {
   for (const n3 of [gone, earlier]) {
     const world = new World(three({ sees: { n3 } }).slice(0, 2));
     world.ask();
@@ -64,7 +64,7 @@ test('the answer waits neither for a dead member nor for one of the earlier vers
   }
 });
 
-test('a paused member delays the answer by a second', async () => {
+test("a paused member delays the doctor's response by one second", async () => {
   const world = new World(three().slice(0, 2));
   world.ask();
   assert.deepEqual(await world.after(999), []);
@@ -73,7 +73,7 @@ test('a paused member delays the answer by a second', async () => {
   assert.deepEqual([await world.after(5000), world.messages], [[2], messages]);
 });
 
-test('the answer waits for far members, but not for longer than a client does', async () => {
+test('the doctor waits for high-latency members, but responds before the client times out', async () => {
   const far = new World(three(), { delayMs: 700, patienceMs: 1200 });
   far.ask();
   assert.deepEqual(await far.after(1400), [3]);
@@ -82,7 +82,7 @@ test('the answer waits for far members, but not for longer than a client does', 
   assert.deepEqual(await paused.after(3000), [2]);
 });
 
-test('a lost question is asked again', async () => {
+test('the doctor resends a lost report request', async () => {
   const world = new World(three());
   world.isLosing = true;
   world.ask();
@@ -90,14 +90,14 @@ test('a lost question is asked again', async () => {
   assert.deepEqual(await world.after(300), [3]);
 });
 
-test('calls share one round, up to a limit', async () => {
+test('concurrent doctor calls share one round of reports, up to a limit', async () => {
   const world = new World(three());
   for (let count = 0; count < 101; count++) world.ask();
   assert.equal((await world.after(2)).length, 100);
   assert.deepEqual([world.messages, world.errors], [4, ['etcdserver: too many requests']]);
 });
 
-test('only root sees causes from the logs, also at a member that does not know of users yet', async () => {
+test('the doctor shows problem details only to root, even on a member that does not yet know that auth is enabled', async () => {
   const problems = [{ kind: 'x', peer: '', what: 'slow', cause: 'secret', remedy: 'secret' }];
   const world = new World([reportOf('n1'), reportOf('n2', { hasUsers: true, problems })]);
   for (const user of ['root', 'ann', undefined]) world.ask(user);
@@ -106,7 +106,7 @@ test('only root sees causes from the logs, also at a member that does not know o
   assert.deepEqual(isShown, [true, false, false]);
 });
 
-test('only recent syncs count, and a single slow one does not decide', async () => {
+test('the reported fsync latency covers only recent fsyncs, and ignores a single outlier', async () => {
   const clock = new VirtualClock();
   const syncs = new LogDisk(clock);
   const { onPersisted } = syncs.beside({});

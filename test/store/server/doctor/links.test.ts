@@ -22,7 +22,7 @@ const linkOf = (from: string, to: string, figures: Partial<Link> = {}): Link => 
   ...figures,
 });
 
-/** A link for some seconds. Null: its member does not answer. */
+/** The state of a link for some seconds. Null means that the peer is unresponsive. */
 type Phase = readonly [seconds: number, link: Partial<LinkMeasures> | null];
 
 const idle = { roundTripMs: 1, patienceMs: 2, waitingBytes: 0, backlogMs: 0, bytesPerSecond: null };
@@ -43,18 +43,18 @@ const [warning, end] = ['a link is too slow for the load', 'a problem has ended'
 
 const full = { waitingBytes: 900_000, backlogMs: 1000 };
 
-test('a link that is often full is logged once, and again when it has recovered', () => {
+test('a frequently saturated link is logged once, and again when it recovers', () => {
   const busy = Array.from({ length: 50 }, (_, at): Phase => (at % 2 === 0 ? [1, full] : [4, {}]));
   assert.deepEqual(logAfter(...busy), [warning]);
   assert.deepEqual(logAfter(...busy, [15, {}], [1, full]), [warning, end]);
   assert.deepEqual(logAfter(...busy, [15, null]), [warning, end]);
 });
 
-test('queueing delay on a full link is not mistaken for distance', () => {
+test('queueing delay on a saturated link is not mistaken for network latency', () => {
   assert.deepEqual(logAfter([1, {}], [60, { ...full, roundTripMs: 400 }]), [warning]);
 });
 
-test('a link that carries its load is not logged', () => {
+test('a link that keeps up with its load causes no warning', () => {
   const far = { roundTripMs: 600 };
   const cases: Record<string, Phase[]> = {
     'one large write': [[2, full]],
@@ -81,7 +81,7 @@ const headlines = (reports: readonly Report[]): string[] =>
 
 const logged = (peer: string) => ({ kind: 'link', peer, what: warning, cause: 'c', remedy: 'r' });
 
-test('a link that was full for a moment gets a note with its figures', () => {
+test('the doctor notes a briefly saturated link with its measurements', () => {
   const links = [linkOf('n1', 'n3', { fullMs: 1750, bytesPerSecond: 480_000 })];
   const { verdict, findings } = diagnose(three({}, { n1: { links } }));
   assert.deepEqual(
@@ -94,18 +94,18 @@ test('a link that was full for a moment gets a note with its figures', () => {
   );
 });
 
-test('the slow links from one member are one finding', () => {
+test('the doctor merges all slow links from one member into one finding', () => {
   assert.deepEqual(headlines(three({}, { n1: { problems: [logged('n2'), logged('n3')] } })), [
     'attention: The links from n1 to n2 and n3 are too slow for the load',
   ]);
 });
 
-test('the link to a member that is gone is not called slow', () => {
+test('the doctor does not report the link to a dead member as slow', () => {
   const reports = three({ sees: { n3: gone } }, { n1: { problems: [logged('n3')] } });
   assert.deepEqual(headlines(reports.slice(0, 2)), ['attention: n3 is unreachable']);
 });
 
-test('a late commit is an outage unless slow links explain it', () => {
+test('the doctor treats a delayed commit as an outage unless slow links explain it', () => {
   const verdictWith = (...slow: string[]): string => {
     const links = slow.map((to) => linkOf('n1', to, full));
     return diagnose(three({}, { n1: { isStuck: true, links } })).verdict;

@@ -1,4 +1,4 @@
-/** Reports of a cluster that is well, for tests to spoil. */
+/** Reports of a healthy cluster, which tests modify. */
 
 import {
   type KnownMember,
@@ -12,7 +12,7 @@ export interface Changes extends Partial<Report> {
   readonly sees?: { readonly [node: string]: Partial<KnownMember> };
 }
 
-/** A member that nobody hears. */
+/** An unreachable member. */
 export const gone: Partial<KnownMember> = { isConnected: false, isFollowing: false };
 
 /** A member of 0.2.0, which reports version 0.1.0. */
@@ -61,7 +61,7 @@ export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, 
   });
 }
 
-/** The reports of three members: `all` changes each, and `each` single ones. */
+/** The reports of three members. `all` overrides fields in every report, and `each` in individual ones. */
 export const three = (
   all: Changes = {},
   each: { readonly [node: string]: Changes } = {},

@@ -1,9 +1,9 @@
 /**
- * The table of conditions. Each row is a function from the present evidence to a condition, or to null. So a condition
- * ends as soon as its evidence is gone. Only these rows take a member out of service, or raise an alarm: see health.ts
- * for the views.
+ * The table of health conditions. Each row is a function of the member's current state that returns a condition or
+ * null, so a condition clears as soon as its cause is gone. Only these rows take a member out of service or raise an
+ * alarm. health.ts evaluates them.
  *
- * Other parts add warnings without such an effect to the same `Problems`, for example on certificates and backups.
+ * Other modules add plain warnings to the same `Problems`, for example about certificates and backups.
  */
 
 import { etcdctl, phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
@@ -54,7 +54,7 @@ export interface Condition extends Problem {
   /** Takes the member out of service: see outage-gate.ts. */
   readonly outage?: Outage | false;
   readonly alarm?: { readonly name: 'NOSPACE' | 'CORRUPT'; readonly nodes: readonly string[] };
-  /** The condition is normal for this time, and becomes a warning only then. Its effects begin at once. */
+  /** The grace period before the condition is logged as a warning. Its other effects apply immediately. */
   readonly quietMs?: number;
 }
 
@@ -72,12 +72,12 @@ export interface Evidence {
   readonly reports: Pick<SpaceReports, 'known' | 'successors'>;
 }
 
-/** @param isOpen whether the last examination has found the condition */
+/** @param isOpen whether the condition held at the previous evaluation */
 type Row = (evidence: Evidence, isOpen: boolean) => Condition | null;
 
 const always = Number.POSITIVE_INFINITY;
 
-/** The shares of the quota at which its warning begins and ends. They differ, so that the warning does not flap. */
+/** The quota usage at which the warning is raised and cleared. The hysteresis prevents flapping. */
 export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
 export const makeRoom: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
@@ -106,7 +106,7 @@ export const conditions: { readonly [key: string]: Row } = {
 
   /** The voters that still have their data are not a quorum, so they cannot let the others rejoin. */
   majority({ member, status, peers }) {
-    // An empty member knows only the first voters.
+    // A member without data knows only the initial voters, so it cannot judge the quorum.
     if (status.leader !== null || !member.takesPart) return null;
     if (hasQuorum(status.membership, (node) => !peers.guard.hasLostData(node))) return null;
     return { ...lostMajority(status, peers), quietMs: 2 * quorumWaitMs(member) };
@@ -116,14 +116,14 @@ export const conditions: { readonly [key: string]: Row } = {
     series && {
       what: 'the leader changes often',
       cause: `${series.count} elections within ${Math.ceil(series.spanMs / 1000)} s`,
-      remedy: phrase`look for members that restart, or lack processor time, and for slow disks and lost packets. On a slow network, raise ${setting('election-timeout')}`,
+      remedy: phrase`look for members that restart, or are starved of CPU, and for slow disks and lost packets. On a slow network, raise ${setting('election-timeout')}`,
     },
 
   learner({ member }) {
     if (!member.machine.roster.get(member.node)?.isLearner) return null;
     return {
       what: 'this member is a learner',
-      cause: 'it was added as one',
+      cause: 'it was added as a learner',
       remedy: phrase`to give it a vote, run "${etcdctl} member promote"`,
       fails: 'non_learner',
       quietMs: always,
@@ -137,7 +137,7 @@ export const conditions: { readonly [key: string]: Row } = {
     if (hasRole && !peers.guard.isRejoining && !peers.isRenewalDue) return null;
     return {
       what: 'this member has not finished joining',
-      cause: 'it needs the data before it gets its vote, and the others must record its address',
+      cause: 'it must catch up before it becomes a voter, and the others must record its address',
       remedy: 'keep all other members running until this one is ready',
       fails: 'non_learner',
       quietMs: 60_000,
@@ -155,14 +155,14 @@ export const conditions: { readonly [key: string]: Row } = {
     };
   },
 
-  /** A disk that is as slow as those of the majority only gets the warning. */
+  /** If the majority's disks are equally slow, this is only a warning, and the member stays ready. */
   disk({ logDisk }) {
     if (logDisk.slowness === null) return null;
     return {
       what: 'the disk is slow',
       cause: logDisk.slowness,
       remedy:
-        'look for other users of the disk ("iostat -x 1") and for its errors ("dmesg"), or move the data directory to an SSD of its own',
+        'look for other users of the disk ("iostat -x 1") and for its errors ("dmesg"), or move the data directory to a dedicated SSD',
       fails: logDisk.isBehindMajority && 'linearizable_read',
     };
   },
@@ -205,7 +205,7 @@ export const conditions: { readonly [key: string]: Row } = {
     const nodes = [...member.machine.roster.corrupt];
     if (nodes.length === 0) return null;
     const peer = nodes.map((node) => peers.nameOf(node)).join(', ');
-    // Only a renewal ends this alarm.
+    // Only the renewal command clears this alarm, and older versions lack it.
     const when = member.supports(commandKinds.renewal)
       ? ''
       : ', as soon as all members and learners have started with 0.3.0 or newer';
@@ -265,7 +265,7 @@ export const conditions: { readonly [key: string]: Row } = {
     return holdsCollector && (isOpen || !isFreeing) ? keepsGarbage(fullestOf(volumes)) : null;
   },
 
-  /** Merges and snapshots take space for a moment, so the warning ends at a higher value. */
+  /** Merges and snapshots use space temporarily, so the warning clears only at twice the threshold. */
   'space:low'({ space }, isOpen) {
     const low = space.volumes.find(({ freeBytes, totalBytes, hasHiddenLimit }) => {
       const enoughBytes = Math.min(1024 ** 3, totalBytes / 10);

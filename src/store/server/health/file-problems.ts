@@ -1,4 +1,6 @@
-/** Messages about file problems, also used while no incarnation runs. Each remedy names the harmless steps first. */
+/**
+ * Messages about file problems, also used while the member cannot run. Each remedy lists non-destructive steps first.
+ */
 
 import { join } from 'node:path';
 import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
@@ -11,7 +13,7 @@ import type { Damaged, Prospect } from '../../../startup/prospect.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
-/** A request to rejoin that is not granted after this time is a problem, in milliseconds. */
+/** A repair request that is not approved within this time is reported as a problem, in milliseconds. */
 const consentMs = 10_000;
 
 export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
@@ -19,7 +21,7 @@ export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
   const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" says what can be read`;
   switch (prospect) {
     case 'heals':
-      return 'check its disk ("dmesg"). It heals itself as soon as an intact majority consents';
+      return 'check its disk ("dmesg"). It heals itself as soon as an intact majority approves';
     case 'noOption':
       return phrase`start it with ${rejoinSetting}, so that it gets a new copy from the others. Check its disk ("dmesg"). ${verify}`;
     case 'tooOften':
@@ -32,7 +34,7 @@ export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
     case 'noMajority':
       return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. While this one runs, add a third voter. If it cannot run, the other voter has all acknowledged writes: see "When a majority is lost" in docs/store/backup.md`;
     case 'dispensable':
-      return `delete ${shellWord(join(dataDir, stateFile))}, and start it again. It loses no write by that`;
+      return `delete ${shellWord(join(dataDir, stateFile))}, and start it again. No writes are lost`;
     case 'unsupported':
     case 'unknown':
       return phrase`move ${shellWord(dataDir)} away, and start it with ${rejoinSetting}: too little is left to recognise its cluster. ${verify}`;
@@ -48,7 +50,7 @@ export const damaged = ({ damage, prospect }: Damaged, flags: MemberFlags): Prob
 export function withoutConsent({ prospect, petition }: Damaged): Problem | null {
   if (prospect !== 'heals' || petition === null || petition.waitedMs < consentMs) return null;
   return {
-    what: 'this member waits for the consent of an intact majority to heal',
+    what: 'this member is waiting for an intact majority to approve its repair',
     cause: petition.obstacle,
     remedy:
       'start the members that do not answer. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
@@ -59,5 +61,5 @@ export const unreadable = ({ message }: ReadFailure): Problem => ({
   what: 'the disk fails to read a file',
   cause: message,
   remedy:
-    'check the disk ("dmesg"), and keep all files. The member goes on when the file can be read. If that does not happen, see docs/store/damage.md#errors-of-the-disk',
+    'check the disk ("dmesg"), and keep all files. The member resumes when the file can be read. If that does not happen, see docs/store/damage.md#disk-io-errors',
 });

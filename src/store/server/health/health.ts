@@ -1,6 +1,6 @@
 /**
- * Examines the table of conditions: regularly, and again for each view. So the log, the probes, the alarms, the metrics
- * and the doctor show the same state.
+ * Evaluates the health conditions periodically, and again whenever they are read, so that the log, the probes, the
+ * alarms, the metrics and the doctor all show the same state.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -67,7 +67,7 @@ export class Health {
     return this.#open;
   }
 
-  /** How long a condition has held; 0 if the last examination has not found it. */
+  /** How long a condition has held; 0 if it did not hold at the last evaluation. */
   durationMs(key: string): number {
     const nowMs = this.#options.clock.now();
     return nowMs - (this.#open.get(key)?.sinceMs ?? nowMs);
@@ -82,8 +82,9 @@ export class Health {
   }
 
   /**
-   * Why the next member must not be stopped now. Read this after a linearizable read, because the log has earlier
-   * memberships, too. The quorum never needs a member that is meant to be a learner.
+   * The conditions that make it unsafe to stop the next member in a rolling restart. Read this after a linearizable
+   * read, because log replay passes through old configurations. Being a permanent learner is not an obstacle, because
+   * the quorum never needs one.
    */
   get obstacles(): Condition[] {
     return [...this.examine()].flatMap(([key, it]) => (it.fails && key !== 'learner' ? it : []));
@@ -102,10 +103,10 @@ export class Health {
       (node) => among?.includes(node) ?? !stalls.hasNoticeFrom(node),
     );
     if (successor === undefined || clock.now() < this.#nextHandOverMs) return;
-    // Writes wait during an attempt, for up to one election timeout.
+    // Rate-limit transfers, because each attempt blocks writes for up to one election timeout.
     this.#nextHandOverMs = clock.now() + 4 * member.replica.patienceMs();
     const peer = peers.nameOf(successor);
-    log('info', `leadership is handed over, because ${reason}`, { peer });
+    log('info', `transferring leadership, because ${reason}`, { peer });
     if (among !== undefined) member.thresholds.onMode?.('a full leader hands over');
     void member.replica.transferLeadership(successor);
   }

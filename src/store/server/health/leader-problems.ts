@@ -8,7 +8,7 @@ import type { Problem } from '../log/problems.ts';
 type Others = Pick<Peers, 'guard' | 'nameOf' | 'reaches'>;
 
 const page = 'see "When a majority is lost" in docs/store/backup.md';
-const lastResort = `If they are lost for good, ${page}`;
+const lastResort = `If they are permanently lost, ${page}`;
 
 export function leaderless({ id, membership }: RaftStatus, peers: Others): Problem {
   const { voters } = membership;
@@ -23,7 +23,7 @@ export function leaderless({ id, membership }: RaftStatus, peers: Others): Probl
     case 'founding':
       return {
         ...outside,
-        cause: `the cluster is not founded: ${count}`,
+        cause: `the cluster is not bootstrapped yet: ${count}`,
         remedy: phrase`start a majority of the members, all with the same ${bareSetting('initial-cluster')}`,
       };
     case 'waiting':
@@ -36,7 +36,7 @@ export function leaderless({ id, membership }: RaftStatus, peers: Others): Probl
       return {
         ...outside,
         cause: standing.reason,
-        remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. Ask the doctor of a member that has its data. ${lastResort}`,
+        remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. Run the doctor against a member that has its data. ${lastResort}`,
       };
   }
   const hasMajority = voters.length - missing.length >= needed;
@@ -56,7 +56,7 @@ export function lostMajority({ membership }: RaftStatus, peers: Others): Problem
   const lost = namesOf(voters.filter((node) => peers.guard.hasLostData(node)));
   return {
     what: 'too many voters have lost their data',
-    cause: `the voters are ${namesOf(voters)}, and the data of ${lost} is gone. The rest is no majority, so nobody can rejoin. That happens when a member is replaced before the previous one is ready`,
+    cause: `the voters are ${namesOf(voters)}, and the data of ${lost} is gone. The remaining voters lack a quorum, so no member can rejoin. That happens when a member is replaced before the previous one is ready`,
     remedy: phrase`replace no further member. If the old directory of ${lost} still exists, start on it. Otherwise restart a voter that has its data with ${setting('force-new-cluster')}, and add the others again: ${page}`,
   };
 }

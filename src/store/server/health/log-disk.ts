@@ -1,11 +1,11 @@
-/** Measures the disk of the log: how long its syncs take, and how it compares with the disks of the majority. */
+/** Measures the WAL disk: its fsync latency, and how it compares with the disks of the majority. */
 
 import type { DiskObserver } from '../../../persistence/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Report } from '../../api/doctor.ts';
 
-/** How many syncs are kept. */
+/** The number of recent samples to keep. */
 const kept = 128;
 
 /** Syncs older than this are ignored. In milliseconds. */
@@ -13,19 +13,25 @@ const recentMs = 5 * 60_000;
 
 export const lookMs = 250;
 
-/** The disk is slow after this many syncs in a row of this length. A busy process also causes single slow syncs. */
+/**
+ * The disk counts as slow after `syncs` consecutive fsyncs of at least `ms`. Isolated slow ones also occur under CPU
+ * load.
+ */
 const slow = { syncs: 10, ms: 50 };
 
 /** An entry that waits this long for the disk has stalled. In milliseconds. */
 const stallMs = 1500;
 
-/** Among equal disks, one may need twice as long for an entry, because it has just begun another sync. */
+/**
+ * How much slower than the majority a disk must be to count as behind. Even an equally fast disk can take twice as long
+ * for an entry that just missed an fsync.
+ */
 const worseFactor = 4;
 
-/** The disk counts as slow for this long after the last sign, so that a series of stalls is one condition. */
+/** The disk counts as slow for this long after the last symptom, so that repeated stalls form one condition. */
 const calmMs = 10_000;
 
-/** An entry that is not durable here. Times are counted in calls of `look`, so a pause of the process adds nothing. */
+/** An entry that is not yet durable locally. Times are counted in polls, so process pauses are excluded. */
 interface Waiting {
   readonly index: number;
   ownMs: number;
@@ -50,7 +56,7 @@ export class LogDisk {
     this.#clock = clock;
   }
 
-  /** An observer that notes each sync here, and passes it on. */
+  /** Returns an observer that records each fsync and forwards it to `other`. */
   beside(other: DiskObserver): Required<DiskObserver> {
     return {
       onPersisted: (bytes, writeMs, syncMs) => {
@@ -69,7 +75,7 @@ export class LogDisk {
     };
   }
 
-  /** Samples the progress of the log. Must be called every `lookMs`. */
+  /** Samples the progress of the log. Must be called every `pollMs`. */
   look(
     { lastIndex, durableIndex, commitIndex, leaderCommit }: RaftStatus,
     electionMs: number,
@@ -113,7 +119,7 @@ export class LogDisk {
   summary(): Pick<Report, 'syncCount' | 'usualSyncMicros' | 'slowSyncMicros'> {
     const sinceMs = this.#clock.now() - recentMs;
     const recent = this.#tookMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();
-    // The rank is rounded down, so that a single slow sync does not decide.
+    // Round the rank down, so that a single outlier does not determine the quantile.
     const quantile = (share: number): number =>
       Math.ceil(1000 * (recent[Math.floor((recent.length - 1) * share)] ?? 0));
     return {

@@ -92,7 +92,7 @@ export class OutageGate {
 
   #interrupt(): void {
     for (const call of this.#calls) {
-      // A long answer that has begun needs no log, and clients would not retry it.
+      // Let a partly sent response finish: it no longer depends on the log, and clients would not retry it.
       if (call.isOver || call.isInMessage) continue;
       call.onCancel?.();
       call.fail(interrupted);

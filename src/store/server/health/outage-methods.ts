@@ -8,7 +8,7 @@ import { isSerializable } from '../kv/kv-service.ts';
 import { receivedTxn } from '../machine/writes.ts';
 import type { Outage } from '../member/outage.ts';
 
-/** The methods that inspect or maintain this very member, and the login for them. */
+/** The methods that inspect or maintain this particular member, plus authentication. */
 export const alwaysServed: ReadonlySet<string> = new Set([
   '/grpc.health.v1.Health/Check',
   '/grpc.health.v1.Health/Watch',
@@ -28,16 +28,16 @@ export const neverInterrupted: ReadonlySet<string> = new Set([snapshotMethod]);
 
 export type IsServed = (outage: Outage, request: Buffer) => boolean;
 
-/** A partitioned member cannot know whether its copy is the last one, so that copy stays readable. */
+/** A partitioned member may hold the last surviving copy of the data, so it still serves local reads. */
 const isPartitioned = (outage: Outage): boolean => outage === 'partitioned';
 
-/** A full member still forwards the calls that free space, and the leader sends their results. */
+/** A member with a full disk still forwards calls that free space, and relays the leader's results. */
 const isFull = (outage: Outage): boolean => outage === 'diskFull';
 
 const isLocalRange: IsServed = (outage, request) =>
   isPartitioned(outage) && rangeRequest.decode(request).serializable;
 
-/** The methods that serve some requests. Each takes a single request. */
+/** The methods that are served or rejected depending on the outage and the request. Each takes a single request. */
 export const servedInOutage: { readonly [path: string]: IsServed } = {
   '/etcdserverpb.Cluster/MemberList': (_, request) =>
     !memberListRequest.decode(request).linearizable,

@@ -42,7 +42,7 @@ export function refusedPuts(volume: Volume, peer: string): Problem {
   return {
     what,
     peer,
-    cause: `there is no space at ${peer}, and the other voters that run are no majority`,
+    cause: `there is no space at ${peer}, and the other running voters do not form a quorum`,
     remedy: phrase`give ${peer} more space, ${others}`,
   };
 }
@@ -50,25 +50,25 @@ export function refusedPuts(volume: Volume, peer: string): Problem {
 export const stalled = (volume: Volume): Problem => ({
   what: 'the disk is full, and this member waits for space',
   cause: `its reserve is used up, and it ${needOf(volume)}`,
-  remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then goes on by itself`,
+  remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
 export const keepsGarbage = (volume: Volume): Problem => ({
-  what: 'this member has no room to finish a compaction',
+  what: 'this member lacks disk space to finish a compaction',
   cause: `it writes new tables before it deletes old ones, and ${needOf(volume)}`,
-  remedy: `${moreSpaceFor(volume)}. The member then goes on by itself`,
+  remedy: `${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
 export function staysBehind(volume: Volume, { kind, bytes }: Lack): Problem {
   if (kind === 'entries') {
     return {
-      what: "this member has no room for the leader's entries, and stays behind",
+      what: "this member lacks disk space for the leader's entries, and cannot catch up",
       cause: `it ${needOf(volume, bytes)}`,
       remedy: moreSpaceFor(volume),
     };
   }
   return {
-    what: "this member has no room for the leader's tables, and stays behind",
+    what: "this member lacks disk space for the leader's tables, and cannot catch up",
     cause: `it keeps its own tables until it has all new ones, and ${needOf(volume, bytes)}`,
     remedy: phrase`${moreSpaceFor(volume)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with ${rejoinSetting}`,
   };

@@ -1,9 +1,10 @@
 /**
  * Detects that this member is stalled while others may be serving.
  *
- * The evidence is a probe, which is a linearizable read. It needs a leader and an applied log, so it covers every cause.
- * A member whose probe is late notifies the others, which then probe too. So all members learn of a stall that they
- * share. A member that sends no notice counts as healthy, because it may be behind a partition, or of an older version.
+ * The detector probes with a linearizable read, which needs both a leader and an applied log, and so covers every cause
+ * of a stall. A member whose probe is late notifies the others, which then probe too, so a cluster-wide stall is
+ * recognized as such. A member that sends no notice is assumed healthy, because it may be across a partition or run an
+ * older version.
  */
 
 import { hasQuorum, membersOf, type RaftStatus } from '../../../raft/index.ts';
@@ -42,12 +43,12 @@ export class StallDetector {
   /** Stays true until the member has caught up, or the others stall too. */
   isStalled = false;
   readonly #options: StallDetectorOptions;
-  /** The age of each member's last notice. Times are counted in polls, so a pause of the process adds nothing. */
+  /** The age of each member's last stall notice. Times are counted in polls, so process pauses are excluded. */
   readonly #noticeAgesMs = new Map<string, number>();
   #isProbing = false;
   /** How long the probe has waited without progress. */
   #waitedMs = 0;
-  /** The last part of that time, in which other members may have served. */
+  /** The trailing part of `#waitedMs` during which other members may have been serving. */
   #aloneMs = 0;
   #recoveredAtMs = Number.NEGATIVE_INFINITY;
   #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
@@ -64,7 +65,7 @@ export class StallDetector {
     return this.#noticeAgesMs.has(node);
   }
 
-  /** Must be called every `lookMs`. */
+  /** Must be called every `pollMs`. */
   poll(status: RaftStatus): void {
     const { member } = this.#options;
     this.#expireNotices();
@@ -97,7 +98,7 @@ export class StallDetector {
   async #probeUntilHealthy(): Promise<void> {
     const { clock, logDisk } = this.#options;
     const isRelapse = clock.now() - this.#recoveredAtMs < relapseMs;
-    // Otherwise a member with a very slow disk would return after each sync.
+    // Without this check, a member with a very slow disk would return to service after every fsync.
     const mayFlap = (): boolean => this.isStalled && isRelapse && logDisk.wasRecentlyBehind;
     this.#isProbing = true;
     while (!(await this.#probe()) || mayFlap()) await wait(clock, retryMs);
@@ -131,7 +132,7 @@ export class StallDetector {
     for (const node of membersOf(status.membership)) if (node !== member.node) notify(node);
   }
 
-  /** Whether the member works off a backlog. The revision also advances within a long batch of entries. */
+  /** Whether the member is applying a backlog. The revision also advances within a long batch of entries. */
   #isApplying({ appliedIndex }: RaftStatus): boolean {
     const previous = this.#previous;
     if (previous.appliedIndex >= previous.commitIndex) return false;

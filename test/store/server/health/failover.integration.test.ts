@@ -28,7 +28,7 @@ async function overfill(disk: SmallDisk, client: StoreClient<string>): Promise<v
     await client.put('large', randomBytes(750_000).toString('base64'));
 }
 
-test('clients leave a follower with a full disk', needsSmallDisk, async (t) => {
+test('clients fail over from a follower with a full disk', needsSmallDisk, async (t) => {
   const members = await Members.unstarted(3, ['--election-timeout=1000']);
   const disk = await SmallDisk.mount(64);
   members.setFlags(2, '--data-dir', `${disk.path}/data`);
@@ -89,16 +89,13 @@ test('clients leave a follower with a full disk', needsSmallDisk, async (t) => {
   });
 
   await t.test('probes name the condition, and Status works', async () => {
-    assert.match(
-      await (await fetch(`${url}/health`)).text(),
-      /"false".*(no room|space|out of service)/,
-    );
+    assert.match(await (await fetch(`${url}/health`)).text(), /"false".*(space|out of service)/);
     assert.equal((await post(port, 'maintenance/status', {})).status, 200);
   });
 });
 
 test(
-  'a program whose own member is full loses its lock to another program',
+  'a program whose embedded member has a full disk loses its lock to another program',
   needsSmallDisk,
   async () => {
     const disk = await SmallDisk.mount(64);

@@ -15,7 +15,7 @@ import { ended, told } from '../log/told.ts';
 
 const nodes = (names: string) => [...names].map(asNodeId);
 
-/** The member a, which leads b and c. A test changes the evidence. */
+/** Member a, the leader of b and c, with health inputs that a test can change. */
 function examined(electionMs = 1000) {
   const world = told();
   const membership = membershipOf(nodes('abc'));
@@ -83,15 +83,15 @@ test('a member without a leader becomes unready at once, and warns only after a 
   assert.deepEqual([failing(), lines], ['', ['warn: there is no leader', ended]]);
 });
 
-test('a member reports that it waits for the cluster to be founded', async () => {
+test('a member reports that it is waiting for the cluster to bootstrap', async () => {
   const { clock, textOf, status, guard } = examined();
   status.leader = null;
   guard.standing.kind = 'founding';
   await clock.advance(11_000);
-  assert.match(textOf('leader'), /not admitted to a cluster yet.*not founded/);
+  assert.match(textOf('leader'), /not admitted to a cluster yet.*not bootstrapped/);
 });
 
-test('one empty voter of three can rejoin, but not while another one still gets its vote', async () => {
+test('one wiped voter of three can rejoin, but not while another is still being promoted', async () => {
   const { clock, textOf, status, guard } = examined();
   status.leader = null;
   guard.hasLostData = (node) => node === 'b';
@@ -114,7 +114,7 @@ test('frequent elections are reported until they stop, and rare ones are not', a
   assert.equal(textOf('elections'), '');
 });
 
-test('a member is ready only after the joint configuration, and when its address is recorded', async () => {
+test('a member is ready only after the joint configuration has ended and its address is recorded', async () => {
   const { clock, status, peers, health } = examined();
   const whole = status.membership;
   let isReady = false;
@@ -135,7 +135,7 @@ test('a member is ready only after the joint configuration, and when its address
 });
 
 for (const electionMs of [2000, 10_000]) {
-  test(`a leader whose disk alone stalls hands over after an election timeout of ${electionMs} ms`, async () => {
+  test(`a leader with the only stalled disk transfers leadership after an election timeout of ${electionMs} ms`, async () => {
     const { clock, status, transfers, lines, failing } = examined(electionMs);
     status.commitIndex = ++status.lastIndex;
     await clock.advance(electionMs);
@@ -150,7 +150,7 @@ for (const electionMs of [2000, 10_000]) {
   });
 }
 
-test('among equally slow disks, the leader stays, is ready, and warns once', async () => {
+test('if all disks are equally slow, the leader keeps leadership, stays ready, and warns once', async () => {
   const { clock, status, transfers, lines, failing } = examined();
   for (let at = 0; at < 20; at++) {
     status.lastIndex++;
@@ -164,7 +164,7 @@ test('among equally slow disks, the leader stays, is ready, and warns once', asy
   assert.deepEqual([transfers, lines], [[], ['warn: the disk is slow']]);
 });
 
-test('a leader stays if the other disks have frozen one entry later than its own', async () => {
+test('a leader keeps leadership if the other disks stall one entry after its own', async () => {
   const { clock, status, transfers, failing } = examined();
   status.commitIndex = ++status.lastIndex;
   await clock.advance(500);
@@ -173,7 +173,7 @@ test('a leader stays if the other disks have frozen one entry later than its own
   assert.deepEqual([transfers, failing()], [[], '']);
 });
 
-test('many slow syncs in a row are a condition, and single ones are not', async () => {
+test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do not', async () => {
   const { clock, logDisk, health } = examined();
   const { onPersisted } = logDisk.beside({});
   for (let at = 0; at < 100; at++) onPersisted(1, 0, at % 5 === 4 ? 1 : 400);
@@ -212,7 +212,7 @@ test('the quota and alarms are reported while they last', async () => {
   assert.match(problems.open[0]?.remedy ?? '', /as soon as all members and learners/);
 });
 
-test('a member that refuses its clients is not healthy: it is corrupt, a learner, or stalled', async () => {
+test('a corrupt member, a learner and a stalled member are reported as not healthy', async () => {
   const { member, machine, health, stalls } = examined();
   const roster = (corrupt: string[], isLearner = false): void => {
     const members = [{ node: 'a', name: 'a', peerURLs: [], clientURLs: [], isLearner }];

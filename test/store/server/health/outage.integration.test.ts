@@ -103,7 +103,7 @@ const faults = {
 
 for (const [fault, begin] of Object.entries(faults)) {
   for (const role of ['leader', 'follower']) {
-    test(`a ${role} with ${fault} ends and rejects calls, until it has caught up`, async (t) => {
+    test(`a ${role} with ${fault} aborts open calls and rejects new ones until it has caught up`, async (t) => {
       const cluster = await found();
       const [leader, follower] = cluster.byRole;
       const [victim, other] = role === 'leader' ? [leader, follower] : [follower, leader];
@@ -233,7 +233,7 @@ test('a follower is out of service during a long snapshot transfer', async () =>
   assert.deepEqual([far.life?.counts.snapshots, outagesOf(cluster)], [1, 1]);
 });
 
-test('a full follower serves the calls that free space, but no stale reads', async () => {
+test('a follower with a full disk serves calls that free space, but no stale reads', async () => {
   const cluster = await found();
   const [leader, follower] = cluster.byRole;
   follower.volume.fill(true);
@@ -256,7 +256,7 @@ test('a partitioned member serves serializable reads', async () => {
   await call(cluster, follower, 'KV/RangeStream', localRead);
 });
 
-test('an interrupted Lock does not delete the key with which its client wins elsewhere', async () => {
+test('an interrupted Lock call does not delete the key with which its client acquires the lock on another member', async () => {
   const cluster = await found();
   const [leader, follower] = cluster.byRole;
   const lockWith = (lease: bigint) => lockRequest.encode({ name: 'lock', lease });
@@ -277,7 +277,7 @@ test('an interrupted Lock does not delete the key with which its client wins els
   assert.equal((await cluster.call(1000, leader, 'KV/Range', request, rangeResponse)).count, 1);
 });
 
-test('a full follower revokes the lease that it has granted for a waiting Lock', async () => {
+test('a follower with a full disk revokes the lease that it granted for a waiting Lock call', async () => {
   const cluster = await found();
   const [leader, follower] = cluster.byRole;
   const lock = lockRequest.encode({ name: 'lock' });

@@ -1,13 +1,13 @@
 /**
- * Counts, on every member, for how long each long lease has not been renewed. Without this count, a lease would never
- * end if elections came more often than its time to live.
+ * Tracks, on every member, the time since each long lease (TTL above `longLeaseMs`) was last renewed. Without this, a
+ * lease would never expire if elections were more frequent than its TTL.
  *
- * The leader promises a long lease its full TTL only if the log has a renewal from the last `longLeaseMs`. It writes one
- * after half of that time. So the next leader may continue its own count, if it adds `longLeaseMs`. A member that is not
- * sure counts too little:
+ * The leader grants a long lease its full TTL only if the log contains a renewal from the last `longLeaseMs`, and it
+ * logs a new renewal after half that time. The next leader can therefore rely on the age that it tracked itself, if it
+ * extends the lease by `longLeaseMs`. When uncertain, a member underestimates the age:
  *
- * - It counts from 0 after its start, and after a snapshot from the leader. Then it asks the leader: see `learn`.
- * - It counts from 0 after a leader of an earlier version, which does not write renewals to the log.
+ * - Ages reset to 0 at startup and after a snapshot from the leader. The member then asks the leader: see `learn`.
+ * - Ages reset to 0 after the term of a leader whose older version does not log renewals.
  * - Time without a leader does not count, because clients cannot renew.
  *
  * etcd's checkpoints do the reverse: they write the remaining time of each long lease to the log, every five minutes.
@@ -28,7 +28,7 @@ export class LeaseAges {
   #othersMs = 0;
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;
-  /** The leases about which the leader may know more. Null until `unsure` is first read. */
+  /** The leases whose age should be fetched from the leader. Null until `unsure` is first read. */
   #unsure: Set<Lease> | null = null;
 
   constructor(leases: LeaseReader, thresholds: Thresholds) {
@@ -39,7 +39,7 @@ export class LeaseAges {
   /** Short leases get their full TTL from a new leader anyway. */
   readonly isLong = (lease: Lease): boolean => 1000 * lease.ttl > this.#thresholds.longLeaseMs;
 
-  /** Counts time in which there was a leader. */
+  /** Advances all ages. Call it only for time during which there was a leader. */
   pass(ms: number): void {
     this.#countedMs += ms;
   }
@@ -84,7 +84,7 @@ export class LeaseAges {
   }
 
   /**
-   * Takes the leader's answer, unless the log has renewed the lease since the question.
+   * Adopts the remaining time reported by the leader, unless a renewal was logged since the request.
    *
    * @param seconds the time that the lease has left, rounded down; -1 if it has ended
    * @param loggedTerm the leader's term; 0 if it does not write renewals to the log

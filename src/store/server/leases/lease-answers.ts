@@ -1,8 +1,8 @@
 /**
- * The leader's answers to questions about leases.
+ * Handles lease renewal and TTL requests on the leader.
  *
- * A quorum must confirm that it has elected no later leader since the client asked. A leader that is elected afterwards
- * extends the lease, so the lease lasts as promised, counted from the request, however long the answer takes.
+ * Before responding, the leader confirms with a quorum that it was still leader after the request arrived. Any later
+ * leader extends the lease, so the promised TTL holds from the time of the request, however late the response is.
  */
 
 import { hasQuorum } from '../../../raft/index.ts';
@@ -18,12 +18,12 @@ export interface LeaseAnswersOptions {
   readonly clock: Clock;
 }
 
-/** A renewal waits this long for the log, or two round trips. In milliseconds. */
+/** How long a renewal waits for its log entry, in milliseconds; raised to two round trips on slow networks. */
 const loggingMs = 1000;
 
 export class LeaseAnswers {
   readonly #options: LeaseAnswersOptions;
-  /** The questions in progress, by their sender and number. */
+  /** The requests in progress, keyed by number and sender. */
   readonly #open = new Set<string>();
   renewedCount = 0;
 
@@ -31,7 +31,7 @@ export class LeaseAnswers {
     this.#options = options;
   }
 
-  /** Null if this member does not lead, or already works on this question. */
+  /** Resolves to the response, or to null if this member is not the leader or the request is a duplicate. */
   async answer(from: string, question: LeaseNote): Promise<LeaseNote | null> {
     const { leaseClock } = this.#options;
     const key = `${question.number} ${from}`;
@@ -51,7 +51,7 @@ export class LeaseAnswers {
     const { member, leaseClock, clock } = this.#options;
     const { term } = leaseClock;
     const logging = question.isRenewal ? leaseClock.logRenewals(question.ids) : null;
-    // An entry that was proposed after the question, and is committed, also confirms this leader.
+    // Committing an entry that was proposed after the request also confirms leadership.
     const isLogged = logging !== null && (await this.#awaitLog(logging));
     const read = (): LeaseNote | null => (leaseClock.term === term ? this.#read(question) : null);
     if (isLogged || this.#isConfirmedBy(from, question.term)) return read();
@@ -63,7 +63,8 @@ export class LeaseAnswers {
           fail: () => resolve(null),
         });
       });
-      // Many clients count the TTL from the answer. So confirm again after a stall, in which the lease may have ended.
+      // Many clients count the TTL from the response, so confirm again after a stall, during which the lease may have
+      // expired.
       if (answer === null || clock.now() - startMs <= limitMs) return answer;
     }
     return null;
@@ -87,8 +88,8 @@ export class LeaseAnswers {
   }
 
   /**
-   * Whether the question needs no round of heartbeats, because its sender and this leader are a quorum in one term. A
-   * request for a read index counts in the same way: see raft/reads.ts.
+   * Whether the request confirms leadership without a heartbeat round, because its sender and this leader form a quorum
+   * in the same term. Read index requests use the same optimization: see raft/reads.ts.
    */
   #isConfirmedBy(from: string, term: number): boolean {
     const { node, replica } = this.#options.member;

@@ -1,12 +1,12 @@
 /**
- * Times the leases, on the leader. No lease ends before its full TTL has passed since it was granted or renewed,
- * whatever happens to leaders and clocks:
+ * Tracks lease deadlines on the leader. Regardless of leader changes and clock jumps, no lease expires before its full
+ * TTL has passed since it was granted or renewed:
  *
- * - A new leader gives each short lease its full TTL again, and some more, because its predecessor may
- *   have renewed one a moment ago. For long leases, see lease-ages.ts.
- * - A lease ends a round trip late, because a renewal that was sent in time may still be on its way.
- * - Time in which this process stalls does not count, because renewals may wait in its sockets.
- * - Leases end by commands that name the leader's term. The machine ignores those of earlier terms.
+ * - A new leader resets each short lease to its full TTL plus an allowance, because the previous leader may have just
+ *   renewed it. For long leases, see lease-ages.ts.
+ * - A lease expires one round trip late, because a renewal that was sent in time may still be in flight.
+ * - Time during which this process is stalled does not count, because renewals may be waiting in its sockets.
+ * - Expiry commands carry the leader's term, and the state machine ignores those from earlier terms.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -31,7 +31,10 @@ export interface LeaseClockOptions {
 /** How often to check for expired leases, in milliseconds. */
 const lookMs = 250;
 
-/** The longest pause between two commands that end leases, in milliseconds. etcd also ends 1000 a second. */
+/**
+ * The maximum delay between two batches of expiries, in milliseconds. This matches etcd's rate of 1000 leases per
+ * second.
+ */
 const expiryPauseMs = 100;
 
 /**
@@ -42,15 +45,15 @@ const ending = Number.NEGATIVE_INFINITY;
 
 interface Timing {
   readonly lease: Lease;
-  /** When it ends, in `#passedMs`. */
+  /** The deadline, on the time scale of `#passedMs`. */
   endMs: number;
   /** The lease's place in `#periods`. */
   period: number;
-  /** When this leader proposed the last renewal that is in the log, by the clock. */
+  /** The clock time at which this leader proposed the last logged renewal. */
   loggedMs: number | null;
   /** Whether a renewal is being written to the log. */
   isLogging: boolean;
-  /** How many renewals wait for their answer. Meanwhile the lease does not end. */
+  /** The number of renewals in progress. The lease cannot expire while there are any. */
   holds: number;
 }
 
@@ -58,17 +61,20 @@ export class LeaseClock {
   readonly #options: LeaseClockOptions;
   /** The term in which this member leads; null when it does not. */
   #leading: number | null = null;
-  /** Whether its term is announced, so that it may renew leases and end them. */
+  /** Whether this leader's term announcement has been applied, which allows it to renew and expire leases. */
   #isCounting = false;
   /** The time that has passed without stalls. */
   #passedMs = 0;
   #lookedMs: number;
   readonly #timings = new Map<Lease, Timing>();
-  /** The leases that may expire in each period of `lookMs`. A renewed lease is moved when its old period comes. */
+  /**
+   * A timer wheel: the leases that may expire in each `pollMs` period. A renewed lease is moved only when its old
+   * period is reached.
+   */
   readonly #periods = new Map<number, Set<Timing>>();
   #period = 0;
   #ages: LeaseAges | null = null;
-  /** Resolves when this leader has begun to count, or has stopped leading. */
+  /** Resolves when this leader has started timing leases, or has lost leadership. */
   announcement: Promise<void> = Promise.resolve();
   expiredCount = 0;
 
@@ -125,7 +131,7 @@ export class LeaseClock {
     if (this.#isCounting) this.#begin(lease, 1000 * lease.ttl);
   }
 
-  /** Keeps leases from ending, until the returned function is called. Their TTL then restarts. */
+  /** Prevents leases from expiring until the returned function is called. Their TTL then restarts. */
   hold(ids: readonly bigint[]): () => void {
     const timings = ids.flatMap((id) => this.#timingOf(id) ?? []);
     for (const timing of timings) timing.holds++;
@@ -228,7 +234,7 @@ export class LeaseClock {
     if (others?.delete(timing) && others.size === 0) this.#periods.delete(timing.period);
   }
 
-  /** Returns a promise if leases expire. */
+  /** Advances the timer wheel. Returns a promise if any leases are due. */
   #look(): Promise<void> | null {
     const nowMs = this.#nowMs;
     if (this.#options.hasLeader()) this.ages.pass(nowMs - this.#passedMs);
@@ -261,7 +267,7 @@ export class LeaseClock {
     }
   }
 
-  /** The leases that remain are scheduled again. */
+  /** Proposes the expiry of the leases that are still due, and reschedules the rest. */
   async #expireSome(term: number, timings: readonly Timing[]): Promise<void> {
     const limitMs = this.#passedMs - this.#options.roundTripMs();
     const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);

@@ -3,7 +3,7 @@
 import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
-/** A question to the leader, or its answer, which repeats the number. */
+/** A request to the leader, or the response, which echoes the request's `number`. */
 export interface LeaseNote {
   readonly number: number;
   readonly isAnswer: boolean;
@@ -13,7 +13,7 @@ export interface LeaseNote {
   readonly times: readonly number[];
   /** The sender's term. Earlier versions send none, or only in answers: see `LeaseAges.learn`. */
   readonly term: number;
-  /** The granted TTL of each lease, in seconds. Answers to renewals have none, nor have those of earlier versions. */
+  /** The granted TTL of each lease, in seconds. Empty in renewal responses, and in responses from older versions. */
   readonly ttls: readonly number[];
   /** In an answer, the revision of the state that the leader has read. Versions before 0.5.0 send none. */
   readonly revision: number;

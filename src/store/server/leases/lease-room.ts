@@ -1,10 +1,12 @@
-/** Leases and the names of their keys are always in memory, so the budget limits them, and not the quota. */
+/**
+ * Leases and their key names are always held in memory, so they are limited by the memory budget rather than the quota.
+ */
 
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Leases } from '../../mvcc/leases.ts';
 import type { Problems } from '../log/problems.ts';
 
-/** Returns a check for requests that add a lease, or a key with a lease. It throws if there is no room. */
+/** Returns a check for requests that add a lease, or a key with a lease. It throws if the limit is exceeded. */
 export function leaseRoom(
   leases: () => Pick<Leases, 'bytes' | 'size'>,
   maxBytes: number,

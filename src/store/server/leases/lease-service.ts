@@ -20,7 +20,7 @@ import { roundTripMs } from '../member/waits.ts';
 import { attempt, type Methods, unary } from '../net/unary.ts';
 import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 
-/** The shortest and the longest time to live, in seconds. etcd has the same. */
+/** The minimum and maximum TTL in seconds, as in etcd. */
 const ttls = { least: 2, most: 9_000_000_000 };
 
 /** The maximum number of unanswered renewals on a stream. */
@@ -60,7 +60,7 @@ export function leaseService(
       });
     }),
     '/etcdserverpb.Lease/LeaseRevoke': unary((bytes, call) => {
-      // A malformed request would stop every member that applies it.
+      // Decode before proposing: a malformed request would stop every member that applies it.
       const revokedKeys = member.machine.leases.get(leaseRequest.decode(bytes).ID)?.keys;
       admission.admit(bytes, call, { hasPut: false, revokedKeys }, (admitted) =>
         member.answer(commandKinds.leaseRevoke, admitted, call),
@@ -105,14 +105,14 @@ export function leaseService(
   };
 }
 
-/** For lists, which may be long. */
+/** Sends a potentially long list, unless it exceeds the client's memory limit. */
 function replyIfRoom(member: Member, call: UnaryCall, revision: number, body: Uint8Array): void {
   const { account } = call;
   if (!mayHold(account, body.length, body.length, member.thresholds)) throw account.refuse();
   call.reply(member.header(revision), body);
 }
 
-/** Answers renewals in the order in which they came. */
+/** Handles a keep-alive stream, and responds in request order. */
 class KeepAlives implements MessageReceiver {
   readonly #member: Member;
   readonly #times: LeaseTimes;

@@ -1,6 +1,6 @@
 /**
- * Renews leases at any member, short ones without a log entry. Only the leader counts the time, so the others ask it. Requests
- * that arrive together share one message.
+ * Lets any member renew a lease or read its TTL. Only the leader tracks deadlines, so followers forward these requests,
+ * batching those that arrive together. Renewing a short lease needs no log entry.
  */
 
 import { apiError } from '../../api/errors.ts';
@@ -10,7 +10,7 @@ import { type LeaseNote, leaseNote } from './lease-note.ts';
 export interface LeaseTimesOptions extends LeaseAnswersOptions {
   /** Sends bytes to another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
-  /** A random number, so that an answer from before a restart matches no new question. */
+  /** The first request number. It is random, so that a response from before a restart matches no new request. */
   readonly firstNumber: number;
 }
 
@@ -37,10 +37,10 @@ export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
   return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
 }
 
-/** How often to check for a new leader while a question is open, in milliseconds. */
+/** How often to check for a new leader while a request is pending, in milliseconds. */
 const lookMs = 100;
 
-/** The least time before the same leader is asked again, in milliseconds. */
+/** The minimum interval before a request is resent to the same leader, in milliseconds. */
 const repeatMs = 500;
 
 /** How often to look for leases whose age is not known, in milliseconds. */
@@ -51,10 +51,10 @@ export class LeaseTimes {
   #waiting: Question[] = [];
   #isFlushDue = false;
   #nextNumber: number;
-  /** The callback for the answer to each open question, by its number. */
+  /** The response callback of each pending request, keyed by request number. */
   readonly #asked = new Map<number, (answer: LeaseNote) => void>();
   readonly #answers: LeaseAnswers;
-  /** How many questions for `LeaseAges` have no answer yet. */
+  /** The number of pending requests made for `LeaseAges`. */
   #openAges = 0;
 
   constructor(options: LeaseTimesOptions) {
@@ -116,13 +116,16 @@ export class LeaseTimes {
     }
   }
 
-  /** Asks each new leader at once, and the same one again if a message may be lost. Any of the answers counts. */
+  /**
+   * Sends a request to the leader. It is resent immediately after a leader change, and otherwise after a timeout. The
+   * first response wins.
+   */
   #askLeader(isRenewal: boolean, questions: readonly Question[]): void {
     const { member, clock } = this.#options;
     const ids = questions.map(({ id }) => id);
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
-    // Used if the leader sends no revision. As in etcd, a lease that is alive has outlasted this revision.
+    // Fallback if the leader sends no revision. As in etcd, a lease reported as alive had not expired at this revision.
     const { revision: known } = member;
     let last = { term: 0, againMs: 0 };
     const look = (): void => {
@@ -132,7 +135,7 @@ export class LeaseTimes {
         end();
         for (const { fail } of questions) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
       } else if (leader !== null && (term !== last.term || nowMs >= last.againMs)) {
-        // The leader may need a round trip of its own. But a lost question must be repeated well before its deadline.
+        // Allow for the leader's own quorum round trip, but resend a lost request well before its deadline.
         const patienceMs = member.replica.measures(leader)?.patienceMs ?? 0;
         const waitMs = Math.min(2 * patienceMs, member.timeoutMs / 3);
         last = { term, againMs: nowMs + Math.max(repeatMs, waitMs) };
@@ -161,7 +164,7 @@ export class LeaseTimes {
     else tell(to, leaseNote.encode(note));
   }
 
-  /** Handles a message that another member has sent by `tell`. */
+  /** Handles a lease request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
     this.#take(from, leaseNote.decode(bytes));
   }

@@ -35,7 +35,7 @@ for (const [size, roundTrips] of [
   [3, 1],
   [5, 2],
 ] as const) {
-  test(`among ${size} far members, a follower renews in ${roundTrips} × 600 ms`, async () => {
+  test(`in a high-latency cluster of ${size}, a follower renews a lease in ${roundTrips} × 600 ms`, async () => {
     const cluster = await FarCluster.found({ size, linkOf: () => ({ roundTripMs: 600 }) });
     const [leader, follower] = cluster.byRole;
     const { ID, TTL } = await grant(cluster, follower, 2);
@@ -47,7 +47,7 @@ for (const [size, roundTrips] of [
   });
 }
 
-test('a renewal is answered although a quorum takes over a second', async () => {
+test('a lease renewal succeeds even if reaching a quorum takes over a second', async () => {
   const cluster = await FarCluster.found({ size: 5, linkOf: () => ({ roundTripMs: 1200 }) });
   const [leader, follower] = cluster.byRole;
   const { ID } = await grant(cluster, leader, 600);
@@ -56,7 +56,7 @@ test('a renewal is answered although a quorum takes over a second', async () => 
 });
 
 for (const size of [3, 5]) {
-  test(`among ${size} members on bad links, a lock is held as long as it is renewed`, async () => {
+  test(`in a cluster of ${size} on slow, lossy links, a lock is held as long as it is renewed`, async () => {
     const linkOf = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
     const cluster = await FarCluster.found({ size, linkOf });
     const [leader, follower] = cluster.byRole;
@@ -111,7 +111,7 @@ test('a follower that is behind renews a lease that it does not know yet, and re
   assert.equal(memberAt(behind).machine.leases.size, 0);
 });
 
-test('a leader that is cut off renews nothing, and a follower asks the next one', async () => {
+test('a partitioned leader renews no leases, and a follower retries with the next leader', async () => {
   const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ roundTripMs: 100 }) });
   const [leader, follower] = cluster.byRole;
   const { ID } = await grant(cluster, leader, 5);
@@ -124,7 +124,7 @@ test('a leader that is cut off renews nothing, and a follower asks the next one'
   await cluster.within(8000, refused);
 });
 
-test("with etcd's timer flags, the shortest lease is that of etcd", async () => {
+test("with etcd's timer flags, the minimum lease TTL matches etcd's", async () => {
   const flags = ['--heartbeat-interval=500', '--election-timeout=5000'];
   const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({}) });
   assert.equal((await grant(cluster, cluster.byRole[1], 1)).TTL, 8);

@@ -44,7 +44,7 @@ class Cluster {
     return this.#clock.now();
   }
 
-  /** The member keeps its leases, and forgets their times. */
+  /** The member keeps its leases, but loses their ages. */
   restart(node: string, keyspace = this.#members.get(node)?.keyspace ?? keyspaceInMemory()): void {
     this.#members.get(node)?.timers.end();
     if (this.#leader === node) this.#leader = null;
@@ -76,7 +76,7 @@ class Cluster {
       query,
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => {
-      // An earlier version sends no term: the last value of field 6 counts.
+      // Emulate an older version, which sends no term: in protobuf, the last value of field 6 wins.
       const isAnswer = node === this.#leader;
       const sent =
         this.#isEarlierVersion && isAnswer
@@ -136,7 +136,7 @@ class Cluster {
   }
 }
 
-test('a long lease ends although leaders change more often than its time to live', async () => {
+test('a long lease expires even if leaders change more often than its TTL', async () => {
   const cluster = new Cluster();
   await cluster.elect('a');
   cluster.grant(1n, 600);
@@ -147,7 +147,7 @@ test('a long lease ends although leaders change more often than its time to live
   assert.equal(cluster.nowMs, 700_000);
 });
 
-test('it also ends although one member after the other restarts', async () => {
+test('a long lease expires despite rolling restarts', async () => {
   const cluster = new Cluster();
   await cluster.elect('a');
   cluster.grant(1n, 600);
@@ -161,7 +161,7 @@ test('it also ends although one member after the other restarts', async () => {
   assert.equal(cluster.nowMs, 800_000);
 });
 
-test('time without a leader does not count', async () => {
+test("time without a leader does not count towards a lease's TTL", async () => {
   const cluster = new Cluster();
   await cluster.elect('a');
   cluster.grant(1n, 200);
@@ -186,7 +186,7 @@ test('renewals of short leases are not written to the log, and those of long one
 });
 
 integrationTest(
-  'no lease ends early, despite elections, restarts and earlier versions',
+  'no lease expires early, despite elections, restarts and earlier versions',
   async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const random = createRandom(seed);

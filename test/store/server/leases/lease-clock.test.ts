@@ -1,4 +1,4 @@
-/** Leases on virtual time: none ends early, and all end in the end. */
+/** Leases in virtual time: none expires early, and all expire eventually. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -47,7 +47,7 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true, round
   return { clock, keyspace, commands, leaseClock, grant, revoke };
 }
 
-test('a lease ends after its time, and later if it is renewed', async () => {
+test('a lease expires after its TTL, and a renewal extends it', async () => {
   const { clock, keyspace, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
@@ -70,7 +70,7 @@ test('a lease ends after its time, and later if it is renewed', async () => {
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a lease does not end while a renewal waits for its answer', async () => {
+test('a lease does not expire while a renewal is in progress', async () => {
   const { clock, keyspace, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
@@ -84,7 +84,7 @@ test('a lease does not end while a renewal waits for its answer', async () => {
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a renewal that is late by less than a round trip still counts', async () => {
+test('a lease renewal that is late by less than a round trip still succeeds', async () => {
   const { clock, keyspace, leaseClock, grant } = start(() => true, 600);
   leaseClock.lead(1);
   await clock.advance(10);
@@ -95,7 +95,7 @@ test('a renewal that is late by less than a round trip still counts', async () =
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a long lease is promised a minute until its renewal is in the log, which is proposed once', async () => {
+test('renewing a long lease returns a TTL of one minute until the renewal is logged, and proposes only one entry', async () => {
   const { clock, commands, leaseClock, grant } = start(() => wait(clock, 10_000).then(() => true));
   leaseClock.lead(1);
   await clock.advance(10_010);
@@ -107,7 +107,7 @@ test('a long lease is promised a minute until its renewal is in the log, which i
   assert.deepEqual([leaseClock.renew(1n), commands.length], [600, 2]);
 });
 
-test('ten thousand leases end within ten seconds, also if each command takes long', async () => {
+test('ten thousand leases expire within ten seconds, even if each command is slow', async () => {
   const { clock, keyspace, leaseClock, grant } = start(() => wait(clock, 600).then(() => true));
   leaseClock.lead(1);
   await clock.advance(1000);
@@ -116,7 +116,7 @@ test('ten thousand leases end within ten seconds, also if each command takes lon
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('whatever happens, each lease lasts as long as promised, and ends in the end', async () => {
+test('in random schedules, each lease lasts for its promised TTL and eventually expires', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
@@ -132,7 +132,7 @@ test('whatever happens, each lease lasts as long as promised, and ends in the en
       if (kind === 0) isAnswering = !isAnswering;
       // Between two terms, another member may lead.
       if (kind === 1) leaseClock.lead(leaseClock.isCounting ? null : step);
-      // Sometimes, more than end by one command.
+      // Sometimes use more leases than one expiry command can hold.
       const ids = Array.from({ length: kind === 2 ? 150 : 1 }, (_, at) => BigInt(1000 * step + at));
       const ttl = 2 + draw(8);
       for (const id of ids) {
@@ -157,7 +157,7 @@ test('whatever happens, each lease lasts as long as promised, and ends in the en
   }
 });
 
-test('a new leader gives each lease its whole time again, and its predecessor ends none', async () => {
+test('a new leader resets each lease to its full TTL, and the old leader can no longer expire any', async () => {
   const { clock, keyspace, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
@@ -173,7 +173,7 @@ test('a new leader gives each lease its whole time again, and its predecessor en
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a leader that stalls does not count the time in which it could not be asked', async () => {
+test("time during which the leader is stalled does not count towards a lease's TTL", async () => {
   const { clock, keyspace, leaseClock, grant } = start();
   let stalledMs = 0;
   const { now } = clock;
@@ -189,7 +189,7 @@ test('a leader that stalls does not count the time in which it could not be aske
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('while no command is carried out, nothing ends, and nothing is forgotten', async () => {
+test('lease expiries are postponed, but not lost, while commands fail', async () => {
   let isAnswering = true;
   const { clock, keyspace, leaseClock, grant } = start(() => isAnswering);
   leaseClock.lead(1);
@@ -203,7 +203,7 @@ test('while no command is carried out, nothing ends, and nothing is forgotten', 
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a lease that a command is ending is not renewed any more', async () => {
+test('a lease cannot be renewed once its expiry has been proposed', async () => {
   let isAnswering = true;
   const { clock, keyspace, leaseClock, grant } = start(() => isAnswering);
   leaseClock.lead(1);
@@ -218,7 +218,7 @@ test('a lease that a command is ending is not renewed any more', async () => {
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('ten thousand leases that end at once end in many small steps', async () => {
+test('ten thousand simultaneous lease expiries are proposed in small batches', async () => {
   const { clock, keyspace, commands, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
@@ -232,7 +232,7 @@ test('ten thousand leases that end at once end in many small steps', async () =>
   assert.ok(Math.max(...commands) <= 100, `${Math.max(...commands)} in one command`);
 });
 
-test('a lease that has the id of an earlier one has its own time', async () => {
+test("a lease that reuses an earlier lease's ID gets its own deadline", async () => {
   const { clock, keyspace, leaseClock, grant, revoke } = start();
   leaseClock.lead(1);
   await clock.advance(10);
@@ -245,7 +245,7 @@ test('a lease that has the id of an earlier one has its own time', async () => {
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a lease that is revoked and granted again while many others end does not end with them', async () => {
+test('a lease that is revoked and granted again during a mass expiry does not expire with the others', async () => {
   let asked = 0;
   const { clock, keyspace, leaseClock, grant, revoke } = start(async () => {
     asked++;
@@ -262,7 +262,7 @@ test('a lease that is revoked and granted again while many others end does not e
   assert.equal(keyspace.leases.size, 1);
 });
 
-test('a member that stops when it has just been elected does not try for ever to announce its term', async () => {
+test('a leader that stops right after its election stops retrying its lease term announcement', async () => {
   const virtual = new VirtualClock();
   let attempts = 0;
   const clock = new TimerScope(virtual);
@@ -288,7 +288,7 @@ test('a member that stops when it has just been elected does not try for ever to
   assert.equal(virtual.runNext(Number.MAX_SAFE_INTEGER), false, 'nothing keeps the process alive');
 });
 
-test('a lease that is revoked is freed at once, however long its time', async () => {
+test('the memory of a revoked lease is freed immediately, regardless of its TTL', async () => {
   const { clock, keyspace, leaseClock, grant, revoke } = start();
   leaseClock.lead(1);
   await clock.advance(10);

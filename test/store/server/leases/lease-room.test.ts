@@ -1,4 +1,4 @@
-/** The memory of leases. */
+/** The memory limit for leases. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import { leaseRoom } from '../../../../src/store/server/leases/lease-room.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-test('leases and their keys are refused beyond their memory, until some have ended', () => {
+test('new leases and leased keys are rejected above the memory limit, until some leases end', () => {
   const keyspace = keyspaceInMemory();
   const noted: string[] = [];
   const check = leaseRoom(() => keyspace.leases, 2000, { note: (key) => noted.push(key) });

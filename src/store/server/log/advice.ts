@@ -1,4 +1,4 @@
-/** Why a member cannot start or has stopped: a code for programs, and a text with the remedy for people. */
+/** Describes why a member cannot start or has stopped, as an error code and a message that includes the remedy. */
 
 import type { Text } from '../../../common/phrase.ts';
 import { type FailureCode, PhrasedError, textOf } from '../../../common/phrased-error.ts';

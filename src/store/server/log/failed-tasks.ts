@@ -1,7 +1,8 @@
 /**
  * Lets a member survive errors of its background tasks.
  *
- * The replica does not get this clock. It stops by itself when its log fails, or when the core or the machine throws.
+ * The replica does not use this clock, because it must stop when its log fails or when the core or state machine
+ * throws.
  */
 
 import { messageOf } from '../../../common/message-of.ts';
@@ -35,8 +36,9 @@ export function surviving(clock: Clock, problems: Pick<Problems, 'note'>): Clock
 }
 
 /**
- * Handles the errors that nothing else in this thread has caught. A failed system call is survived: the log store
- * reports its own failures to the replica. Any other error may be a broken invariant, so `end` must end the thread.
+ * Handles uncaught errors in this thread. A failed system call is only logged, which is safe because the log store
+ * reports its own failures to the replica. Any other error may be a broken invariant, so `end` must terminate the
+ * thread.
  */
 export function surviveSystemErrors(
   member: { readonly problems: Problems },
@@ -50,7 +52,7 @@ export function surviveSystemErrors(
   process.on('unhandledRejection', handle);
 }
 
-/** Reports the error of a task. Errors of one kind are a series. */
+/** Reports a task's error. Repeated errors with the same code are merged into one problem. */
 export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
   // The log store or the engine has already reported this error, with a different remedy.
   if (damageOf(error) !== null || readFailureOf(error) !== null) return;
@@ -64,7 +66,7 @@ export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown)
   });
 }
 
-/** What a person can do about an error. */
+/** The remedy to suggest to the operator for an error. */
 export function remedyFor(error: unknown): string {
   if (systemCodeOf(error) === null)
     return 'if it happens again, restart the member, and report this line as a bug';

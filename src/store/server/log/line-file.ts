@@ -1,6 +1,7 @@
 /**
- * A file to which lines are appended. No request waits for it: lines wait in memory, up to a limit, while it is full or stalls.
- * It is opened again when its name belongs to another file, so it can be rotated without a signal.
+ * An append-only file of lines that never blocks a request. While the disk is full or stalled, lines are buffered in
+ * memory, up to a limit. The file is reopened when its path refers to a different file, so it can be rotated without a
+ * signal.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -11,7 +12,7 @@ import { Hanging, SideVolume } from '../../../common/side-volume.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Clock } from '../../../replica/index.ts';
 
-/** An open file, and which one it is. */
+/** An open file and its identity (device and inode). */
 export interface OpenFile {
   readonly volume: SideVolume;
   /** The permissions with which it is created. */
@@ -21,7 +22,7 @@ export interface OpenFile {
     write(bytes: Buffer, offset: number): Promise<{ readonly bytesWritten: number }>;
   };
   readonly stats: Pick<Stats, 'dev' | 'ino' | 'isFile'>;
-  /** Whether it ends within a line, as after a crash. */
+  /** Whether the file ends with a partial line, as it may after a crash. */
   readonly isCutOff: boolean;
   /**
    * Whether to write from this thread while the thread pool is exhausted. The data disk hangs then, and the log must
@@ -32,7 +33,7 @@ export interface OpenFile {
 
 export interface LineFileOptions {
   readonly file: OpenFile;
-  /** `every` ends with the member. `after` must still run while the file is closed. */
+  /** `every` timers may stop with the member, but `after` timers must keep running during `close`. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'every'>;
   /** Called each second with the reason why the file accepts no lines, or with null. */
   readonly report: (error: Error | null) => void;
@@ -40,7 +41,7 @@ export interface LineFileOptions {
   readonly beforeGrowth?: ((bytes: number) => Promise<void>) | undefined;
 }
 
-/** The most bytes of lines that wait for the file. The last line may exceed it. */
+/** The maximum number of buffered bytes. The last line may exceed it. */
 export const maxWaitingBytes: number = 4 * 1024 * 1024;
 
 /** How often the file is synced, or tried again after a failure, in milliseconds. */
@@ -49,7 +50,7 @@ const lookMs = 1000;
 /** How soon a pipe that was full is tried again, in milliseconds. */
 const pipeMs = 10;
 
-/** A file has stalled when it takes nothing for this time, in milliseconds. */
+/** A write counts as stalled after this long without progress, in milliseconds. */
 const stallMs = 3000;
 
 const newline = 0x0a;
@@ -123,7 +124,7 @@ export class LineFile {
   #file: OpenFile;
   #lines: string[] = [];
   #linesBytes = 0;
-  /** The lines that are being written, and how many of their bytes the file has. */
+  /** The lines being written. `#offset` is the number of bytes already written. */
   #chunk = Buffer.alloc(0);
   #offset = 0;
   #writing: Promise<void> | null = null;
@@ -150,7 +151,7 @@ export class LineFile {
     return this.#linesBytes + this.#chunk.length >= maxWaitingBytes;
   }
 
-  /** The number of lines that the file does not have yet. */
+  /** The number of lines not yet written. */
   get waitingLines(): number {
     const rest = this.#chunk.toString('latin1', this.#offset);
     return this.#lines.length + rest.split('\n').length - 1;
@@ -163,7 +164,7 @@ export class LineFile {
     if (this.#failure === null) void this.#write();
   }
 
-  /** Writes the latest lines in this thread, as before an exit. Never throws. */
+  /** Writes the buffered lines synchronously, for example before the process exits. Never throws. */
   flushNow(): void {
     this.#linesBytes = 0;
     try {
@@ -173,7 +174,7 @@ export class LineFile {
     }
   }
 
-  /** Writes what waits, unless the file stalls. Never rejects. */
+  /** Flushes the buffered lines, unless the file stalls, and closes it. Never rejects. */
   async close(): Promise<void> {
     this.#isSyncDue = true;
     await new Promise<void>((resolve) => {
@@ -202,7 +203,9 @@ export class LineFile {
 
   #stall(isStarved: boolean): Error {
     if (isStarved)
-      return new Error('all threads of Node.js are busy, as when the disk of the data hangs');
+      return new Error(
+        'the Node.js thread pool is exhausted, possibly because the data disk hangs',
+      );
     return this.#isPipeFull
       ? new Error('the file does not accept data')
       : this.#file.volume.hanging();
@@ -247,7 +250,7 @@ export class LineFile {
     const named = await stat(volume.path).catch(() => null);
     const isSame = named?.ino === stats.ino && named.dev === stats.dev;
     if (isSame && (named.size > 0 || !stats.isFile())) return;
-    // The start of a line that was written in part is gone with the earlier contents.
+    // The file was truncated or replaced, so rewrite a partially written line from its start.
     this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
     if (isSame) return;
     this.#file = await openNow(this.#file);

@@ -1,4 +1,4 @@
-/** The places to which the log goes. One that fails holds up neither the member nor the others. */
+/** The log's destinations. A failing destination blocks neither the member nor the other destinations. */
 
 import { existsSync, fstatSync, write } from 'node:fs';
 import { promisify } from 'node:util';
@@ -22,11 +22,11 @@ export interface LogOutputOptions {
 export interface LogOutput {
   /** Never waits and never throws. */
   write(line: string, level: LogLevel): void;
-  /** Why lines wait or are lost; null if all are written. */
+  /** Why lines are being buffered or dropped; null if all have been written. */
   readonly fault: string | null;
-  /** Writes what waits for a file in this thread, for a process that exits next. Never throws. */
+  /** Flushes buffered lines to files synchronously, before the process exits. Never throws. */
   flushNow(): void;
-  /** Writes what waits for a file, unless it stalls. Never rejects. */
+  /** Flushes buffered lines to files, unless they stall, and closes them. Never rejects. */
   close(): Promise<void>;
 }
 
@@ -49,7 +49,7 @@ export async function openLogOutputs(
         const file = redirected(name === 'stdout' ? 1 : 2);
         outputs.push(file ? toFile(file, null, clock, lossLine) : toStream(name, lossLine));
       } else {
-        // As in etcd, only with rotation is the directory created and the file private.
+        // As in etcd, the directory is created and the file is made private only if rotation is enabled.
         const file = await openFile(name, logRotation ? 0o600 : 0o666, logRotation !== null);
         outputs.push(toFile(file, logRotation, clock, lossLine));
       }

@@ -1,4 +1,4 @@
-/** Log lines, in the forms that tools for etcd read. */
+/** Formats log lines like etcd, so that existing tools can parse them. */
 
 import { escapeControls } from '../../../common/escape-controls.ts';
 
@@ -12,7 +12,7 @@ type Fields = { readonly [name: string]: unknown };
 /** Never waits and never throws. */
 export type Log = (level: LogLevel, msg: string, fields?: Fields) => void;
 
-/** @param least the lowest level that is written */
+/** @param minLevel the lowest level that is written */
 export function logAbove(
   least: LogLevel,
   output: { write(line: string, level: LogLevel): void },
@@ -33,6 +33,6 @@ export function lineOf(format: LogFormat, level: LogLevel, msg: string, fields: 
   return columns.map(escapeControls).join('\t');
 }
 
-/** `JSON.stringify` throws at the id of a lease or member. */
+/** Lease and member IDs are bigints, on which `JSON.stringify` would throw. */
 const withBigints = (_: string, value: unknown): unknown =>
   typeof value === 'bigint' ? String(value) : value;

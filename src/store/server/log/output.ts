@@ -1,6 +1,6 @@
 /**
- * Writes lines to an output that may be full, closed or stalled. It never waits and never throws. Lines that the output
- * does not take wait in memory, up to a limit. Later ones are counted and dropped.
+ * Writes lines to an output that may be full, closed or stalled, without ever blocking or throwing. Lines that cannot
+ * be written are buffered up to a limit. Further lines are counted and dropped.
  */
 
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
@@ -17,7 +17,7 @@ export interface OutputOptions {
   readonly lossLine: (count: number, cause: string) => string;
 }
 
-/** The most bytes that wait for the output. */
+/** The maximum number of buffered bytes. */
 export const maxWaitingBytes: number = 256 * 1024;
 
 /** How soon a write is tried again, in milliseconds. */
@@ -25,7 +25,7 @@ const retryMs = 100;
 
 export class Output {
   readonly #options: OutputOptions;
-  /** Each character is one byte. The first line may be written in part. */
+  /** The buffered lines as latin1 byte strings. The first may be the remainder of a partially written line. */
   readonly #waiting: string[] = [];
   #waitingBytes = 0;
   #lostCount = 0;
@@ -36,14 +36,14 @@ export class Output {
     this.#options = options;
   }
 
-  /** Why lines wait or are lost; null if all are written. */
+  /** Why lines are being buffered or dropped; null if all have been written. */
   get fault(): string | null {
     return this.#fault;
   }
 
   /** @param line without its newline */
   write(line: string): void {
-    // The output may work again, and this line may be the last of the process.
+    // Retry now rather than on the timer: the output may have recovered, and the process may be about to exit.
     this.#flush();
     if (this.#waitingBytes >= maxWaitingBytes || this.#lostCount > 0) this.#lostCount++;
     else this.#add(line);
@@ -105,8 +105,8 @@ export function standardOutput(
 }
 
 /**
- * Opens a terminal or a pipe again. Node.js waits for terminals, and each process that shares the descriptor of a pipe
- * can make it blocking.
+ * Reopens a terminal or pipe in non-blocking mode. Node.js writes to terminals synchronously, and any process that
+ * shares a pipe's descriptor can make it blocking.
  */
 function withoutBlocking(fd: number): number {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;

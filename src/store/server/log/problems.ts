@@ -1,5 +1,5 @@
 /**
- * The states of a member that need an operator. Each is logged with its cause and its remedy when it begins,
+ * Tracks problems that need an operator's attention. Each is logged with its cause and remedy when it begins,
  * periodically while it lasts, and when it ends.
  */
 
@@ -8,12 +8,12 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Log } from './logger.ts';
 
 export interface Problem {
-  /** A fixed sentence, by which people search their logs. */
+  /** A fixed message that operators can search for in logs. */
   readonly what: string;
   readonly cause: Text;
-  /** What a person can do about it. */
+  /** What an operator can do about the problem. */
   readonly remedy: Text;
-  /** The message that etcd logs in this case, by which existing alerts search logs. */
+  /** etcd's message for the same situation, included so that existing log alerts still match. */
   readonly inEtcd?: string;
   /** The name of the other member that it concerns. */
   readonly peer?: string;
@@ -36,7 +36,7 @@ interface Entry {
   /** The problem as it was last logged, and the time of that line. */
   logged: Problem;
   loggedMs: number;
-  /** How often it has happened since its last line; always 0 for a state. */
+  /** The number of occurrences since the last log line; always 0 for problems raised with `set`. */
   times: number;
   readonly cancelReminder: Cancel;
   cancelEnd: Cancel;
@@ -45,13 +45,13 @@ interface Entry {
 /** A problem that lasts is logged again after this time, in milliseconds. */
 const reminderMs = 10 * 60_000;
 
-/** A cause that alternates with another one is logged at most this often, in milliseconds. */
+/** The minimum interval between log lines for a problem whose message or remedy keeps changing, in milliseconds. */
 const newCauseMs = 30_000;
 
-/** A series of events has ended after this time without one, in milliseconds. */
+/** A problem raised with `note` ends after this long without a new occurrence, in milliseconds. */
 const quietMs = 60_000;
 
-/** The most series of one kind at once. Outsiders can begin them, and must not crowd out other kinds. */
+/** The maximum number of open `note` problems per kind, so that untrusted clients cannot crowd out other kinds. */
 const maxSeries = 20;
 
 /** A key is `kind` or `kind:subject`. */
@@ -87,7 +87,10 @@ export class Problems {
     this.#update(entry, problem);
   }
 
-  /** Notes an event, such as a refused connection. Events with one key are a series, which is logged like a state. */
+  /**
+   * Records an event, such as a rejected connection. Repeated events with the same key are logged as one ongoing
+   * problem.
+   */
   note(key: string, problem: Problem): void {
     const known = this.#open.get(key);
     if (known === undefined && this.#count(kindOf(key)) >= maxSeries) return;

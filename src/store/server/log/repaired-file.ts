@@ -1,4 +1,4 @@
-/** Reports the damage of a file that the member can do without, or has in memory. */
+/** Reports damage to a file that is either dispensable or can be rewritten from memory. */
 
 import { damageText, type FileDamage } from '../../../persistence/file-damage.ts';
 import type { Log } from './logger.ts';

@@ -1,4 +1,4 @@
-/** Rotates a log file. Earlier files have the names that etcd gives them: etcd-2026-01-31T23-59-59.999.log.gz. */
+/** Rotates a log file. Rotated files are named as in etcd: etcd-2026-01-31T23-59-59.999.log.gz. */
 
 import { appendFile, chmod, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, parse } from 'node:path';
@@ -10,9 +10,9 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 
 export interface Rotation {
   readonly maxBytes: number;
-  /** Earlier files are deleted at this age, in milliseconds. May be infinite. */
+  /** Rotated files are deleted at this age, in milliseconds. May be infinite. */
   readonly maxAgeMs: number;
-  /** How many earlier files are kept. May be infinite. */
+  /** How many rotated files are kept. May be infinite. */
   readonly maxBackups: number;
   /** Whether names have the local time instead of UTC. */
   readonly isLocalTime: boolean;
@@ -29,9 +29,9 @@ export class Rotator {
   readonly #rotation: Rotation;
   readonly #nowMs: () => number;
   #rotatedMs = 0;
-  /** Resolves when earlier files are deleted and compressed. Never rejects. */
+  /** Resolves when rotated files have been pruned and compressed. Never rejects. */
   tidied: Promise<void> = Promise.resolve();
-  /** Why the last attempt at that has failed, or null. */
+  /** Why the last pruning or compression failed, or null. */
   fault: string | null = null;
 
   /** @param nowMs the time of day */
@@ -48,10 +48,10 @@ export class Rotator {
     if (bytes <= this.#rotation.maxBytes) return;
     const { dir, name, ext } = parse(this.#path);
     const { mode } = await stat(this.#path);
-    // Two files of one millisecond would have the same name.
+    // Two rotations within one millisecond must not produce the same name.
     this.#rotatedMs = Math.max(this.#nowMs(), this.#rotatedMs + 1);
     await rename(this.#path, join(dir, `${name}-${this.#stampOf(this.#rotatedMs)}${ext}`));
-    // First, because it may make room on a full disk.
+    // Start pruning before creating the new file, because it may free space on a full disk.
     this.#tidyLater();
     await writeFile(this.#path, '', { flag: 'a' });
     await chmod(this.#path, mode);
@@ -95,7 +95,7 @@ export class Rotator {
   }
 }
 
-/** After a crash, both files are there, and the next start compresses it again. */
+/** Replaces a file with its gzip. If a crash leaves both files, the next start repeats the compression. */
 async function compress(volume: SideVolume, path: string): Promise<void> {
   const { mode } = await volume.run(() => stat(path));
   await volume.run(() => writeFile(`${path}.gz`, '', { mode }));

@@ -23,7 +23,7 @@ for (const [message, remedy] of [
   ['listen EADDRINUSE: address already in use', /another port/],
   ['listen EACCES: permission denied', /CAP_NET_BIND_SERVICE/],
 ] as const) {
-  test(`"${message}" gets its own remedy once, from whichever part it comes`, () => {
+  test(`the error "${message}" includes its remedy exactly once, whichever layer throws it`, () => {
     const [, syscall, code] = /^(?:(\w+) )?(E[A-Z]+)/.exec(message) ?? [];
     const cause = Object.assign(new Error(message), { code, syscall });
     const errors = [
@@ -41,7 +41,7 @@ for (const [message, remedy] of [
   });
 }
 
-test('only damage leads to the replacement of a member', () => {
+test('only corruption errors recommend destructive steps', () => {
   for (const problem of ['inUse', 'newerFormat', 'otherNode', 'unsuitable', 'failed'] as const) {
     assert.doesNotMatch(new StoreRefusal(problem, 'data', 'it is so', 'data').message, destructive);
   }
@@ -50,7 +50,7 @@ test('only damage leads to the replacement of a member', () => {
   assert.match(`${failureOfHalt(fault.message, fault, 'data').text}`, /wal verify/);
 });
 
-test('a list of members that cannot be opened is not called damaged', async (t) => {
+test('a members.json that cannot be opened is not reported as corrupt', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-advice-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const adviceAt = (path: string): Promise<unknown> =>

@@ -26,7 +26,7 @@ function start() {
   return { virtual, lines, problems, clock: new TimerScope(surviving(virtual, problems)) };
 }
 
-test('a task that fails is logged once, and runs again', async () => {
+test('a background task that throws is logged once, and runs again', async () => {
   const { virtual, lines, problems, clock } = start();
   let runs = 0;
   clock.every(1000, () => {
@@ -39,7 +39,7 @@ test('a task that fails is logged once, and runs again', async () => {
   assert.deepEqual(lines, ['EMFILE: failed', 'a problem has ended']);
 });
 
-test('so are promises of tasks that reject', async () => {
+test('a background task whose promise rejects is logged', async () => {
   const { virtual, lines, clock } = start();
   clock.defer(() => Promise.reject(failure('EIO')));
   clock.after(1, () => Promise.reject(new TypeError('a bug')));
@@ -48,7 +48,7 @@ test('so are promises of tasks that reject', async () => {
   assert.deepEqual(lines, ['EIO: failed', 'a bug']);
 });
 
-test('a broken assertion is no error of the system', () => {
+test('a failed assertion is not classified as a system error', () => {
   assert.equal(systemCodeOf(new assert.AssertionError({ message: 'broken' })), null);
   assert.equal(systemCodeOf(new Error('wrapped', { cause: failure('EIO') })), 'EIO');
 });

@@ -8,7 +8,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { LineFile, openFile } from '../../../../src/store/server/log/line-file.ts';
 import { quotaError } from '../../../common/quota-error.ts';
 
-test('a file that finds no space is created later, with its directory', async (t) => {
+test('a log file that cannot be created on a full disk is created later, with its directory', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-lines-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'logs', 'member.log');

@@ -32,7 +32,7 @@ const defaults: Rotation = {
   isCompressed: false,
 };
 
-test('outputs and levels have the spellings of etcd 3.4 to 3.7', () => {
+test('log outputs and levels accept the spellings of etcd 3.4 to 3.7', () => {
   for (const [arg, outputs] of [
     ['--log-outputs=', ['stderr']],
     ['--log-outputs=default,stderr,/dev/stdout,', ['stderr', 'stdout']],
@@ -57,7 +57,7 @@ test('outputs and levels have the spellings of etcd 3.4 to 3.7', () => {
   }
 });
 
-test("the settings of rotation are etcd's", () => {
+test("the log rotation settings match etcd's", () => {
   assert.deepEqual(flags(...rotated('{"maxsize":0,"other":1}')).logRotation, defaults);
   const json = '{"MaxSize":1,"maxage":2,"maxbackups":3,"localtime":true,"compress":true}';
   assert.deepEqual(Object.values(flags(...rotated(json)).logRotation ?? {}), [
@@ -68,13 +68,13 @@ test("the settings of rotation are etcd's", () => {
   }
 });
 
-test('a line for the console has columns, which no text can forge', () => {
+test('log messages cannot inject columns into the console format', () => {
   const columns = lineOf('console', 'warn', 'a\tb\n', { key: '\x9b' }).split('\t');
   assert.deepEqual(columns.slice(1), ['warn', 'raftwright', 'a\\tb\\n', '{"key":"\\u009b"}']);
   assert.match(lineOf('console', 'info', 'text', {}), /^\d{4}-.*Z\tinfo\traftwright\ttext$/);
 });
 
-test('a file that fails holds up no other, and says later how many lines it has lost', async () => {
+test('a failing log file does not block other outputs, and later reports how many lines it lost', async () => {
   const [good, bad] = [join(directory, 'good'), join(directory, 'gone', 'bad')];
   const clock = new VirtualClock();
   const options = { logOutputs: [good, bad], logFormat: 'json', logRotation: null } as const;
@@ -96,7 +96,7 @@ test('a file that fails holds up no other, and says later how many lines it has 
   await output.close();
 });
 
-test('a file is rotated before it is too large, and no line is lost', async () => {
+test('a log file is rotated before it exceeds its size limit, without losing lines', async () => {
   const folder = join(directory, 'new', 'folder');
   const logRotation = { ...defaults, maxBytes: 10 };
   for (const line of ['1234', '5678', 'abcd', 'longer than a file', 'last']) {
@@ -107,7 +107,7 @@ test('a file is rotated before it is too large, and no line is lost', async () =
     );
     output.write(line, 'info');
     await output.close();
-    // Each start of a member takes longer than the millisecond in a name.
+    // Real restarts take longer than the one-millisecond resolution of the file names.
     await setTimeout(2);
   }
   assert.deepEqual(
@@ -119,7 +119,7 @@ test('a file is rotated before it is too large, and no line is lost', async () =
   );
 });
 
-test('earlier files are deleted by age and number, and compressed; other files stay', async () => {
+test('rotated log files are pruned by age and count and are compressed, and unrelated files are kept', async () => {
   const folder = fs.mkdtempSync(join(directory, 'tidy-'));
   const ofDay = (day: number): string => `etcd-2026-01-0${day}T00-00-00.000.log`;
   const others = ['etcd-2.log', 'etcd.log', `other-${ofDay(1)}`];
@@ -145,7 +145,7 @@ test('earlier files are deleted by age and number, and compressed; other files s
   assert.equal(fs.statSync(path).mode & 0o777, 0o640);
 });
 
-test('the file of a member has its last line, however it ends', async () => {
+test('a member flushes its last log line to the file, however it exits', async () => {
   const path = join(directory, 'member.log');
   const members = await Members.probed(1, ['--log-outputs', `stderr,${path}`]);
   members.probe(0, 'throw -').catch(() => {});

@@ -1,4 +1,4 @@
-/** Lines for an output that fails. */
+/** Buffering of log lines for a failing output. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,7 +24,7 @@ function start(code: string) {
   return { device, output };
 }
 
-test('lines wait for the output, and stay whole and in order', () => {
+test('log lines are buffered while the output fails, and are then written intact and in order', () => {
   const { device, output } = start('EAGAIN');
   output.write('größer');
   output.write('two');
@@ -36,7 +36,7 @@ test('lines wait for the output, and stay whole and in order', () => {
   assert.deepEqual([device.text(), output.fault], ['größer\ntwo\n', null]);
 });
 
-test('beyond the limit, lines are counted, and one line says so at their place', () => {
+test('log lines beyond the buffer limit are dropped, and replaced by one line with their count', () => {
   const { device, output } = start('ENOSPC');
   const line = 'x'.repeat(1023);
   const kept = maxWaitingBytes / 1024;
@@ -49,7 +49,7 @@ test('beyond the limit, lines are counted, and one line says so at their place',
   assert.equal(device.text(), `${`${line}\n`.repeat(kept)}1001 lost: ENOSPC\nwritten\n`);
 });
 
-test('a line may have the id of a lease', () => {
+test('a log line can contain a bigint lease ID', () => {
   const lines: string[] = [];
   logAbove('info', { write: (line) => lines.push(line) })('warn', 'text', { lease: 7n });
   assert.equal(JSON.parse(lines[0] ?? '').lease, '7');

@@ -4,14 +4,14 @@ import { ended, told } from './told.ts';
 
 const problem = (what: string) => ({ what, cause: 'a cause', remedy: 'a remedy' });
 
-test('a state is logged when it begins, every ten minutes, and when it ends', async () => {
+test('a problem is logged when it begins, every ten minutes, and when it ends', async () => {
   const { clock, problems, lines } = told();
   clock.every(1000, () => problems.set('a', clock.now() < 15 * 60_000 ? problem('bad') : null));
   await clock.advance(60 * 60_000);
   assert.deepEqual(lines, ['warn: bad', 'warn: bad', ended]);
 });
 
-test('a new cause is shown at once, and logged after a pause', async () => {
+test("a problem's new cause is visible immediately, and logged after a delay", async () => {
   const { clock, problems, lines, textOf } = told();
   problems.set('a', problem('bad'));
   problems.set('a', problem('worse'));
@@ -22,7 +22,7 @@ test('a new cause is shown at once, and logged after a pause', async () => {
   assert.deepEqual(lines, ['warn: bad', 'warn: worse']);
 });
 
-test('series of one kind are limited, leave room for others, and end by themselves', async () => {
+test('event-based problems are limited per kind, and clear automatically', async () => {
   const { clock, problems, textOf } = told();
   for (let at = 0; at < 1000; at++) problems.note(`caller:${at}`, problem('many'));
   problems.note('other', problem('one'));

@@ -23,7 +23,7 @@ import { Members, post, program } from '../members.ts';
 const put = async (port: number | undefined): Promise<number> =>
   (await post(port, 'kv/put', { key: 'YQ==' }).catch(() => ({ status: 0 }))).status;
 
-test('a member serves although its log is full or has no reader, and its terminal hangs up', async () => {
+test('a member keeps serving if its log output is full or has no reader, or its terminal hangs up', async () => {
   const members = await Members.start(1);
   const [port] = members.ports;
   await members.kill(0);
@@ -49,7 +49,7 @@ test('a member serves although its log is full or has no reader, and its termina
   }
 });
 
-test('a reader that stops does not block the log, and learns later how many lines it has lost', async () => {
+test('a stalled log reader does not block logging, and later gets the number of lost lines', async () => {
   const logger = new URL('../../../../src/store/server/log/logger.js', import.meta.url);
   const script = `
     const { logAbove } = await import('${logger}');
@@ -71,7 +71,7 @@ test('a reader that stops does not block the log, and learns later how many line
   assert.equal(lines.length - 1 + lines.at(-1).lost, 20_000);
 });
 
-test('a file behind stderr gets its lines while all threads of the pool hang', async (t) => {
+test('stderr redirected to a file still gets log lines while the thread pool is exhausted', async (t) => {
   const cwd = mkdtempSync(join(tmpdir(), 'raftwright-stderr-'));
   t.after(() => rmSync(cwd, { recursive: true }));
   execFileSync('mkfifo', ['pipe'], { cwd });
@@ -92,7 +92,7 @@ test('a file behind stderr gets its lines while all threads of the pool hang', a
   assert.equal(readFileSync(file, 'utf8'), 'the disk is slow\n');
 });
 
-test('a member survives a failed system call that nothing catches, but no other such error', async () => {
+test('a member survives an uncaught system call error, but exits on any other uncaught error', async () => {
   const members = await Members.probed(1);
   await members.probe(0, 'throw EMFILE');
   await members.probe(0, 'reject ENOSPC');
@@ -102,7 +102,7 @@ test('a member survives a failed system call that nothing catches, but no other 
   assert.match(await members.untilEnded(0), /"fatal".*asked to throw -/);
 });
 
-test('a member that cannot save the addresses goes on, and saves them later', async () => {
+test('a member that cannot save peer addresses keeps running, and saves them later', async () => {
   const members = await Members.start(1);
   const [port] = members.ports;
   while (!members.hasPublished(0)) await setTimeout(20);

@@ -10,7 +10,7 @@ export interface Told {
   readonly problems: Problems;
   /** Each as `level: message`. */
   readonly lines: string[];
-  /** The open problem with this key as `what | cause | remedy`, or an empty text. */
+  /** The open problem with this key as `what | cause | remedy`, or an empty string. */
   readonly textOf: (key: string) => string;
 }
 

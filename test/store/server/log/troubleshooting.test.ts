@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryFile } from '../../../support/process.ts';
 
-test('docs/store/troubleshooting.md has each warning of a member', () => {
+test('docs/store/troubleshooting.md lists every warning that a member logs', () => {
   const folder = repositoryFile('src/store/server');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     // The doctor's findings are not logged.

@@ -45,18 +45,18 @@ function toResponseOp(answer: OperationResult): ResponseOp {
   return op as ResponseOp;
 }
 
-/** The header's field tags. Every answer needs a header, so it is encoded by hand, without a field table. */
+/** The header's field tags. Every response needs a header, so it is encoded by hand, without a field table. */
 const tags = { header: 0x0a, revision: 0x18, raftTerm: 0x20 } as const;
 
 /**
- * The first field of an answer.
+ * Encodes the response header, which is the first field of every response.
  *
  * @param ids the encoded ids of the cluster and the member
  */
 export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number): Uint8Array {
   const writer = new Writer(Buffer.allocUnsafe(64));
   writer.varint(tags.header);
-  // The length, which is below 128.
+  // A placeholder for the length, which is below 128 and so fits in one byte.
   writer.varint(0);
   writer.encoded(ids);
   if (revision !== 0) writer.field(tags.revision, revision);
@@ -66,7 +66,7 @@ export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number
   return bytes;
 }
 
-/** The answer to a read of one key, without its header. Its memory may be reused as soon as it is sent. */
+/** Encodes the response to a single-key read, without its header. The buffer may be reused once it is sent. */
 export function encodeRange({ kvs, count }: RangeResult): Uint8Array {
   return rangeResponse.encode({ kvs, count }, memoryOf(kvs[0] ? mostBytes(kvs[0]) + 8 : 0));
 }
@@ -78,7 +78,10 @@ const otherBytes = 64;
 export const mostBytes = ({ key, value }: KeyValue): number =>
   key.length + value.length + otherBytes;
 
-/** The pairs of a range's answer, in parts that each fit into a block. A longer pair gets its own part. */
+/**
+ * Encodes the key-value pairs of a range response in parts that each fit a pooled block. A larger pair gets its own
+ * part.
+ */
 export function encodeKvs(kvs: readonly KeyValue[]): Uint8Array[] {
   const parts: Uint8Array[] = [];
   let from = 0;
@@ -102,7 +105,7 @@ function memoryOf(bytes: number): Buffer {
   return isBlock ? takeBlock() : Buffer.allocUnsafe(bytes);
 }
 
-/** A transaction's answer without its header. @param stepPairs how many pairs are encoded at once */
+/** Encodes a transaction response without its header. @param stepPairs the number of pairs to encode per step */
 export function* encodeTxn(result: TxnResult, stepPairs: number): Steps<Parts> {
   if (pairsIn(result) <= stepPairs) return [txnResponse.encode(toTxnResponse(result))];
   const parts: Uint8Array[] = [txnResponse.encode({ succeeded: result.succeeded })];
@@ -165,7 +168,7 @@ function* encodePairs(
   return parts;
 }
 
-/** A field with an encoded message. */
+/** Wraps an encoded message as a length-delimited field. */
 function fieldOf<T extends object>(
   { fields }: MessageType<T>,
   name: keyof T & string,
@@ -177,7 +180,7 @@ function fieldOf<T extends object>(
   return [writer.finish(), ...message];
 }
 
-/** The answer to a deletion, without its header. */
+/** Encodes a delete response without its header. */
 export function* encodeDeletion(
   { deleted, prevKvs }: DeleteResult,
   stepPairs: number,

@@ -1,6 +1,6 @@
 /**
- * A batch is one command of the log that holds the commands of several writes. The machine applies them in
- * their order, each as if it stood alone. Its result holds their results.
+ * A batch is a single log command that contains the commands of several writes. The state machine applies them in
+ * order, each independently. The batch's result contains their individual results.
  *
  *     command   the kind `batch`, and for each write its length in LEB128 and its command
  *     result    for each write, the length in LEB128 and the result
@@ -15,12 +15,12 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './earlier-commands.ts';
 
-/** Commands stay in the log until a snapshot covers them. */
+/** Slab-allocated, because commands stay in memory until a snapshot covers them. */
 const logMemory = new Slabs();
 
 const leftOut = new Uint8Array(0);
 
-/** @param commands at least one, and no batch */
+/** Encodes a batch. @param commands one or more commands, none of which is itself a batch */
 export function batchOf(commands: readonly Uint8Array[]): Uint8Array {
   if (commands.length === 1) return logMemory.keep(commands[0] as Uint8Array);
   const batch = logMemory.take(1 + joinedBytes(commands));
@@ -31,7 +31,7 @@ export function batchOf(commands: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * The commands of the writes in a command of the log.
+ * Splits a log command into the commands of its individual writes.
  *
  * @throws Error when it is malformed
  */
@@ -81,13 +81,13 @@ export class BatchResult {
   }
 }
 
-/** The result of each write in the result of `batchOf`. One that was left out is null or missing. */
+/** Splits a batch result into the results of its writes. An omitted result is null or missing. */
 export function resultsIn(result: Uint8Array, writes: number): readonly (Uint8Array | null)[] {
   if (writes === 1) return [result];
   try {
     return split(result, 0).map((each) => (each.length === 0 ? null : each));
   } catch {
-    // A malformed answer of the leader must not end this member.
+    // A malformed response from the leader must not crash this member.
     return [];
   }
 }
@@ -95,7 +95,7 @@ export function resultsIn(result: Uint8Array, writes: number): readonly (Uint8Ar
 const joinedBytes = (parts: readonly Uint8Array[]): number =>
   parts.reduce((sum, { length }) => sum + leb128Bytes(length) + length, 0);
 
-/** Writes a part behind its length, and returns the position after it. */
+/** Writes a length-prefixed part, and returns the offset after it. */
 function writePart(bytes: Buffer, start: number, part: Uint8Array): number {
   const at = writeLeb128(bytes, start, part.length);
   bytes.set(part, at);
@@ -107,7 +107,7 @@ function split(bytes: Uint8Array, start: number): Uint8Array[] {
   const cursor = { bytes, at: start };
   while (cursor.at < bytes.length) {
     const length = readLeb128(cursor);
-    if (!(length <= bytes.length - cursor.at)) throw new Error('a batch is cut off');
+    if (!(length <= bytes.length - cursor.at)) throw new Error('a batch is truncated');
     parts.push(bytes.subarray(cursor.at, cursor.at + length));
     cursor.at += length;
   }

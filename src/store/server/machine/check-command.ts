@@ -47,6 +47,7 @@ function checkWrite(command: Uint8Array): void {
 
 function checkUserCommand(request: Uint8Array): void {
   const { command } = decodeUserCommand(request);
-  if (!clientKinds.includes(command[0] ?? 0)) throw new Error('this is not a command of a client');
+  if (!clientKinds.includes(command[0] ?? 0))
+    throw new Error('only client commands may carry a user');
   checkWrite(command);
 }

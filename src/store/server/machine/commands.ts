@@ -14,16 +14,16 @@ export const commandKinds = {
   access: 9,
   /** A user has logged in with a password: see token-note.ts. */
   token: 10,
-  /** Any command of a client, with its user: see user-command.ts. */
+  /** Wraps a client command with the identity of its user: see user-command.ts. */
   asUser: 11,
   /** An automatic compaction, which no client has requested. */
   ownCompact: 12,
   memberChange: 13,
-  /** The name of a member whose keys differ from those of the others. */
+  /** Marks a member whose keys differ from those of the majority. */
   corrupt: 14,
-  /** Raises the cluster's level: see cluster/levels.ts. */
+  /** Raises the cluster's feature level: see cluster/levels.ts. */
   level: 15,
-  /** Only earlier versions write it: see earlier-commands.ts. */
+  /** Only earlier versions write it: see legacy-commands.ts. */
   puts: 16,
   /** The first start of a restored cluster: see restored-revision.ts. */
   finishRestore: 17,
@@ -36,8 +36,8 @@ export const commandKinds = {
 export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
 
 /**
- * The cluster level that each newer kind needs, because older members stop at an unknown kind. They would ignore a new
- * field of a request, so a request with a new field needs its own kind.
+ * The feature level that each newer kind requires, because older members stop on an unknown kind. They would silently
+ * ignore a new request field, so a request with a new field needs a new kind.
  */
 export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
   [commandKinds.finishRestore, 3],
@@ -45,7 +45,7 @@ export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
   [commandKinds.batch, 4],
 ]);
 
-/** The commands of clients, for which a user needs rights. */
+/** The client commands, which are subject to permission checks. */
 export const clientKinds: readonly number[] = [
   commandKinds.put,
   commandKinds.delete,
@@ -64,7 +64,7 @@ export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
   return command;
 }
 
-/** Members of a lower level refuse a message with a longer command. */
+/** Commands longer than `bytes` require this feature level, because older members reject such messages. */
 export const longCommand: { readonly bytes: number; readonly level: number } = {
   bytes: 15 * 2 ** 20,
   level: 4,

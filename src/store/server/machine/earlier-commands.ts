@@ -20,7 +20,7 @@ const plainPuts: MessageType<{ readonly puts: readonly PlainPut[] }> = new Messa
 });
 
 /**
- * The puts of several clients in a command of the kind `puts`, from level 2.
+ * Splits a `puts` command, which batched several clients' puts at feature level 2, into single put commands.
  *
  * @throws ProtobufFault when it is malformed
  */

@@ -16,7 +16,7 @@ export type MachineEvent =
   | { readonly kind: 'spaceDisarmed' }
   | { readonly kind: 'token'; readonly note: TokenNote }
   | { readonly kind: 'leaseGranted' | 'leaseEnded'; readonly lease: Lease }
-  /** A leader's command is about to be applied. */
+  /** A lease expiry command is about to be applied. */
   | { readonly kind: 'leaseExpiry'; readonly expiry: LeaseExpiry }
   | LeaseEnding;
 
@@ -26,7 +26,7 @@ export interface LeaseEnding {
   readonly lease: Lease;
   /** The revision after the lease has ended. */
   readonly revision: number;
-  /** The term of the leader that lets it expire. Null if it is revoked. */
+  /** The term of the leader that expired the lease. Null if a client revoked it. */
   readonly term: number | null;
 }
 

@@ -1,10 +1,10 @@
-/** The request of the command that ends leases. */
+/** The payload of the lease expiry command. */
 
 import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
 /**
- * The leader of a term expires leases. With no ids, it only announces that it has taken over their timing.
+ * Proposed by the leader of `term` to expire leases. With no IDs, it announces that this leader now times the leases.
  *
  * The last two fields are for leases/lease-ages.ts. They do not change the machine's state, so they need no level:
  * earlier versions skip them.

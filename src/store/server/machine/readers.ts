@@ -1,5 +1,6 @@
 /**
- * Read-only views of the machine for services. A received snapshot replaces the parts, so get them again after a wait.
+ * Read-only views of the state machine for services. Installing a snapshot replaces them, so do not hold one across an
+ * `await`.
  */
 
 import type { AccessControl } from '../../mvcc/access.ts';

@@ -11,7 +11,7 @@ import type { Keyspace } from '../../mvcc/keyspace.ts';
 
 /** The work that remains for the first start of a restored cluster. It is part of snapshots. */
 export interface PendingRestore {
-  /** False if the operator has chosen the revision. Earlier logins end in both cases. */
+  /** False if the operator chose the revision. Existing auth tokens are invalidated in either case. */
   readonly raisesRevision: boolean;
 }
 
@@ -26,8 +26,8 @@ export const restoreEnd: MessageType<RestoreEnd> = new MessageType({ revision: i
 const epochMs = Date.UTC(2025, 0, 1);
 
 /**
- * More than a cluster writes on average. Revisions then stay below 1e14 until 2056: Lua clients print
- * larger numbers with an exponent.
+ * Higher than any cluster's average write rate, yet low enough to keep revisions below 1e14 until 2056. Lua clients
+ * print larger numbers in exponent notation.
  */
 const revisionsPerMs = 100;
 
@@ -39,12 +39,12 @@ export const revisionAt = (timeMs: number): number =>
   Math.min(highest, Math.max(0, Math.floor(timeMs - epochMs) * revisionsPerMs));
 
 /**
- * How much a revision is raised if the clock is behind it: more than a cluster is likely to have written
- * since its backup. The effect of logs depends on it, so it must not change.
+ * The amount added to the revision if the clock-based revision is too low. It exceeds what a cluster is likely to have
+ * written since its backup. Log replay depends on this value, so it must not change.
  */
 export const fallbackBump = 1_000_000_000;
 
-/** Ends all logins. If the revision is raised, all states before it count as compacted. */
+/** Invalidates all auth tokens. If the revision is raised, all earlier revisions count as compacted. */
 export function finishRestore(
   { keyspace, access }: { readonly keyspace: Keyspace; readonly access: AccessControl },
   { raisesRevision }: PendingRestore,

@@ -8,7 +8,7 @@ export interface StoreResult {
   readonly refusal: Refusal | null;
   /** The revision of the keyspace. */
   readonly revision: number;
-  /** The answer without its header. */
+  /** The response without its header. */
   readonly body: Uint8Array;
 }
 
@@ -27,7 +27,7 @@ export function encodeResult(revision: number, body: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Like `encodeResult`, for an answer in parts. There may be many, so it copies one part in each step. */
+/** Like `encodeResult`, for a response in parts. There may be many, so it copies one part in each step. */
 export function* encodeLongResult(
   revision: number,
   parts: readonly Uint8Array[],
@@ -50,7 +50,7 @@ export const encodeRefusal = (refusal: Refusal, revision: number): Uint8Array =>
 export function decodeResult(bytes: Uint8Array): StoreResult {
   const status = bytes[0] ?? 0;
   if (bytes.length < headBytes || status > refusals.length)
-    throw new TypeError('this is not the result of a command');
+    throw new TypeError('malformed command result');
   const head = bytes instanceof Buffer ? bytes : Buffer.from(bytes.subarray(0, headBytes));
   const refusal = status === 0 ? null : (refusals[status - 1] ?? null);
   return { refusal, revision: head.readDoubleBE(1), body: bytes.subarray(headBytes) };

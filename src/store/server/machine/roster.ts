@@ -38,7 +38,7 @@ export interface Renewal {
   readonly disarmed?: 'NOSPACE' | 'CORRUPT';
 }
 
-/** All these members understand commands and snapshots of this level: see cluster/levels.ts. */
+/** Raises the feature level, stating that all listed members support it: see cluster/levels.ts. */
 export interface LevelRise {
   readonly level: number;
   readonly members: readonly string[];
@@ -102,7 +102,7 @@ export class Roster {
     return this.#corrupt;
   }
 
-  /** The level of commands and snapshots that all members understand. */
+  /** The cluster's feature level, which all members support. */
   get level(): number {
     return this.#level;
   }
@@ -189,31 +189,31 @@ export class Roster {
   }
 }
 
-/** @throws Error when the bytes are not such a value */
+/** @throws Error when the bytes are not a valid `Publication` */
 export function parsePublication(bytes: Uint8Array): Publication {
   const value: Partial<Publication> = JSON.parse(Buffer.from(bytes).toString());
   if (typeof value.name === 'string' && Array.isArray(value.clientURLs))
     return value as Publication;
-  throw new Error('a member has no name or no addresses');
+  throw new Error('malformed publish command: missing name or client URLs');
 }
 
-/** @throws Error when the bytes are not such a value */
+/** @throws Error when the bytes are not a valid `Renewal` */
 export function parseRenewal(bytes: Uint8Array): Renewal {
   const value: Partial<Renewal> = JSON.parse(Buffer.from(bytes).toString());
   const { node, peerURLs } = value;
   const hasURLs = peerURLs === null || (Array.isArray(peerURLs) && peerURLs.every(isPeerUrl));
   if (typeof node === 'string' && hasURLs) return value as Renewal;
-  throw new Error('this is not a renewal of a member');
+  throw new Error('malformed member renewal command');
 }
 
-/** @throws Error when the bytes are not such a value */
+/** @throws Error when the bytes are not a valid `LevelRise` */
 export function parseLevelRise(bytes: Uint8Array): LevelRise {
   const value: Partial<LevelRise> = JSON.parse(Buffer.from(bytes).toString());
   if (Number.isSafeInteger(value.level) && Array.isArray(value.members)) return value as LevelRise;
-  throw new Error('this is not a level of members');
+  throw new Error('malformed feature level command');
 }
 
-/** @throws Error when the bytes are not such a value */
+/** @throws Error when the bytes are not a valid `MemberChange` */
 export function parseMemberChange(bytes: Uint8Array): MemberChange {
   const value: Partial<MemberChange> = JSON.parse(Buffer.from(bytes).toString());
   const isKnown = ['add', 'update', 'promote', 'remove'].includes(value.kind ?? '');
@@ -221,5 +221,5 @@ export function parseMemberChange(bytes: Uint8Array): MemberChange {
     !['add', 'update'].includes(value.kind ?? '') ||
     ('peerURLs' in value && Array.isArray(value.peerURLs));
   if (isKnown && hasURLs && typeof value.node === 'string') return value as MemberChange;
-  throw new Error('this is not a change of members');
+  throw new Error('malformed membership change command');
 }

@@ -12,10 +12,10 @@ import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
-/** 0.3.0 and older write the first form at level 0. That form contains all versions and changes. */
+/** The format names. 0.3.0 and older write `mvcc1` at feature level 0; it contains all versions and changes inline. */
 const forms = ['mvcc1', 'mvcc2'] as const;
 
-/** The tags of entries. Only the first form has the first three. `kept` holds the size of the versions in the tables. */
+/** The entry tags. The first three occur only in `mvcc1`. `kept` holds the size of the versions in the tables. */
 const tags = {
   live: 1,
   old: 2,
@@ -129,15 +129,15 @@ export class SnapshotReader {
     this.#rest = reader.bytes.subarray(complete);
   }
 
-  /** @throws Error when the snapshot is cut off */
+  /** @throws Error when the snapshot is truncated */
   finish(): void {
     if (this.#rest.length > 0 || !this.#hasBegun)
-      throw new Error('the snapshot of the store is cut off');
+      throw new Error('the store snapshot is truncated');
     const { versions, leases } = this.#keyspace;
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
   }
 
-  /** @throws ProtobufFault when the entry is cut off. Nothing has changed in that case */
+  /** @throws ProtobufFault when the entry is truncated. Nothing has changed in that case */
   #takeOne(reader: Reader): void {
     const { leases, versions, sizes } = this.#keyspace;
     if (!this.#hasBegun) {

@@ -1,6 +1,6 @@
 /**
  * The state machine of the store: the keyspace, the users and the members. It applies the commands of
- * commands.ts. A result is the answer without its header.
+ * commands.ts. A result is the response without its header.
  */
 
 import type { Assembler, MachineFiles, SteppingMachine } from '../../../machine/machine.ts';
@@ -111,7 +111,7 @@ export class StoreMachine
     return this.#pendingRestore !== undefined;
   }
 
-  /** Whether the end of that restore raises the revision. */
+  /** Whether finishing the pending restore will raise the revision. */
   get isRaisePending(): boolean {
     return this.#pendingRestore?.raisesRevision === true;
   }
@@ -140,7 +140,7 @@ export class StoreMachine
     return result;
   }
 
-  /** Applies the writes of one command of the log, in their order. A refusal is a result, too. */
+  /** Applies the writes in one log command in order. A rejected write produces an error result. */
   *#applyBatch(batch: Uint8Array): Steps<Uint8Array> {
     const keyspace = this.#keyspace;
     const results = new BatchResult(batch, keyspace.thresholds);
@@ -177,7 +177,7 @@ export class StoreMachine
   }
 
   /**
-   * Carries out one write.
+   * Applies one write.
    *
    * @throws RefusedRequest
    */
@@ -225,7 +225,7 @@ export class StoreMachine
     }
   }
 
-  /** Carries out a write that changes no key or lease, and whose answer is only a header. */
+  /** Applies a write that changes no key or lease, and whose response is only a header. */
   #administer(kind: number | undefined, request: Uint8Array): void {
     const keyspace = this.#keyspace;
     switch (kind) {

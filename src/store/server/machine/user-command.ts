@@ -22,11 +22,11 @@ export function encodeUserCommand({ identity, command }: UserCommand): Uint8Arra
   return bytes;
 }
 
-/** @throws Error when the bytes are cut off */
+/** @throws Error when the bytes are truncated */
 export function decodeUserCommand(bytes: Uint8Array): UserCommand {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const end = 2 + view.readUInt16BE();
-  if (view.length <= end + sinceBytes) throw new Error('a command of a user is cut off');
+  if (view.length <= end + sinceBytes) throw new Error('a user command is truncated');
   const since = view.readDoubleBE(end) || null;
   const identity = { user: view.toString('utf8', 2, end), since };
   return { identity, command: view.subarray(end + sinceBytes) };

@@ -1,4 +1,4 @@
-/** Puts and transactions as a member reads them. Their values stay in the bytes of the request, and are not copied. */
+/** Zero-copy decoders for puts and transactions: values are views into the request's bytes. */
 
 import { inOneof, message, repeated, view } from '../../../rpc/protobuf/fields.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';

@@ -1,4 +1,4 @@
-/** The encoding of answers. */
+/** The encoding of responses. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import type { TxnResult } from '../../../../src/store/mvcc/requests.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { encodeHeader, encodeTxn } from '../../../../src/store/server/machine/answers.ts';
 
-test('the answer to a transaction is the same in parts, if it has many pairs', () => {
+test('a large transaction response encoded in parts equals the response encoded at once', () => {
   const pairs = Array.from({ length: 2500 }, (_, at) => ({
     key: `k${at}`,
     value: 'v',
@@ -48,7 +48,7 @@ test('the answer to a transaction is the same in parts, if it has many pairs', (
   assert.equal(withoutPairs(many.answer), withoutPairs(few.answer));
 });
 
-test('a header has the bytes that its field table gives', () => {
+test('the hand-written header encoder matches the generic protobuf encoder', () => {
   const ids = { clusterId: 2n ** 64n - 1n, memberId: 2n ** 63n };
   for (const number of [0, 1, 128, Number.MAX_SAFE_INTEGER]) {
     const header = { revision: number, raftTerm: number, ...ids };

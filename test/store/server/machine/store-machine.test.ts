@@ -1,4 +1,4 @@
-/** The store's machine: maps that have to be waited for, compactions, and commands of newer versions. */
+/** The store's state machine: asynchronous reads, compactions, and commands from newer versions. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -33,7 +33,7 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, countIn, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { visible } from '../store-commands.ts';
 
-test('commands wait for each read of a map that takes time', async () => {
+test('the state machine awaits each asynchronous storage read while applying commands', async () => {
   const machine = new StoreMachine(() => new Keyspace(delayedVersions()));
   const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const id = asNodeId('n1');
@@ -68,7 +68,7 @@ test('commands wait for each read of a map that takes time', async () => {
   replica.stop();
 });
 
-test('a command that is not known stops the node', () => {
+test('an unknown command kind stops the node', () => {
   const machine = new StoreMachine(keyspaceInMemory);
   assert.throws(() => machine.apply(Uint8Array.of(99)), /a newer version has written it/);
 });
@@ -93,7 +93,7 @@ function assertSameRefusals(commands: readonly Uint8Array[]): void {
   assert.ok(Math.min(seen.accepted, seen.refused) > 1000, JSON.stringify(seen));
 }
 
-test('a command of another member is refused if, and only if, it would stop the node', () => {
+test('a forwarded command is rejected if and only if applying it would stop the node', () => {
   const random = createRandom(1);
   const commands = Array.from({ length: 20_000 }, () =>
     Uint8Array.from({ length: nextInteger(random, 1, 8) }, () => nextInteger(random, 0, 20)),
@@ -135,14 +135,14 @@ function randomCommand(random: Random, at: number): Uint8Array {
   }
 }
 
-test('a member that crashes while it applies commands comes back to the same revisions and keys', async () => {
+test('a member that crashes while it applies commands recovers the same revisions and keys', async () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = createRandom(seed);
     const log = Array.from({ length: 100 }, (_, at) => randomCommand(random, at));
     const machine = new StoreMachine(keyspaceInMemory);
     const taken = nextInteger(random, 1, log.length);
     for (const command of log.slice(0, taken)) machine.apply(command);
-    // The machine goes on while its snapshot is written, and crashes when that is done.
+    // The machine keeps applying commands while its snapshot is written, and crashes when that is done.
     const parts: Uint8Array[] = [];
     const tables = copyVersions(machine.keyspace.versions);
     let applied = taken;
@@ -164,7 +164,7 @@ test('a member that crashes while it applies commands comes back to the same rev
 const compactionAt = (revision: number): Uint8Array =>
   commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
 
-/** A machine that deletes useless versions by itself. */
+/** A state machine with automatic garbage collection. */
 function collecting(createKeyspace: () => Keyspace) {
   const machine: StoreMachine = new StoreMachine(createKeyspace, null, ({ kind }) => {
     if (kind === 'garbage') garbage.start();
@@ -184,7 +184,7 @@ function withVersions() {
 
 const oldVersions = ({ keyspace }: StoreMachine): number => countIn(keyspace, 'old');
 
-test('a compaction during the last step of another one gives its space back, too', async () => {
+test('a compaction that arrives during the last step of another one also frees its space', async () => {
   const { machine, garbage } = withVersions();
   const { keyspace } = machine;
   const collect = keyspace.collect.bind(keyspace);
@@ -199,7 +199,7 @@ test('a compaction during the last step of another one gives its space back, too
   assert.equal(oldVersions(machine), 0);
 });
 
-test('a member goes on with a compaction that had not ended when its snapshot was taken', async () => {
+test('a member resumes a compaction that was unfinished when its snapshot was taken', async () => {
   const { machine } = withVersions();
   machine.apply(compactionAt(machine.keyspace.revision));
   const { machine: other } = collecting(() => new Keyspace(machine.keyspace.versions));
@@ -209,7 +209,7 @@ test('a member goes on with a compaction that had not ended when its snapshot wa
   assert.equal(oldVersions(other), 0);
 });
 
-test('commands in the log do not keep the memory of answers alive', () => {
+test('commands in the log do not retain response buffers', () => {
   const requests = Array.from({ length: 1000 }, (_, at) => Buffer.alloc(100, at));
   const commands = requests.map((request) => {
     for (let answer = 0; answer < 20; answer++) Buffer.allocUnsafe(400);

@@ -4,7 +4,7 @@ import { txnRequest } from '../../../../src/store/api/kv.ts';
 import { receivedTxn } from '../../../../src/store/server/machine/writes.ts';
 import { compareOf, operationOf, putOf, txnOf } from '../../mvcc/requests.ts';
 
-test('the values of a transaction are parts of its bytes, also in nested ones', () => {
+test('decoding a transaction does not copy its values, even in nested transactions', () => {
   const requestTxn = txnOf({ failure: [operationOf({ requestPut: putOf('b', 'inner') })] });
   const success = [operationOf({ requestPut: putOf('a') }), operationOf({ requestTxn })];
   const bytes = txnRequest.encode(txnOf({ compare: [compareOf('a', {})], success }) as never);

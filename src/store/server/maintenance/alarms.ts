@@ -19,7 +19,7 @@ import { unary } from '../net/unary.ts';
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
 
-/** How long NOSPACE is still listed when there is room again, unless a put comes sooner. In seconds. */
+/** How long NOSPACE stays listed after space was freed, unless a put arrives first. In seconds. */
 const listedSeconds = 5;
 
 export interface AlarmOptions {
@@ -31,7 +31,7 @@ export interface AlarmOptions {
   readonly compareKeys: () => void;
 }
 
-/** Lists alarms, and disarms them. As in etcd, the answer to a disarming has only the alarm that it has ended. */
+/** Lists and disarms alarms. As in etcd, a disarm response contains only the alarm that was cleared. */
 export function alarmMethod(member: Member, options: AlarmOptions): Method {
   const { quota, health, clock, compareKeys } = options;
   const { machine, replica } = member;
@@ -50,7 +50,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       }));
       call.reply(member.header(revision), alarmResponse.encode({ alarms }));
     };
-    // Scripts make room and then disarm, and expect the alarm in the answer. So it is listed a little longer.
+    // Scripts free space, then disarm, and expect the alarm in the response, so it stays listed briefly.
     const listed = (): readonly Alarm[] => {
       const { alarms } = health;
       const lingers = quota.alarm === 'raised' && !quota.isFull;
@@ -62,7 +62,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       const list = (): void => reply(ofType());
       if (ofType().length === 0 || replica.leader === null) return list();
       const listExact = (): void => options.admission.whenExact(call, list);
-      // Another member may have just disarmed it. Without a quorum, operators still get an answer.
+      // Read linearizably, in case the alarm was just disarmed elsewhere. Without a quorum, fall back to local state.
       const waitMs = Math.min(timeoutMs / 2, quorumWaitMs(member));
       return member.query(listExact, { timeoutMs: waitMs, fail: list });
     }
@@ -81,7 +81,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
         : ofType().find((alarm) => alarm.node === node)?.name;
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';
-      // The alarm of a damaged file ends only with the damage.
+      // An alarm caused by a damaged file cannot be disarmed; it clears when the damage is repaired.
       if (isReplaced && !machine.roster.corrupt.has(node)) return reply([]);
       const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
       // The renewal is not a command of a client, so it must not have a user.

@@ -2,7 +2,7 @@
  * Compares the keys of all members periodically. The leader asks each for a hash at one revision. A member whose hash
  * differs from the majority's stops serving clients.
  *
- * Every member knows when it was last asked, so a new leader continues the period of its predecessor.
+ * Every member records when it was last asked, so a new leader keeps to its predecessor's schedule.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -45,13 +45,15 @@ const lookMs = 200;
 /** How long to wait for the revision if there is no periodic check, in milliseconds. */
 const behindMs = 600_000;
 
-/** A member does not know of comparisons before its start. It expects the next one within this time, in milliseconds. */
+/**
+ * The maximum delay of the first check after startup, in milliseconds. The time of the previous check is not persisted.
+ */
 const afterStartMs = 600_000;
 
 /** How often a leader checks whether a comparison is due, in milliseconds. */
 const dueLookMs = 1000;
 
-/** The hash of a large state takes minutes, and nobody waits for it. */
+/** Hashing a large state takes minutes and is not urgent, so it gets a small share of the event loop. */
 const pace: Pace = { workMs: 3, restMs: 15 };
 
 export class CorruptionCheck {
@@ -78,7 +80,7 @@ export class CorruptionCheck {
     if (isFirst) this.compareSoon();
   }
 
-  /** May be called at any member. */
+  /** Requests a corruption check. May be called on any member. */
   compareSoon(): void {
     this.#options.clock.defer(() => this.#askLeader());
   }
@@ -106,7 +108,7 @@ export class CorruptionCheck {
     this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
-  /** Handles a message that another member has sent by `tell`. */
+  /** Handles a hash request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
     const { revision, isAnswer, hash } = hashNote.decode(bytes);
     if (isAnswer) return this.#add(from, revision, hash);
@@ -138,7 +140,7 @@ export class CorruptionCheck {
     } catch (error) {
       // The revision may have been compacted meanwhile.
       if (error instanceof RefusedRequest) return;
-      // A member that stops closes its tables. This wait then never ends, so nothing is reported.
+      // Suppress errors from tables closed during shutdown: timers no longer fire then, so this wait never resolves.
       await wait(clock, 0);
       throw error;
     }

@@ -58,7 +58,7 @@ export function maintenanceServices(member: Member, options: MaintenanceOptions)
       ),
     ),
     '/etcdserverpb.Maintenance/Alarm': alarmMethod(member, options),
-    // The engine reclaims space by itself. But operators expect room for puts afterwards.
+    // The engine needs no defragmentation. Wait for garbage collection, because operators expect free space afterwards.
     '/etcdserverpb.Maintenance/Defragment': unary((_, call) => {
       const reply = (): void => call.reply(emptyMessage.encode({}));
       void options.freeSpace().then(reply);
@@ -112,7 +112,7 @@ export function maintenanceServices(member: Member, options: MaintenanceOptions)
   };
 }
 
-/** Resolves to whether the target leads. This member steps down a round trip before it hears of the winner. */
+/** Resolves to whether the target became leader. This member learns the result one round trip after stepping down. */
 async function moveLeader(member: Member, target: NodeId, clock: Clock): Promise<boolean> {
   const { replica } = member;
   if ((await replica.transferLeadership(target)).kind !== 'done') return false;
@@ -140,7 +140,7 @@ function statusOf(member: Member, { quota, health }: MaintenanceOptions): Uint8A
     ],
     isLearner: member.isLearner,
     storageVersion: clusterVersion(member.machine.roster.level),
-    // Clients read its fields, also when there is no downgrade.
+    // Clients dereference this field even when no downgrade is in progress.
     downgradeInfo: { enabled: false, targetVersion: '' },
   });
 }

@@ -1,4 +1,4 @@
-/** The metrics that dashboards for etcd use, beside those of every replica. */
+/** The metrics that etcd dashboards use, in addition to the generic replica metrics. */
 
 import { registerRaftMetrics } from '../../../observe/instruments/raft.ts';
 import { registerWalMetrics, type WalObserver } from '../../../observe/instruments/wal.ts';
@@ -70,28 +70,28 @@ export function registerStoreMetrics(
 ): StoreMetrics {
   registerProcessFamilies(registry);
   const raft = registerRaftMetrics(registry, { version, clock });
-  // In alphabetical order, as in etcd, because scripts search for whole series.
+  // Labels are in alphabetical order, as in etcd, because scripts match the full series name as text.
   const labels = ['grpc_method', 'grpc_service', 'grpc_type'] as const;
   const started = registry.counter({
     name: 'grpc_server_started_total',
-    help: 'gRPC calls that have begun.',
+    help: 'Number of gRPC calls started.',
     labels,
   });
   const handled = registry.counter({
     name: 'grpc_server_handled_total',
-    help: 'gRPC calls that have ended, by their outcome.',
+    help: 'Number of gRPC calls completed, by status code.',
     labels: ['grpc_code', ...labels],
   });
   const durations = registry.histogram({
     name: 'grpc_server_handling_seconds',
-    help: 'How long gRPC calls took.',
+    help: 'Latency of gRPC calls.',
     unit: 'seconds',
     labels,
     upperBounds: exponentialBuckets(0.0001, 2, 18),
   });
   const count = (values: CallLabels): Calls => {
     const times = durations.labels(...values);
-    // The dashboard subtracts ended streams from begun ones, which needs a series before the first has ended.
+    // Create the OK series up front, because the dashboard computes active streams as started minus handled.
     const byCode: Pick<Counter, 'inc'>[] = [handled.labels(codeName(0), ...values)];
     return {
       started: started.labels(...values),
@@ -106,17 +106,17 @@ export function registerStoreMetrics(
   const known = new Map<string, Calls>();
   const traffic = (name: string, help: string): Counter =>
     registry.counter({ name: `etcd_network_${name}_bytes_total`, help, unit: 'bytes' });
-  const fromClients = traffic('client_grpc_received', 'Messages of gRPC clients, in bytes.');
-  const toClients = traffic('client_grpc_sent', 'Messages to gRPC clients, in bytes.');
-  const fromPeers = traffic('peer_received', 'Messages of other members, in bytes.');
-  const toPeers = traffic('peer_sent', 'Messages to other members, in bytes.');
+  const fromClients = traffic('client_grpc_received', 'Bytes received from gRPC clients.');
+  const toClients = traffic('client_grpc_sent', 'Bytes sent to gRPC clients.');
+  const fromPeers = traffic('peer_received', 'Bytes received from peers.');
+  const toPeers = traffic('peer_sent', 'Bytes sent to peers.');
   const slowApplies = registry.counter({
     name: 'etcd_server_slow_apply_total',
     help: 'Batches of commands that took more than 100 ms to apply.',
   });
   const commits = registry.histogram({
     name: 'etcd_disk_backend_commit_duration_seconds',
-    help: 'Time until the disk has made a write to the tables of the state durable.',
+    help: "Latency of writing and fsyncing the storage engine's tables.",
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.001, 2, 14),
   });
@@ -175,13 +175,21 @@ export function registerStoreMetrics(
     attach({ member, services, peers, state, flags, problems }) {
       raft.attach(member.replica);
       const { gauge } = collectorsOf(registry);
-      gauge('etcd_server_quota_backend_bytes', 'The limit of the state.', () => flags.quotaBytes);
+      gauge(
+        'etcd_server_quota_backend_bytes',
+        'The storage quota in bytes.',
+        () => flags.quotaBytes,
+      );
       gauge(
         'raftwright_keys',
         'Keys in the store. Absent while they are being counted.',
         () => state.keyCount,
       );
-      gauge('raftwright_tables_bytes', "The size of the state's files.", () => state.diskBytes);
+      gauge(
+        'raftwright_tables_bytes',
+        "Size of the storage engine's files.",
+        () => state.diskBytes,
+      );
       registerHealth(registry, services, problems);
       registerSpace(registry, services.space);
       registerEtcdFamilies(registry, member, () => leaderChanges);
@@ -254,10 +262,10 @@ function registerEtcdFamilies(
   gauge('etcd_server_has_leader', 'Whether a leader is known: 1 or 0.', () =>
     replica.leader === null ? 0 : 1,
   );
-  gauge('etcd_server_is_leader', 'Whether this member leads: 1 or 0.', () =>
+  gauge('etcd_server_is_leader', 'Whether this member is the leader: 1 or 0.', () =>
     replica.status().role === 'leader' ? 1 : 0,
   );
-  counter('etcd_server_leader_changes_seen_total', 'Changes of the leader.', leaderChanges);
+  counter('etcd_server_leader_changes_seen_total', 'Number of leader changes seen.', leaderChanges);
   counter(
     'etcd_server_proposals_committed_total',
     'The index of the last committed entry.',
@@ -268,14 +276,10 @@ function registerEtcdFamilies(
     'The index of the last applied entry.',
     () => replica.status().appliedIndex,
   );
-  gauge(
-    'etcd_server_proposals_pending',
-    'Requests that wait for an answer.',
-    () => replica.openRequests,
-  );
+  gauge('etcd_server_proposals_pending', 'Number of pending requests.', () => replica.openRequests);
   gauge(
     'etcd_mvcc_db_total_size_in_bytes',
-    'The size of all keys with their earlier versions, as the quota counts it.',
+    'Size of all keys and their history, as counted against the quota.',
     () => member.databaseBytes,
   );
   gauge(
@@ -289,15 +293,15 @@ function registerEtcdFamilies(
     () => machine.keys.compactRevision,
   );
   const { counts } = machine;
-  counter('etcd_mvcc_put_total', 'Puts, also those in transactions.', () => counts.puts);
+  counter('etcd_mvcc_put_total', 'Puts, including those in transactions.', () => counts.puts);
   counter(
     'etcd_mvcc_delete_total',
-    'Deletions, also those in transactions.',
+    'Deletions, including those in transactions.',
     () => counts.deletions,
   );
   counter(
     'etcd_mvcc_range_total',
-    'Reads at this member, also those in transactions.',
+    'Reads at this member, including those in transactions.',
     () => counts.ranges,
   );
   counter('etcd_mvcc_txn_total', 'Transactions.', () => counts.transactions);
@@ -339,7 +343,11 @@ function registerHealth(
     () => Number(health.examine().has('damage')),
   );
   registry.collectGauge(
-    { name: 'raftwright_condition', help: '1 for each kind that holds now.', labels: ['kind'] },
+    {
+      name: 'raftwright_condition',
+      help: '1 for each kind of health condition that is active.',
+      labels: ['kind'],
+    },
     () => {
       const keys = [...health.examine().keys(), ...problems.open.map(({ key }) => key)];
       return [...new Set(keys.map(kindOf))].map((kind) => ({ labels: [kind], value: 1 }));
@@ -363,7 +371,7 @@ function registerIdentity(registry: Registry, member: Member): void {
   const [major, minor] = apiVersion.split('.');
   info(
     'etcd_cluster_version',
-    'The first two numbers of that version.',
+    'The major and minor version of the API.',
     'cluster_version',
     `${major}.${minor}`,
   );
@@ -373,13 +381,13 @@ function registerSpace(registry: Registry, { volumes }: MeasuredServices['space'
   const { gauge } = collectorsOf(registry);
   gauge(
     'raftwright_disk_spare_bytes',
-    'The disk space for puts, if the file system reports it.',
+    'Disk space available for puts, if the file system reports it.',
     () => {
       const bytes = Math.min(...volumes.map((volume) => volume.roomFor('puts')));
       return Number.isFinite(bytes) ? Math.floor(bytes) : undefined;
     },
   );
-  gauge('raftwright_disk_reserve_bytes', 'The disk space that puts must leave.', () =>
+  gauge('raftwright_disk_reserve_bytes', 'Reserved disk space that puts may not use.', () =>
     Math.ceil(volumes.reduce((sum, { decision }) => sum + decision.floors.puts, 0)),
   );
 }
@@ -396,7 +404,7 @@ function registerBackups(registry: Registry, backups: BackupSchedule): void {
   );
   counter(
     'raftwright_backup_failures_total',
-    'Attempts of the schedule that have failed.',
+    'Number of failed scheduled backup attempts.',
     () => backups.failures,
   );
 }
@@ -423,7 +431,7 @@ function registerCoordination(
   gauge('raftwright_leases', 'Leases in the store.', () => machine.leases.size);
   counter(
     'etcd_debugging_server_lease_expired_total',
-    'Leases that this member has ended as leader.',
+    'Leases that this member expired as leader.',
     () => leaseClock.expiredCount,
   );
   counter(

@@ -25,14 +25,14 @@ const sizes = async (): Promise<number[]> => {
   return [Number(body['dbSize']), Number(body['dbSizeInUse'])];
 };
 
-test('the size is what the quota counts, and all of it is in use', async () => {
+test('the reported database size is the size counted against the quota, and is all in use', async () => {
   assert.deepEqual(await sizes(), [1, 1]);
   await put(0);
   for (const port of ports) await post(port, 'kv/range', { key: 'YQ==' });
   assert.deepEqual(await sizes(), [12_041, 12_041]);
 });
 
-test('a disarmed NOSPACE is gone at all members, until a write is refused', async () => {
+test('disarming NOSPACE clears it on all members, until a write is rejected again', async () => {
   const [alarm] = await alarms(0);
   assert.deepEqual(await alarms(0, { alarm: 'CORRUPT' }), []);
   for (const other of [{ alarm: 'CORRUPT' }, { memberID: '1' }, { alarm: 'NONE' }]) {
@@ -45,7 +45,7 @@ test('a disarmed NOSPACE is gone at all members, until a write is refused', asyn
   assert.deepEqual(await alarms(0), [alarm]);
 });
 
-test('after room is made, the member is healthy, and NOSPACE ends with the next put', async () => {
+test('after space is freed, the member is healthy, and the next put clears NOSPACE', async () => {
   const { body } = await post(ports[0], 'kv/deleterange', { key: 'YQ==' });
   const { revision } = body['header'] as { revision: string };
   await post(ports[0], 'kv/compaction', { revision, physical: true });
@@ -54,7 +54,7 @@ test('after room is made, the member is healthy, and NOSPACE ends with the next 
   assert.deepEqual(await alarms(0), []);
 });
 
-test('a disarmed CORRUPT ends, and the members compare their keys again', async () => {
+test('disarming CORRUPT clears it, and triggers a new hash check', async () => {
   const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   const member = {
     node: 'a',
@@ -90,7 +90,7 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   assert.deepEqual([events, roster.corrupt.size], [['compare', 1, 0], 0]);
 });
 
-test("a downgrade is refused in etcd's words, and there is none to cancel", async () => {
+test("Downgrade is rejected with etcd's errors, and cancelling one is a no-op", async () => {
   const ask = async (request: object): Promise<unknown> => {
     const { body } = await post(ports[0], 'maintenance/downgrade', request);
     return body['message'] ?? body['version'];
@@ -103,7 +103,7 @@ test("a downgrade is refused in etcd's words, and there is none to cancel", asyn
   assert.equal(await ask({ action: 'CANCEL' }), '3.6');
 });
 
-test('--max-learners counts the learners that clients ask for, also at the same time', async () => {
+test('--max-learners limits explicitly requested learners, even if they are added concurrently', async () => {
   const add = (host: number, isLearner: boolean) =>
     post(ports[0], 'cluster/member/add', {
       peerURLs: [`http://127.0.1.${host}:${ports[0]}`],

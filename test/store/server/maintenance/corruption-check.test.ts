@@ -17,7 +17,7 @@ import { Members, post } from '../members.ts';
 
 const put = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
 
-/** Work takes no time, so a hash never rests on the real clock while virtual time passes. */
+/** A frozen clock, so that hashing never pauses in real time while virtual time advances. */
 const loop = { ...realLoop, now: () => 0 };
 
 for (const setup of [
@@ -25,7 +25,8 @@ for (const setup of [
   { intervalMs: 0, isFirst: true },
 ]) {
   const when = setup.isFirst ? 'when members start' : 'after some time';
-  test(`a member that has another value than the others is found ${when}`, () => findOne(setup));
+  test(`the corruption check detects a member with a divergent value ${when}`, () =>
+    findOne(setup));
 }
 
 async function findOne(
@@ -57,7 +58,7 @@ async function findOne(
   assert.deepEqual([...new Set(corrupt)], ['b']);
 }
 
-test('a leader begins no comparison alone, or while its last hash is not finished', async () => {
+test('a leader starts no corruption check as the only member, or while its last hash is still running', async () => {
   for (const voters of [['a'], ['a', 'b', 'c']]) {
     const clock = new VirtualClock();
     let hashes = 0;
@@ -84,7 +85,7 @@ test('a leader begins no comparison alone, or while its last hash is not finishe
   }
 });
 
-test('the next comparison waits for a far member, because it would discard its answer', async () => {
+test('the next corruption check waits for the hash of a high-latency member', async () => {
   const clock = new VirtualClock();
   const status = () => ({ membership: { voters: ['a', 'b'], learners: [] } });
   const member = {
@@ -100,7 +101,7 @@ test('the next comparison waits for a far member, because it would discard its a
   assert.deepEqual(askedMs, [100, 2100]);
 });
 
-test('without a majority nobody is said to be wrong', () => {
+test('no member is marked corrupt unless a majority agrees on a hash', () => {
   const hashes = new Map([
     ['a', 1],
     ['b', 2],
@@ -109,7 +110,7 @@ test('without a majority nobody is said to be wrong', () => {
   assert.deepEqual(differingFrom(hashes.set('c', 2), ['a', 'b', 'c']), ['a']);
 });
 
-deepTest('members that compare all the time while clients write find no difference', async () => {
+deepTest('continuous corruption checks under write load report no false positives', async () => {
   const members = await Members.start(3, ['--corrupt-check-time', '100ms']);
   for (let at = 0; at < 200; at++) {
     const key = Buffer.from(`k${at % 50}`).toString('base64');
@@ -121,7 +122,7 @@ deepTest('members that compare all the time while clients write find no differen
   }
 });
 
-test('members compare soon after their start, and then once in each period, under any leader', async () => {
+test('the corruption check runs soon after startup and then once per interval, across leader changes', async () => {
   const clock = new VirtualClock();
   const hourMs = 3_600_000;
   const names = ['a', 'b'];
@@ -163,7 +164,7 @@ test('members compare soon after their start, and then once in each period, unde
   assert.deepEqual(asked, ['a at 10', 'b at 70', 'a at 135']);
 });
 
-test('damaged learners never cause a voter to be blamed, in any order of the answers', () => {
+test('corrupt learners never cause a voter to be marked corrupt, in any order of responses', () => {
   const hashes = new Map([['learner', 2]]);
   assert.deepEqual(differingFrom(hashes, ['voter']), []);
   assert.deepEqual(differingFrom(hashes.set('voter', 1), ['voter']), ['learner']);

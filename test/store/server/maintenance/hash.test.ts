@@ -18,7 +18,7 @@ function filled(): Keyspace {
   return keyspace;
 }
 
-test('the hash never changes: members of two versions compare theirs', async () => {
+test('the keyspace hash is stable across versions', async () => {
   const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('a', '\xff')));
   atOnce(keyspace.put(putOf('b', 'second')));
@@ -34,7 +34,7 @@ test('the hash never changes: members of two versions compare theirs', async () 
   await assert.rejects(hashOf(keyspace.view(), 9, () => null));
 });
 
-test('a large state is read in parts that need little memory', async () => {
+test('hashing a large keyspace uses bounded memory', async () => {
   const keyspace = filled();
   const state: RangeState = keyspace.view();
   const newest = await hashOf(state, 0, () => null);

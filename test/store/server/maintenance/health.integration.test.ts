@@ -6,10 +6,10 @@ import { rangeRequest } from '../../../../src/store/api/kv.ts';
 import { healthCheckRequest, healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import { Members, post } from '../members.ts';
 
-test('an address for metrics tells of health, and of no keys', async () => {
+test('--listen-metrics-urls serves health checks, but no keys', async () => {
   const members = await Members.start(1, ['--listen-metrics-urls', 'http://127.0.0.1:0']);
   const { ports } = members;
-  // Port 0 is any free port. The log tells which, and not the one that a URL leaves out.
+  // Port 0 selects a free port. The log must show that port, and not the scheme's default.
   const own = Number(/serving metrics.*"127\.0\.0\.1:(\d{4,})"/.exec(members.logOf(0))?.[1]);
   const question = { method: 'POST', body: '{"key":"YQ=="}' };
   const range = async (port = 0): Promise<number> =>
@@ -24,7 +24,7 @@ test('an address for metrics tells of health, and of no keys', async () => {
   assert.doesNotMatch(await read('/'), /<html/);
 });
 
-test('over gRPC, a member serves also when the others are stopped', async () => {
+test('the gRPC health service reports SERVING even when the other members are stopped', async () => {
   const members = await Members.start(3);
   await Promise.all([members.kill(1), members.kill(2)]);
   const client = await GrpcClient.connect(members.ports[0] ?? 0);
@@ -74,7 +74,7 @@ const usedByMixin = [
   ['process_resident_memory_bytes'],
 ] as const;
 
-test("the metrics of etcd's dashboard and alerts are there", async () => {
+test("a member exports the metrics that etcd's dashboard and alerts use", async () => {
   const members = await Members.start(2);
   const { ports } = members;
   await post(ports[0], 'kv/put', { key: 'YQ==' });
@@ -130,7 +130,7 @@ test("the metrics of etcd's dashboard and alerts are there", async () => {
   const before = await failures();
   assert.ok(before >= 0);
   await members.kill(1);
-  // The alert needs a count that goes on rising.
+  // The alert needs a count that keeps rising.
   while ((await failures()) < before + 2) await setTimeout(20);
   assert.match(
     await scrape(0),
@@ -138,7 +138,7 @@ test("the metrics of etcd's dashboard and alerts are there", async () => {
   );
 });
 
-test('metrics are there when the keys are on disk', async () => {
+test('metrics are exported when the keys are on disk', async () => {
   const { ports } = await Members.start(1, ['--keys-in-memory-bytes', '0']);
   await post(ports[0], 'kv/put', { key: 'YQ==' });
   const metrics = await (await fetch(`http://127.0.0.1:${ports[0]}/metrics`)).text();

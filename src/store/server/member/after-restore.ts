@@ -11,7 +11,7 @@ import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
 import { whyClockIsBehind } from './late-clock.ts';
 import type { Answering, Member } from './member.ts';
 
-/** How long a member whose clock is behind waits for the command of another one, in milliseconds. */
+/** How long a member whose clock is behind waits for another member to propose the command, in milliseconds. */
 const deferredMs = 3000;
 
 const lookMs = 100;
@@ -30,7 +30,9 @@ export function queryAfterRestore(member: Member, read: () => void, call: Answer
   }, call);
 }
 
-/** If this member's clock is behind, it lets the others choose the revision. If none does, it reports its clock. */
+/**
+ * If this member's clock is behind, defers the choice of revision to the others, and warns if none of them makes it.
+ */
 export function watchRestoreClock(
   member: Member,
   clock: Clock,

@@ -6,7 +6,7 @@ import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { revisionAt } from '../machine/restored-revision.ts';
 
-/** A time that has passed already, in milliseconds since 1970. */
+/** A time known to be in the past, in milliseconds since 1970. */
 export interface PastTime {
   readonly timeMs: number;
   /** Completes "the clock is before …". */
@@ -29,7 +29,7 @@ function ofProgram(): PastTime {
 }
 
 /**
- * Why the clock must be behind, or null if nothing shows that.
+ * Returns the evidence that the clock is behind, or null if there is none.
  *
  * @param revision the highest revision that is known to have existed
  */

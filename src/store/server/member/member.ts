@@ -1,4 +1,4 @@
-/** This node, as its services see it. */
+/** The interface through which services access this member's replica and state. */
 
 import { createHash } from 'node:crypto';
 import { bindingOf, type ClusterRecord, type Standing } from '../../../identity/index.ts';
@@ -34,24 +34,24 @@ import type { Outage } from './outage.ts';
  */
 export const requestTimeoutMs = 7000;
 
-/** While long messages move slowly between members, a request waits up to this long, in milliseconds. */
+/** The extended request timeout while large messages are crossing a slow peer link, in milliseconds. */
 export const slowRequestMs = 60_000;
 
-/** The part of a request's time that etcd allows for queues and disks, in milliseconds. */
+/** The part of the request timeout that etcd allows for queueing and disk I/O, in milliseconds. */
 const workMs = 5000;
 
-/** A name as a number, as etcd identifies members and clusters. Never 0. */
+/** Hashes names to an etcd-style 64-bit member or cluster ID. Never 0. */
 export function idOf(...names: readonly string[]): bigint {
   return createHash('sha256').update(names.join('\0')).digest().readBigUInt64BE() | 1n;
 }
 
 export interface MemberOptions {
-  /** The member's name among Raft's nodes. */
+  /** The member's Raft node ID. */
   readonly node: string;
   readonly cluster: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
   readonly machine: MachineReader;
-  /** The addresses of the first members, until they publish their own. */
+  /** The addresses of the initial members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
   /** Default: real time. */
   readonly clock?: Pick<Clock, 'now' | 'after'>;
@@ -62,12 +62,12 @@ export interface MemberOptions {
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
 
-/** The caller of an operation, which is told if the operation fails. */
+/** The context of a request: its timeout, its client, and a callback for failures. */
 export interface Answering {
   readonly timeoutMs: number;
   /** How much of that time has passed. Default: none. */
   readonly elapsedMs?: number;
-  /** Whether the caller has gone. A command that has not been sent yet is then dropped. */
+  /** Whether the request has finished or was cancelled. A command that has not been sent yet is then dropped. */
   readonly isOver?: boolean;
   /** The client's user, if it is known. */
   readonly identity?: Identity | undefined;
@@ -76,15 +76,18 @@ export interface Answering {
    * them.
    */
   readonly account?: Account;
-  /** The call for which the operation is done, unless this is that call itself. */
+  /** The client call on whose behalf the operation runs, if that is not this object itself. */
   readonly client?: object | undefined;
-  /** Without an account: the connection with whose writes a command waits. A command with neither is never shed. */
+  /**
+   * The connection under which a command without an account is queued. A command with neither is exempt from load
+   * shedding.
+   */
   readonly sender?: object | undefined;
   metadata?(name: string): string | undefined;
   fail(error: { readonly code: number; readonly message: string }): void;
 }
 
-/** How a command has ended. `body` is its answer without the header. */
+/** The outcome of a command. `body` is its response without the header. */
 export type CommandEnd =
   | { readonly outcome: 'done'; readonly revision: number; readonly body: Uint8Array }
   | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
@@ -109,15 +112,15 @@ export class Member {
   readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
   /** The current term. */
   raftTerm: number;
-  /** Whether this member has applied all that was acknowledged before its start. */
+  /** Whether this member has applied every write that was acknowledged before it started. */
   hasCaughtUp = false;
-  /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
+  /** False until the cluster admits this member, and after it has lost data. Its local state is then not valid. */
   takesPart = true;
   /** Why this member is out of service, or null. The health table decides that. */
   outage: Outage | null = null;
   /** The damage that this member or another one has found, or null. */
   readonly damageOf: (node: string) => string | null;
-  /** While true, this member leaves the end of a restore to the others: see after-restore.ts. */
+  /** While true, this member leaves it to the others to finish a restore: see after-restore.ts. */
   defersRestore = false;
   readonly #onCommand: OnCommand | undefined;
   /** The highest index of a command that this member has acknowledged. */
@@ -125,7 +128,7 @@ export class Member {
   /** The highest revision that this member has acknowledged. */
   #acknowledgedRevision = 0;
   readonly #neededLevels: ReadonlyMap<CommandKind, number>;
-  /** Reads that wait until this member's copy has what it has acknowledged. */
+  /** Reads waiting for the local state to include all writes that this member has acknowledged. */
   readonly #ownReads = new Set<() => void>();
   /** The encoded ids of the cluster and this member, which begin each header. */
   #ids: Uint8Array = new Uint8Array(0);
@@ -159,7 +162,7 @@ export class Member {
     });
   }
 
-  /** How long a request waits, in milliseconds. As in etcd, there is time for two elections. */
+  /** The request timeout, in milliseconds. As in etcd, it allows for two elections. */
   get timeoutMs(): number {
     return Math.max(requestTimeoutMs, workMs + 2 * this.replica.patienceMs());
   }
@@ -182,12 +185,15 @@ export class Member {
   identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.takesPart = kind === 'admitted' || kind === 'unidentified';
-    // To clients, another id means another store. So a member without a cluster sends no id.
+    // Clients treat a different cluster ID as a different store, so a member without a cluster sends none.
     const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
     this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
   }
 
-  /** The text that ids are made from. A cluster that has run without an identity keeps those that clients know. */
+  /**
+   * The string from which IDs are derived. A cluster that predates cluster identities uses its name, so its IDs stay
+   * the same.
+   */
   get #origin(): string {
     return this.#cluster === null || this.#cluster.isUpgraded ? this.#name : this.#cluster.id;
   }
@@ -196,26 +202,26 @@ export class Member {
     return this.idOfMember(this.node);
   }
 
-  /** A member that has replaced its previous incarnation has another id. */
+  /** A member's etcd ID. It changes when the member rejoins with a new data directory. */
   idOfMember(node: string): bigint {
     const generation = bindingOf(this.#cluster, node)?.generation ?? 0;
     return idOf(this.#origin, node, ...(generation === 0 ? [] : [String(generation)]));
   }
 
-  /** Whether this member's copy has everything that this member has acknowledged. */
+  /** Whether the local state includes every write that this member has acknowledged. */
   get hasAcknowledged(): boolean {
     return this.replica.status().appliedIndex >= this.#acknowledgedIndex;
   }
 
-  /** The newest revision that this member's clients know. Its copy may not have it yet. */
+  /** The highest revision that this member's clients may have seen. It may not be applied locally yet. */
   get revision(): number {
     return Math.max(this.machine.keys.revision, this.#acknowledgedRevision);
   }
 
   /**
-   * The first field of an answer. The other fields follow it.
+   * Encodes the response header, which precedes the other fields.
    *
-   * @param revision of the call's own write, or of the state that it has read. This member's copy may be older or newer
+   * @param revision the revision that the call wrote or read. The local state may be older or newer
    */
   header(revision: number): Uint8Array {
     return encodeHeader(this.#ids, revision, this.raftTerm);
@@ -227,8 +233,8 @@ export class Member {
   }
 
   /**
-   * Applies a command on all members, and hands over its answer without the header, and the log index
-   * of its batch. Refuses it while an older member would not understand it.
+   * Proposes a command, and calls `done` with its response (without the header), its revision and the log index of its
+   * batch. Fails the call if the cluster's feature level does not support the command.
    */
   command(
     kind: CommandKind,
@@ -256,7 +262,7 @@ export class Member {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
-      // Members keep a result, also in their snapshots, until the next command confirms it.
+      // Sessions retain a result, even in snapshots, until the next command acknowledges it. Release large ones now.
       if (outcome.kind === 'done' && outcome.result.length > 4 * this.thresholds.leastFileBytes)
         this.#addEmptyEntry();
       attempt(call, () => {
@@ -271,12 +277,12 @@ export class Member {
     });
   }
 
-  /** Applies a client's command, and replies with its answer. */
+  /** Applies a client's command, and replies with its response. */
   answer(kind: CommandKind, request: Uint8Array, call: UnaryCall): void {
     this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
   }
 
-  /** Replaces the last snapshot, which keeps its tables on the disk. See `Replica.snapshotSoon`. */
+  /** Takes a new snapshot, to release the tables that the previous one pins on disk. See `Replica.snapshotSoon`. */
   renewSnapshot(isUrgent = false): void {
     this.replica.snapshotSoon(isUrgent);
     // A snapshot needs a new entry, and the cluster may be idle.
@@ -294,15 +300,15 @@ export class Member {
   }
 
   /**
-   * The size of what etcd calls its database. Tools compare it with the quota, and defragment when much of it is not in
-   * use. So it is what the quota counts, and all of it is in use. Never 0, because tools divide by it.
+   * The database size reported to etcd tools. They compare it with the quota, and defragment if much of it is unused,
+   * so it equals the size counted against the quota, all reported as in use. Never 0, because tools divide by it.
    */
   get databaseBytes(): number {
     return Math.max(1, this.machine.size.databaseBytes);
   }
 
   /**
-   * The rights of a client, or null if users are not checked. Commands are checked when they are
+   * A client's permissions, or null if authentication is disabled. Writes are checked separately, when they are
    * applied.
    *
    * @throws GrpcError when the user is not known
@@ -320,15 +326,15 @@ export class Member {
     return this.machine.roster.corrupt.has(this.node) || this.damageOf(this.node) !== null;
   }
 
-  /** Whether it has no vote yet. */
+  /** Whether this member is a learner in the Raft configuration. */
   get isLearner(): boolean {
     const { learners } = this.replica.status().membership;
     return (learners as readonly string[]).includes(this.node);
   }
 
   /**
-   * Calls `read` when this member's copy has everything that this member has acknowledged, because
-   * clients expect to see at least their own writes. Without a leader they see the copy as it is.
+   * Read-your-writes: calls `read` once the local state includes every write that this member has acknowledged. Without
+   * a leader, it calls `read` immediately.
    *
    * @param fail is called instead if there is a leader, and the copy does not catch up in time. Default: `read`
    */
@@ -344,7 +350,10 @@ export class Member {
     this.query(once, { timeoutMs, fail: giveUp });
   }
 
-  /** Calls `read` when this node's copy has every write that was acknowledged before. Errors go to `fail`. */
+  /**
+   * A linearizable read: calls `read` once the local state includes all previously acknowledged writes. Errors go to
+   * `call.fail`.
+   */
   query(read: StoreQuery, call: Answering): void {
     const { timeoutMs, limitMs } = this.#waitOf(call);
     let isOver = false;
@@ -388,7 +397,7 @@ function errorOf(
     case 'noLeader':
       return apiError('noLeader');
     default:
-      // Here, etcd answers DEADLINE_EXCEEDED for a write. Its own client library then sends it again.
+      // etcd returns DEADLINE_EXCEEDED for such a write, which makes its own client library resend it.
       return apiError('timedOut');
   }
 }

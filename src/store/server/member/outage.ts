@@ -8,15 +8,17 @@ import { apiError } from '../../api/errors.ts';
 export type Outage = 'partitioned' | 'diskFull' | 'stalled' | 'corrupt';
 
 /**
- * Ends a call that has begun, and may take effect. etcd's Go client resumes streams after UNAVAILABLE, unless it
- * recognises the text.
+ * The error for an interrupted call, which may still take effect. etcd's Go client resumes streams after UNAVAILABLE,
+ * unless it recognises the message.
  */
 export const interrupted: GrpcError = new GrpcError(
   codes.unavailable,
   'this member is out of service; use another member',
 );
 
-/** etcd's Go client sends calls to all members in turn, and retries a write only after such a text. */
+/**
+ * etcd's Go client balances calls round-robin across members, and retries a write only after a message like this one.
+ */
 export const retriedByGo: GrpcError = new GrpcError(
   codes.unavailable,
   'there is no connection available',

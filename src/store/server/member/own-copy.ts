@@ -3,8 +3,8 @@
 import type { Member } from './member.ts';
 
 /**
- * Whether a member's copy is worth saving without a majority. After a start, it is the last snapshot: only
- * a leader can tell which entries of the log are committed.
+ * Whether the local state is complete enough to back up without a quorum. After a restart it holds only the last
+ * snapshot, because only a leader can determine which log entries are committed.
  */
 export const hasOwnCopy = ({ hasCaughtUp, machine }: Member): boolean =>
   hasCaughtUp && !machine.isRestorePending;

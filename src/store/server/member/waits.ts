@@ -1,4 +1,4 @@
-/** How long a member waits for the others. These times follow the timer flags and the network. */
+/** Timeouts for responses from peers. They adapt to the timer flags and the network latency. */
 
 import { membersOf } from '../../../raft/index.ts';
 import type { Member } from './member.ts';

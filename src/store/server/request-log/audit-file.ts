@@ -39,7 +39,7 @@ export class AuditFile extends LineFile {
 
 function problemOf(error: Error, file: string): Problem {
   const remedy = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(systemCodeOf(error) ?? '')
-    ? 'make room on its disk, or rotate it'
+    ? 'free up space on its disk, or rotate it'
     : 'check its directory, its permissions and its disk, or the program that reads it';
   return {
     what: 'the audit log cannot be written',

@@ -73,7 +73,8 @@ const txnAnswer: MessageType<TxnAnswer> = new MessageType({
 });
 
 /**
- * The changes of a request, by its answer. Without an answer, these are all that it asks for.
+ * Returns the changes that a request made, according to its response. Without a response, returns all changes that it
+ * could make.
  *
  * @throws ProtobufFault
  */
@@ -112,7 +113,7 @@ function changesIn({ success, failure }: Txn, answer: TxnAnswer | null): KeyChan
 /** An id of a lease or a member, as etcdctl prints it. */
 export const hexOf = (id: bigint): string => BigInt.asUintN(64, id).toString(16);
 
-/** The field `keys` of a line, and how many more there are. */
+/** The `keys` field of an audit line, and the number of keys omitted from it. */
 export interface KeyList {
   readonly keys: readonly (KeyFields & Pick<KeyChange, 'action' | 'deleted'>)[];
   readonly moreKeys: number | undefined;
@@ -121,7 +122,7 @@ export interface KeyList {
 /** About how many bytes a change takes in a line besides its keys. */
 const changeBytes = 40;
 
-/** Lists the first of `count` changes, until they have about `maxBytes`. */
+/** Lists as many of the `count` changes as fit in about `maxBytes`. */
 export function keyList(changes: Iterable<KeyChange>, count: number, maxBytes: number): KeyList {
   const keys = [];
   let size = 0;

@@ -48,7 +48,7 @@ interface Origin {
 
 interface OpenRequest extends Origin {
   readonly subject: Subject;
-  /** How many of its commands have a line, or may get one. */
+  /** The number of this request's commands that have been logged or may still be. */
   commands: number;
 }
 
@@ -58,19 +58,24 @@ interface Ending {
   readonly error?: string;
 }
 
-/** A revocation that waits for its answer, with the keys that its lease had, by the revision of its end. */
+/** A pending lease revocation: the lease's keys, indexed by the revision at which the lease ended. */
 type Revocation = Map<number, KeyList>;
 
-/** How many bytes of keys a line lists. A refused request needs no user, so its line is short. */
+/**
+ * The maximum bytes of keys per line. Unauthenticated clients can cause rejected requests, so those lines are short.
+ */
 const keyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
 
 /** The maximum number of lines for refused requests between two summaries. Further ones are only counted. */
 const maxRefusals = 100;
 
-/** How often lines that were left out are summed up, in milliseconds. */
+/** How often a summary of omitted lines is written, in milliseconds. */
 const lookMs = 1000;
 
-/** An expiry may be applied after its member has led again. It is known for this many of the member's terms. */
+/**
+ * How many of its own leader terms a member remembers, because an expiry may be applied several terms after it was
+ * proposed.
+ */
 const maxOwnTerms = 16;
 
 const ownOrigin = (operation: string): Origin => ({ operation, call: null });
@@ -80,7 +85,7 @@ export class AuditLog {
   readonly #file: AuditFile;
   readonly #requests = new WeakMap<object, OpenRequest>();
   readonly #revocations = new Map<bigint, Set<Revocation>>();
-  /** The latest terms in which this process has let leases expire. */
+  /** The most recent terms in which this process proposed lease expiries. */
   #ownTerms: readonly number[] = [];
   /** Null until the member has caught up. */
   #hasSpace: boolean | null = null;
@@ -94,7 +99,7 @@ export class AuditLog {
     options.clock.every(lookMs, () => this.#look());
   }
 
-  /** The same methods, whose changes get lines. */
+  /** Wraps the methods so that their changes are audited. */
   watch(methods: ReadonlyMap<string, Method>): ReadonlyMap<string, Method> {
     return watchCalls(methods, (name) => this.#watcherOf(name));
   }
@@ -104,7 +109,8 @@ export class AuditLog {
     this.#look();
     await this.#file.close();
     const lines = this.#lostLines + this.#file.waitingLines;
-    if (lines > 0) this.#options.log('error', 'the audit log lacks its last lines', { lines });
+    if (lines > 0)
+      this.#options.log('error', 'the last lines of the audit log were lost', { lines });
   }
 
   #watcherOf(operation: string): Watcher | null {
@@ -116,7 +122,7 @@ export class AuditLog {
       try {
         subject = subjectOf(bytes, null);
       } catch {
-        // The method refuses a malformed request, or has read less of it.
+        // Ignore decoding errors: the method either rejects the request or does not read the malformed part.
       }
       if (subject === null) return null;
       const request = { operation, call, subject, commands: 0 };
@@ -161,7 +167,7 @@ export class AuditLog {
     };
   }
 
-  /** The answer to a revocation does not name the keys, so they are taken from this member's copy. */
+  /** A revoke response does not list the deleted keys, so they are read from the local state. */
   #onRevocation(request: OpenRequest, id: bigint): (end: CommandEnd) => void {
     const revocation: Revocation = new Map();
     const all = this.#revocations.get(id) ?? new Set();
@@ -227,7 +233,7 @@ export class AuditLog {
     this.#options.problems.note('audit-log-gap', {
       what: 'the audit log loses lines',
       cause: 'its file has failed, or is written more slowly than lines arrive',
-      remedy: 'put it on a disk that is quick and has room. Lines with LinesLost mark the gaps',
+      remedy: 'put it on a fast disk with free space. Lines with LinesLost mark the gaps',
     });
   }
 
@@ -259,7 +265,7 @@ export class AuditLog {
     this.#file.add(escapeControls(JSON.stringify(line)));
   }
 
-  /** Formatting a time costs as much as the rest of a line, and many lines share one. */
+  /** Returns a cached timestamp, because formatting one costs as much as the rest of the line. */
   #now(): string {
     const ms = timeOfDayMs();
     if (ms !== this.#time.ms) this.#time = { ms, text: new Date(ms).toISOString() };

@@ -1,4 +1,4 @@
-/** What each request and command is about, as fields of an audit line. Each field is named, so no secret gets in. */
+/** Extracts the audit fields of each request and command. Fields are allowlisted, so that no secret is logged. */
 
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import {
@@ -34,7 +34,7 @@ export interface Subject {
 }
 
 /**
- * Null: the request changes nothing.
+ * Returns the audit fields of a request, or null if it changes nothing.
  *
  * @throws Error when the request is malformed
  */
@@ -68,7 +68,7 @@ const ofRevocation = of(leaseRequest, ({ ID }) => ({ lease: hexOf(ID) }));
 const ofNothing: SubjectOf = () => ({});
 const ofMember = of(memberUpdateRequest, ({ ID }) => ({ targetMember: hexOf(ID) }));
 
-// The requests that share one of these have the same first fields.
+// Each of these decodes several request types, whose leading fields are identical.
 const ofUser = of(nameRequest, ({ name }) => ({ targetUser: cut(name) }));
 const ofRole = of(nameRequest, ({ name }) => ({ role: cut(name) }));
 const ofUserRole = of(userGrantRoleRequest, ({ user, role }) => ({
@@ -82,7 +82,7 @@ const ofLock = of(lockRequest, ({ name, lease }) => ({
 const ofLeader = (action: KeyChange['action']): SubjectOf =>
   of(proclaimRequest, ({ leader }) => ({ changes: [{ action, key: leader?.key ?? '' }] }));
 
-/** By the name of each method that can change something. */
+/** The field extractor of each mutating method, keyed by method name. */
 export const requestSubjects: { readonly [method: string]: SubjectOf } = {
   Put: ofPut,
   DeleteRange: ofDeletion,
@@ -149,7 +149,7 @@ export const ownOperations: ReadonlyMap<CommandKind, string> = new Map([
 ]);
 
 /**
- * The subject of a command, which may know more than its request, such as the id of a new lease.
+ * The audit fields of a command, which may include more than its request did, such as the ID of a new lease.
  *
  * @param asked the subject of the client's request
  * @param answer null unless the command was applied

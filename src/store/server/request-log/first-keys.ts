@@ -1,4 +1,4 @@
-/** Finds the keys of a request in its first bytes. A decoder would refuse them, because they are cut off. */
+/** Extracts keys from the first bytes of a request, which a regular decoder would reject as truncated. */
 
 import { readLeb128 } from '../../../common/leb128.ts';
 import { wireTypes } from '../../../rpc/protobuf/reader.ts';
@@ -21,7 +21,7 @@ function fieldsIn(bytes: Buffer): Map<number, Buffer> {
   return fields;
 }
 
-/** For a message that has its key, and perhaps the end of its range, in the fields with these numbers. */
+/** Reads the key, and optionally the range end, from the fields with these numbers. */
 function keysAt(keyNumber: number, endNumber?: number): FindKeys {
   return (start) => {
     const fields = fieldsIn(start);
@@ -31,7 +31,7 @@ function keysAt(keyNumber: number, endNumber?: number): FindKeys {
   };
 }
 
-/** For a message that holds others: the keys of the first of these fields that it has. */
+/** Reads the keys from the first of these nested message fields that is present. */
 function within(...choices: readonly [number: number, find: FindKeys][]): FindKeys {
   return (start) => {
     const fields = fieldsIn(start);
@@ -49,7 +49,7 @@ const ofOperation = within([1, ofRange], [2, ofKey], [3, ofRange], [4, (start) =
 const ofTxn: FindKeys = within([2, ofOperation], [1, keysAt(3, 64)], [3, ofOperation]);
 const ofLeader = within([1, keysAt(2)]);
 
-/** By the name of each method that has keys. A transaction has those of its first operation or comparison. */
+/** The key extractor of each method, by name. For a transaction, it uses the first operation or comparison. */
 export const firstKeys: { readonly [method: string]: FindKeys } = {
   Range: ofRange,
   Put: ofKey,

@@ -2,17 +2,17 @@
 
 import { isUtf8 } from 'node:buffer';
 
-/** A key or a range. A key that is not UTF-8 has the name that ends in `Base64`. */
+/** A key or a range. Keys that are not valid UTF-8 use the `Base64` fields. */
 export interface KeyFields {
   key?: string;
   keyBase64?: string;
   rangeEnd?: string;
   rangeEndBase64?: string;
-  /** The key or the end is longer than it is here. */
+  /** Set if the key or the range end was truncated. */
   isCut?: true;
 }
 
-/** Longer keys and names are cut. */
+/** Longer keys and names are truncated. */
 export const maxNameLength = 4096;
 
 /** The keys are byte strings. An empty `rangeEnd` means one key. */

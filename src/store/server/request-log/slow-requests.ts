@@ -1,4 +1,4 @@
-/** Logs requests that took long, with their likely cause. */
+/** Logs slow requests with their likely cause. */
 
 import { latin1 } from '../../../common/latin1.ts';
 import { ctl, phrase, setting } from '../../../common/phrase.ts';
@@ -22,7 +22,7 @@ export interface SlowRequestsOptions {
   readonly roundTripMs: () => number;
 }
 
-/** These wait by design: for other clients, or for other members to do their part. */
+/** Methods that block by design, waiting for other clients or members. They are never logged as slow. */
 const waiting = [
   'Lock',
   'Campaign',
@@ -33,7 +33,7 @@ const waiting = [
   'Doctor',
 ];
 
-/** This many bytes of each request are kept until its end, to find its keys in them. */
+/** The length of the request prefix that is retained, so that its keys can be logged. */
 const keptBytes = 512;
 
 /**
@@ -41,10 +41,10 @@ const keptBytes = 512;
  */
 const sampleMs = 1000;
 
-/** A request or an answer of this size explains a delay, in bytes. */
+/** A request or response of at least this many bytes is reported as the cause of its delay. */
 const largeBytes = 512 * 1024;
 
-/** This many open requests explain a delay. */
+/** With at least this many pending requests, load is reported as the cause of a delay. */
 const manyRequests = 500;
 
 /** A delay of up to this many round trips is attributed to the network. A request at a follower needs two. */
@@ -56,16 +56,16 @@ const causes = {
     remedy: phrase`if this lasts or repeats, run \`${ctl} doctor\``,
   },
   answer: {
-    cause: 'its answer is large',
-    remedy: 'let the client read in pages with a limit, or ask only for keys or their count',
+    cause: 'the response is large',
+    remedy: 'paginate with a limit, or request only keys or their count',
   },
   request: {
     cause: 'the request is large',
-    remedy: 'let the client write smaller values, or fewer at once',
+    remedy: 'write smaller values, or fewer at once',
   },
   password: {
     cause: 'passwords are hashed one after the other, and each takes some 50 ms',
-    remedy: 'let clients keep their connection and token, and not log in for each request',
+    remedy: 'reuse connections and tokens, instead of authenticating for each request',
   },
   everything: {
     cause: 'it reads the whole history',
@@ -80,12 +80,11 @@ const causes = {
     remedy: phrase`raise ${setting('warning-unary-request-duration')} to three round trips or more`,
   },
   range: {
-    cause: 'its range may have many keys. If not, a disk, the network or the processor was slow',
-    remedy:
-      'let the client use smaller ranges. If they are small, check the disks and the load of the members',
+    cause: 'its range may have many keys. If not, a disk, the network or the CPU was slow',
+    remedy: 'use smaller ranges. If they are small, check the disks and the load of the members',
   },
   machine: {
-    cause: 'it waited for a disk, the network, the processor, or a long request before it',
+    cause: 'it waited for a disk, the network, the CPU, or a long request before it',
     remedy: phrase`check the disks and the load of the members. If such times are normal here, raise ${setting('warning-unary-request-duration')}`,
   },
 } as const;
@@ -98,7 +97,7 @@ export function roundTripOfRequests(replica: Member['replica']): number {
   return Math.max(leader === null ? 0 : to(leader), toMajority);
 }
 
-/** The same methods. A quick call only pays for a copy of the start of its request. */
+/** Wraps the methods to log slow calls. For a fast call, the only overhead is a copy of the request's prefix. */
 export function withSlowRequests(
   methods: ReadonlyMap<string, Method>,
   options: SlowRequestsOptions,

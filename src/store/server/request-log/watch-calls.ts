@@ -1,10 +1,10 @@
-/** Lets the logs see the requests of methods, and how their calls end. */
+/** Interceptors through which the audit log and the slow request log observe calls. */
 
 import type { Method, OnOver, UnaryCall } from '../../../rpc/grpc/server.ts';
 
 /**
- * Sees a request before its method does, and returns what is called at the end of the call. The bytes are valid
- * during this function only.
+ * Called with each request before its handler. Returns a callback for the end of the call. The bytes are valid only
+ * until this function returns.
  */
 export type Watcher = (request: Buffer, call: UnaryCall) => OnOver | null;
 

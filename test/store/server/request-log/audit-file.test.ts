@@ -51,7 +51,7 @@ async function world(name: string) {
   return { path, clock, problems, disk, until, file: { ...real, handle } };
 }
 
-test('a file that was renamed, deleted or emptied is continued under its name', async () => {
+test('the audit log continues at its path after the file is renamed, deleted or truncated', async () => {
   const { path, ...options } = await world('rotated');
   const file = new AuditFile(options);
   const rotations = [() => {}, () => fs.renameSync(path, `${path}.1`), fs.rmSync, fs.truncateSync];
@@ -65,7 +65,7 @@ test('a file that was renamed, deleted or emptied is continued under its name', 
   assert.equal(textOf(`${path}.1`), 'line 0\n');
 });
 
-test('a line that a crash has cut off does not spoil the next one', async () => {
+test('an audit line truncated by a crash does not corrupt the next line', async () => {
   fs.writeFileSync(join(directory, 'cut'), '{"ti');
   const { path, ...options } = await world('cut');
   const file = new AuditFile(options);
@@ -75,14 +75,14 @@ test('a line that a crash has cut off does not spoil the next one', async () => 
 });
 
 for (const isEmptied of [false, true]) {
-  test(`lines wait for a full disk, and stay whole${isEmptied ? ' in an emptied file' : ''}`, async () => {
+  test(`audit lines are buffered while the disk is full, and stay intact${isEmptied ? ' in an emptied file' : ''}`, async () => {
     const { path, until, disk, ...options } = await world(`full-${isEmptied}`);
     const file = new AuditFile(options);
     const { problems } = options;
     disk.room = 9;
     for (const line of ['first', 'second', 'third']) file.add(line);
     await until(() => /^ENOSPC/.test(problems.open[0]?.cause ?? ''));
-    assert.match(problems.open[0]?.remedy ?? '', /make room/);
+    assert.match(problems.open[0]?.remedy ?? '', /free up space/);
     assert.equal(file.waitingLines, 2);
     if (isEmptied) fs.truncateSync(path);
     // An attempt that has seen the earlier contents must end first.
@@ -95,7 +95,7 @@ for (const isEmptied of [false, true]) {
   });
 }
 
-test('a stalled file costs limited memory, is told, and gets a line for the gap', async () => {
+test('a stalled audit log uses bounded memory, raises a warning, and records the gap', async () => {
   const { path, until, disk, ...options } = await world('stalled');
   const { problems } = options;
   let answer = (): void => {};

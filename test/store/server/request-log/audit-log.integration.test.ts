@@ -57,7 +57,7 @@ const refused = (operation: string, error: string, fields: Line): Line =>
 
 const put = (key: string, fields: Line = {}): Line => ({ action: 'put', key, ...fields });
 
-test('each kind of change gets one line without its value, and a restart repeats none', async () => {
+test('each kind of change gets one audit line without values, and a restart repeats none', async () => {
   const file = join(directory, 'one');
   const members = await Members.start(1, ['--audit-log', file, '--quota-backend-bytes', '50000']);
   const [port = 0] = members.ports;
@@ -138,7 +138,7 @@ test('each kind of change gets one line without its value, and a restart repeats
   assert.deepEqual(linesIn(file), before);
 });
 
-test('a lock without a lease that is given up is logged as a deletion', async () => {
+test('an abandoned lock without a lease is audited as a deletion', async () => {
   const file = join(directory, 'lock');
   const members = await Members.start(1, ['--audit-log', file]);
   const [port = 0] = members.ports;
@@ -155,7 +155,7 @@ test('a lock without a lease that is given up is logged as a deletion', async ()
   assert.match(JSON.stringify(await next()), /"keys":\[\{"action":"delete","key":"l\/\w+"\}\]/);
 });
 
-test('a flood of refused requests is counted, and not listed', async () => {
+test('the audit log summarizes a flood of rejected requests as a count', async () => {
   const file = join(directory, 'flood');
   const members = await Members.start(1, ['--audit-log', file]);
   const client = await GrpcClient.connect(members.ports[0] ?? 0);
@@ -172,7 +172,7 @@ test('a flood of refused requests is counted, and not listed', async () => {
   );
 });
 
-test('in a cluster, one member writes each line, also of leases and of unknown outcomes', async () => {
+test('exactly one member of a cluster writes each audit line, including for leases and unknown outcomes', async () => {
   // All members append to one file.
   const file = join(directory, 'three');
   const members = await Members.start(3, ['--audit-log', file]);

@@ -38,7 +38,7 @@ function world(roundTripMs = 0) {
   return { clock, lines, member, ask };
 }
 
-test('a delay that the distance between members explains is not blamed on disks', () => {
+test('a slow request explained by network latency is not blamed on disks', () => {
   const { lines, ask } = world(600);
   ask('Put', putRequest.encode({ key: 'a' }), 1250);
   ask('Range', rangeRequest.encode({ key: 'a' }), 4000);
@@ -72,13 +72,13 @@ test('a slow request is logged once with its range, sizes, user and cause', asyn
       'etcd-msg': 'request stats',
       took: '812ms',
       expected: '300ms',
-      cause: 'its answer is large',
-      remedy: 'let the client read in pages with a limit, or ask only for keys or their count',
+      cause: 'the response is large',
+      remedy: 'paginate with a limit, or request only keys or their count',
     },
   ]);
 });
 
-test('without a leader, all methods share one line, which has no value', () => {
+test('without a leader, slow requests of all methods share one log line, which contains no values', () => {
   const { lines, member, ask } = world();
   member.replica.leader = null;
   ask('Put', putRequest.encode({ key: 'a', value: 'SECRET' }), 7000);
@@ -88,7 +88,7 @@ test('without a leader, all methods share one line, which has no value', () => {
   assert.doesNotMatch(JSON.stringify(lines), /SECRET/);
 });
 
-test('the keys of a transaction are found in any part of it, and never its value', () => {
+test('the slow request log extracts keys from a truncated transaction, but never values', () => {
   const requestPut = putRequest.create({ key: 'key', value: 'SECRET'.repeat(50) });
   const requestTxn = txnRequest.create({ failure: [requestOp.create({ requestPut })] });
   const bytes = txnRequest.encode({ success: [requestOp.create({ requestTxn })] });
@@ -102,7 +102,7 @@ test('the keys of a transaction are found in any part of it, and never its value
   assert.deepEqual(firstKeys['Txn']?.(Buffer.alloc(100, 0xff)), {});
 });
 
-test("the lower of etcd's two limits counts", () => {
+test("the slow request threshold is the lower of etcd's two warning duration flags", () => {
   const slowMsOf = (...args: string[]): number => parseMemberFlags(args, {}).slowMs;
   assert.equal(slowMsOf(), 300);
   assert.equal(slowMsOf('--warning-unary-request-duration=0'), 300);
@@ -112,7 +112,7 @@ test("the lower of etcd's two limits counts", () => {
   assert.throws(() => slowMsOf('--warning-unary-request-duration=5'), /is a duration/);
 });
 
-test('a member logs a slow request of the gateway', async () => {
+test('a member logs a slow request to the JSON gateway', async () => {
   const members = await Members.start(1, ['--warning-unary-request-duration', '1ms']);
   await post(members.ports[0], 'auth/user/add', { name: 'anna', password: 'SECRET' });
   await members.untilLogged(

@@ -36,7 +36,7 @@ const emptyRevision = 1;
 /**
  * The backups of one cluster, the newest first. Null if the directory has none.
  *
- * @throws DataFault when it has those of several clusters, and none has replaced the others
+ * @throws DataFault when the directory has backups of several clusters, and none supersedes the others
  */
 export async function backupsIn(
   directory: string,
@@ -70,7 +70,10 @@ export async function backupsIn(
   return chosenOf([...clusters.values()], directory, onSkipped)?.backups ?? null;
 }
 
-/** For `catch`. Other errors, such as missing permissions, must not cause a fallback to an older backup. */
+/**
+ * A `catch` handler that skips a bad backup. Other errors, such as missing permissions, must not cause a fallback to an
+ * older one.
+ */
 export const skipIfBad =
   (onSkipped: OnSkipped) =>
   (error: unknown): null => {
@@ -106,7 +109,7 @@ function place(clusters: Map<string, Cluster>, other: Other): void {
   backups.splice(at < 0 ? backups.length : at, 0, other);
 }
 
-/** Whether a restore has made one cluster, and all its backups come after those of the other. */
+/** Whether the first cluster was created by a restore, and all its backups are newer than those of the second. */
 const hasReplaced = ({ isRestored, backups }: Cluster, { backups: [last] }: Cluster): boolean =>
   isRestored && backups.every((it) => it.timeMs > last.timeMs && it.revision >= last.revision);
 
@@ -132,4 +135,4 @@ function chosenOf(
 }
 
 export const described = ({ path, revision, timeMs }: Candidate): string =>
-  `${escapeControls(path)} (revision ${revision}, of ${new Date(timeMs).toISOString()})`;
+  `${escapeControls(path)} (revision ${revision}, taken ${new Date(timeMs).toISOString()})`;

@@ -1,4 +1,6 @@
-/** Checks a restore, and the start after it, without writing. etcd may still run. */
+/**
+ * Checks, without writing anything, whether a restore and the following start would succeed. etcd may still be running.
+ */
 
 import { sizeText } from '../../../common/size-text.ts';
 import { readBackup } from '../backup/read-backup.ts';
@@ -151,20 +153,21 @@ function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Find
   yield* lossFindings(etcd, plan);
   if (plan.isContinued || plan.bumpRevision === 0) return;
   const text =
-    'this founds another cluster, which raises the revision, and may lack the last writes of other voters. ' +
+    'this creates a new cluster, which raises the revision, and may lack the last writes of other voters. ' +
     "To continue etcd's cluster, use its --data-dir, and no --force-new-cluster";
   yield finding('members', 'warning', text);
 }
 
 /**
- * The tables are compressed, so only an upper bound on a restore's space is known: its result, and its temporary files.
+ * Checks free space against an upper bound for the result and the temporary files. The exact need depends on
+ * compression.
  */
 async function roomFinding(dataDir: string, bytes: number): Promise<Finding> {
   const spareBytes = Math.max(0, await spareOnDisk(nearestExisting(dataDir)));
-  if (spareBytes > 3 * bytes) return finding('directory', 'ok', `${dataDir} has room`);
+  if (spareBytes > 3 * bytes) return finding('directory', 'ok', `${dataDir} has enough free space`);
   const text =
     `the disk of ${dataDir} has ${sizeText(spareBytes)} to spare, and the restore needs up to ` +
-    `${sizeText(3 * bytes)}: make room, or compact etcd's history`;
+    `${sizeText(3 * bytes)}: free up space, or compact etcd's history`;
   return finding('directory', spareBytes <= bytes / 10 ? 'failure' : 'warning', text);
 }
 
@@ -173,7 +176,7 @@ function certificateFindings(
   plan: Plan | null,
   flags: MemberFlags,
 ): Finding[] {
-  // The others check this member's certificate against the address that they call.
+  // The others check this member's certificate against the address that they dial.
   const advertisePeerUrls = plan?.initialCluster.get(flags.name) ?? flags.advertisePeerUrls;
   const problems = [
     ...judge({ ...flags, advertisePeerUrls }),

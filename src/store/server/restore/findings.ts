@@ -42,7 +42,7 @@ export function* lossFindings(
   }
 }
 
-/** @param bytes may include a history that the plan drops */
+/** @param bytes the database size, which may include history that the plan drops */
 export function quotaFinding(
   bytes: number,
   plan: Pick<Plan, 'bumpRevision'>,
@@ -65,7 +65,7 @@ export function* userFindings(
   yield finding('users', 'ok', summary);
   if (wasEnabledInStore && !isEnabled) {
     const text =
-      'authentication is off, as in etcd. It was on in the store from whose backup etcd has started. ' +
+      'authentication is off, as in etcd. It was on in the store whose backup etcd was restored from. ' +
       'To turn it on, run etcdctl auth enable';
     yield finding('users', 'warning', text);
   }

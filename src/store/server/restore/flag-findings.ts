@@ -21,7 +21,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
     const text = `${secure} needs TLS: give the flags that etcd has, such as --peer-cert-file`;
     yield finding('members', verdict, text);
   }
-  // The others call the first address.
+  // Peers dial the first address.
   const [url = ''] = initialCluster.get(name) ?? [];
   const { host, port } = socketAddressOf(url);
   const isAdvertised = advertisePeerUrls.map(hostOf).includes(hostOf(url));
@@ -36,7 +36,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
   if (isHeard) return;
   const text =
     `the address of ${name} is ${url}, but it listens at ${listenPeerUrls.join()}. Unless something ` +
-    'forwards the calls, correct --listen-peer-urls, or run etcdctl member update, before or after the move';
+    'forwards the connections, correct --listen-peer-urls, or run etcdctl member update, before or after the move';
   yield finding('members', isAdvertised ? 'warning' : verdict, text);
 }
 
@@ -56,7 +56,7 @@ export async function flagFindings(flags: MemberFlags): Promise<Finding[]> {
 function* pathFaults(flags: MemberFlags): Iterable<string> {
   const { dataDir, walDir, backups, auditLog, logOutputs } = flags;
   const logFiles = logOutputs.filter((it) => !['stderr', 'stdout', 'systemd/journal'].includes(it));
-  // A member creates directories, but not the directory of a file.
+  // A member creates the directories that flags name, but not the parent directories of files.
   const ofDirectory = (path?: string | null) => (path ? `${nearestExisting(path)}/` : null);
   const ofFile = (path: string | null) => path && (existsSync(path) ? path : `${dirname(path)}/`);
   const places = [
@@ -83,7 +83,10 @@ function* signingFaults({ signing }: MemberFlags): Iterable<string> {
   }
 }
 
-/** etcd may still have the ports, so this tries only the hosts. A member waits for names that do not resolve. */
+/**
+ * Tests only the hosts, because etcd may still hold the ports. Host names are skipped: a member waits until they
+ * resolve.
+ */
 async function listeningFaults(flags: MemberFlags): Promise<string[]> {
   const { listenClientUrls, listenPeerUrls, listenMetricsUrls } = flags;
   const faults: string[] = [];

@@ -1,8 +1,8 @@
 /**
  * `--force-new-cluster`: restores a member from its own directory, as the only member of a new cluster.
  *
- * The new files are written to a subdirectory, whose name says how far the work is. Once they are complete, each start
- * continues the work, with or without the flag.
+ * The new files are written to a subdirectory whose name records the progress. Once they are complete, any later start
+ * finishes the operation, with or without the flag.
  */
 
 import { existsSync, renameSync } from 'node:fs';

@@ -32,7 +32,7 @@ import { memberFiles } from '../directory/log-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 
-/** @throws DataFault when there is something in the directory */
+/** @throws DataFault when the directory is not empty */
 export function checkIsNew(path: string): void {
   if (namesIn(path).every((name) => name === 'lost+found')) return;
   checkNotInterrupted(path);
@@ -43,8 +43,10 @@ export function checkIsNew(path: string): void {
 }
 
 /**
- * @param fill writes the files to the directory that it gets
- * @throws what `fill` or the disk throws. Then the directory is empty again, or gone if it was created here
+ * Creates a data directory with the files that `fill` writes.
+ *
+ * @param fill writes the files to the staging directory passed to it
+ * @throws any error of `fill` or the disk. The directory is then emptied, or removed if this function created it
  */
 export async function writeNewDirectory<Result>(
   path: string,
@@ -56,7 +58,7 @@ export async function writeNewDirectory<Result>(
 
 const isInterrupted = (path: string): boolean => existsSync(join(path, barrier)) && !hasStore(path);
 
-/** @throws DataFault when the directory of etcd has a member of the store, too */
+/** @throws DataFault when etcd's directory already contains files of this store */
 export function checkHasOnlyEtcd(path: string): void {
   const present = isInterrupted(path) ? '' : memberFiles(path);
   if (present === '') return;
@@ -66,7 +68,7 @@ export function checkHasOnlyEtcd(path: string): void {
   );
 }
 
-/** Like `writeNewDirectory`, for the directory of etcd. It clears what an interrupted attempt has left. */
+/** Like `writeNewDirectory`, but writes into etcd's directory. Removes the leftovers of an interrupted attempt. */
 export function writeBesideEtcd<Result>(
   path: string,
   fill: (parts: string) => Promise<Result>,
@@ -111,14 +113,14 @@ async function writeFiles<Result>(
     for (const name of ['restoring', barrier]) remove(name);
     return result;
   } catch (error) {
-    // The identity goes first, and the marker last.
+    // Delete the identity file first and the marker last.
     for (const name of [...moved, 'restoring', barrier]) remove(name);
     for (const directory of created) if (readdirSync(directory).length === 0) rmdirSync(directory);
     throw error;
   }
 }
 
-/** The state is a snapshot that ends with the first entry of the log, the same on every member. */
+/** Writes the state as a snapshot at log index 1, which is identical on every member. */
 export async function writeLogStore(
   path: string,
   bootstrap: Bootstrap,

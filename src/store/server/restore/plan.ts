@@ -16,16 +16,19 @@ import type { EtcdFacts } from '../takeover/etcd-directory.ts';
 import { backupsIn, type Candidate, type OnSkipped, skipIfBad } from './choose-backup.ts';
 
 export interface RestoreOptions {
-  /** A backup, `-` for one on the standard input, a directory of backups, or the data directory of a stopped member or etcd. */
+  /** A backup file, `-` for stdin, a directory of backups, or the data directory of a stopped member or etcd. */
   readonly source: string;
   readonly skipHashCheck: boolean;
   /**
-   * How much the revision is raised. All states before it then count as compacted. 0: neither. Null: the first start
-   * takes the revision from the time of day. Undefined: 0 if all voters of an etcd continue, else null.
+   * How much to raise the revision. All earlier revisions then count as compacted.
+   *
+   * - 0 keeps the revision and the history.
+   * - Null derives the revision from the clock at the first start.
+   * - Undefined means 0 if all voters of an etcd cluster are taken over, and otherwise null.
    */
   readonly bumpRevision: number | null | undefined;
   readonly onProgress: OnProgress;
-  /** For a directory of backups. */
+  /** Called for each skipped file if the source is a directory of backups. */
   readonly onSkipped?: OnSkipped;
 }
 
@@ -33,13 +36,16 @@ export interface Plan {
   readonly initialCluster: MemberFlags['initialCluster'];
   /** See `RestoreOptions`. */
   readonly bumpRevision: number | null;
-  /** The members are those of etcd, which ignores the token and `--initial-cluster` after its first start. */
+  /**
+   * Whether etcd's membership is kept. Like etcd after its first start, the restore then ignores the token and
+   * `--initial-cluster`.
+   */
   readonly isContinued?: boolean;
   /** Whether the members' addresses come from etcd's data, and not from the flags. */
   readonly hasAddressesOfEtcd?: boolean;
 }
 
-/** The members, as `--initial-cluster` has them. */
+/** Formats the members as a value for `--initial-cluster`. */
 export const listOf = ({ initialCluster }: Plan): string =>
   [...initialCluster]
     .flatMap(([name, urls]) => urls.map((url) => `${name}=${url}`))
@@ -76,7 +82,7 @@ export function nearestExisting(path: string): string {
   return found;
 }
 
-/** The plan with the members of the flags. @throws DataFault */
+/** A plan that takes the members from the flags. @throws DataFault */
 export function statedPlan({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
   if (flags.forcesNewCluster) return { initialCluster: clusterOfOne(flags), bumpRevision };
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
@@ -108,7 +114,7 @@ export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: 
   return { initialCluster, bumpRevision };
 }
 
-/** Tries the backups of a directory, from the newest on. */
+/** Tries the backups in a directory from newest to oldest. */
 export async function withNewestBackup<Report>(
   options: RestoreOptions,
   use: (path: string) => Promise<Report>,

@@ -1,4 +1,4 @@
-/** Makes the data directory of a member of a new cluster from a backup. */
+/** Creates a member's data directory for a new cluster from a backup. */
 
 import { join } from 'node:path';
 import { realLoop } from '../../../replica/event-loop.ts';
@@ -78,7 +78,7 @@ export async function restore(asked: RestoreOptions, flags: MemberFlags): Promis
 /** How often a restore checks the free space, in milliseconds. */
 const roomMs = 5;
 
-/** Ends the work before it fills the disk, on which the old member may still run. */
+/** Wraps `onProgress` to abort the restore before it fills the disk, which the old member may still be using. */
 function watchingRoom(directory: string, onProgress: OnProgress): OnProgress {
   let checkedMs = Number.NEGATIVE_INFINITY;
   return (...progress) => {
@@ -90,8 +90,8 @@ function watchingRoom(directory: string, onProgress: OnProgress): OnProgress {
 }
 
 /**
- * Each voter of etcd takes over its own directory. The name of the new cluster depends on the end of the log, so only
- * a majority with the same log founds it. Such a log has every acknowledged write.
+ * Converts one etcd voter's directory. The new cluster's name is derived from the end of the log, so only a majority
+ * with identical logs can bootstrap it. Such a log contains every acknowledged write.
  */
 function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
   const { source, onProgress } = options;
@@ -107,7 +107,7 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
       const state = await loadState(records, { directory, sortBytes, onProgress });
       const report = await found(path, state, plan, flags);
       checkIsStopped();
-      // The command that `serve` prints has no addresses.
+      // Skip the address check for default flags, because the restore command that `serve` suggests omits addresses.
       const hasAddresses = flags.listenPeerUrls.join() !== defaults['listen-peer-urls'];
       const findings = [
         ...lossFindings(facts, plan),

@@ -16,7 +16,7 @@ export async function takeOverRestored(flags: MemberFlags, log: Log): Promise<vo
   const segments = etcdSegments(source, walDir);
   if (hasMember(dataDir) || segments.length !== 1) return;
   const onProgress = (): void => {};
-  // Every other directory gets a refusal that says what to do.
+  // Ignore errors here: `checkEtcdData` rejects any other etcd directory with instructions.
   const found = await EtcdLog.read(segments, onProgress).catch(() => null);
   if (found?.isUnused !== true) return;
   log('info', 'taking over a directory that etcdutl has restored', { directory: source });

@@ -36,7 +36,7 @@ const timesIn = (directory: string): string[] =>
     (path) => `${path} ${statSync(join(directory, path), { bigint: true }).ctimeNs}`,
   );
 
-test("with etcd's flags, nothing fails and nothing is written", async () => {
+test("a restore dry run with etcd's flags passes and writes nothing", async () => {
   const [data, ...flags] = etcdWithFlags('upgraded-3.5.16');
   const [before, other] = [timesIn(data), newDirectory()];
   assert.equal(await complaints(data, ...flags), '');
@@ -44,7 +44,7 @@ test("with etcd's flags, nothing fails and nothing is written", async () => {
   assert.deepEqual([timesIn(data), readdirSync(other)], [before, []]);
 });
 
-test('each fault of the flags is named', async () => {
+test('a restore dry run reports each invalid flag', async () => {
   const etcd = etcdWithFlags('upgraded-3.5.16');
   const missing = join(newDirectory(), 'missing', 'file');
   const tls = [
@@ -55,7 +55,7 @@ test('each fault of the flags is named', async () => {
   for (const [flags, expected] of [
     [['--name=other'], /^failure members: etcd's voters are .* --name must be one of them/],
     [['--listen-peer-urls=http://127.0.0.1:1'], /^failure members: the address of f is/],
-    [['--force-new-cluster'], /^warning members: this founds another cluster/],
+    [['--force-new-cluster'], /^warning members: this creates a new cluster/],
     [['--quota-backend-bytes=100'], /^failure quota: .* puts will be refused/],
     [[`--data-dir=${directoryWith({ file: '' })}`], /^failure directory: .* is not empty/m],
     [tls, /^failure certificates: .*missing/],
@@ -76,7 +76,7 @@ test('each fault of the flags is named', async () => {
   );
 });
 
-test('a dry run names learners, damage, and an earlier takeover', async () => {
+test('a restore dry run reports learners, corruption, and an earlier takeover', async () => {
   assert.match(
     await complaints(...etcdWithFlags('grown-3.6')),
     /^warning members: the learner .*$/,
@@ -116,21 +116,24 @@ test('a dry run names the users of a backup who could not log in', async () => {
   assert.doesNotMatch(await complaints(backupWith(''), target, '--client-cert-auth'), /^failure/m);
 });
 
-integrationTest('the command prints a line for each check, and fails if one does', async () => {
-  const etcd = etcdWithFlags('users-3.6');
-  const good = await run(program, ['restore', ...etcd, '--dry-run']);
-  const topics = ['data', 'members', 'directory', 'quota', 'users', 'certificates', 'flags'];
-  assert.deepEqual([good.status, good.stdout.match(/(?<=^ok +)\w+/gm)], [0, topics]);
-  const bad = await run(program, [
-    'restore',
-    '--dry-run',
-    '--quota-backend-bytes=9',
-    ...etcd.toReversed(),
-  ]);
-  assert.deepEqual([bad.status, bad.stdout.match(/^failure +\w+/gm)], [1, ['failure  quota']]);
-  const { stdout } = await run(program, ['restore', ...etcd, '--dry-run=false']);
-  assert.match(
-    stdout,
-    /refused, as etcd refuses them: 2\.\n {2}1: user name is empty\n {2}1: permission denied\n/,
-  );
-});
+integrationTest(
+  'restore --dry-run prints a line per check, and fails if any check fails',
+  async () => {
+    const etcd = etcdWithFlags('users-3.6');
+    const good = await run(program, ['restore', ...etcd, '--dry-run']);
+    const topics = ['data', 'members', 'directory', 'quota', 'users', 'certificates', 'flags'];
+    assert.deepEqual([good.status, good.stdout.match(/(?<=^ok +)\w+/gm)], [0, topics]);
+    const bad = await run(program, [
+      'restore',
+      '--dry-run',
+      '--quota-backend-bytes=9',
+      ...etcd.toReversed(),
+    ]);
+    assert.deepEqual([bad.status, bad.stdout.match(/^failure +\w+/gm)], [1, ['failure  quota']]);
+    const { stdout } = await run(program, ['restore', ...etcd, '--dry-run=false']);
+    assert.match(
+      stdout,
+      /refused, as etcd refuses them: 2\.\n {2}1: user name is empty\n {2}1: permission denied\n/,
+    );
+  },
+);

@@ -12,7 +12,7 @@ import { Restorable } from '../restorable.ts';
 /** Sets the clock of a process to a time that gives a revision above those of a new store. */
 const late = { NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.UTC(2025, 1, 1)}` };
 
-test('a clock is behind if it is before the date of the code, a backup, or a revision', () => {
+test("a clock counts as behind if it precedes the program's date, a backup's date, or a clock-based revision", () => {
   const [nowMs, dayMs] = [Date.now(), 24 * 3_600_000];
   const backup = (timeMs: number) => [{ timeMs, event: 'the date of a backup' }];
   assert.equal(whyClockIsBehind(nowMs, 5, backup(nowMs + dayMs / 2)), null);
@@ -39,7 +39,7 @@ test('restore and the first start report a clock that is behind, and the remedy 
   assert.doesNotMatch(members.logOf(0), /clock is behind/);
 });
 
-test('a member whose clock is behind lets another one choose the revision', async () => {
+test('after a restore, a member whose clock is behind lets another member choose the revision', async () => {
   const store = await Restorable.start(2);
   const { members } = store;
   await store.replace(await store.backup());

@@ -84,7 +84,7 @@ class Directory {
   }
 }
 
-test('the newest good backup is used, whatever the clocks said, and the command says what it skips', async () => {
+test('restore picks the newest good backup regardless of timestamps, and reports the files that it skips', async () => {
   const directory = new Directory();
   await directory.scheduled('a', 9, 2);
   const good = await directory.scheduled('a', 1, 3);
@@ -101,7 +101,7 @@ test('the newest good backup is used, whatever the clocks said, and the command 
     `Skipped: .*${damaged} is damaged`,
     'Skipped: .*draft.part is an unfinished backup',
     'Skipped: .*notes.txt cannot be restored',
-    `Used: .*${good} \\(revision 3, of 2026-01-01`,
+    `Used: .*${good} \\(revision 3, taken 2026-01-01`,
     'Every member must print this name',
   ]) {
     assert.match(stdout, new RegExp(`^${line}`, 'm'));
@@ -119,7 +119,7 @@ test('a directory without a good backup is refused, and leaves nothing behind', 
   await assert.rejects(directory.restore(), /it has no store.json/);
 });
 
-test('a cluster that was founded by accident is never chosen', async () => {
+test('restore never picks the backups of an accidentally bootstrapped empty cluster', async () => {
   const directory = new Directory();
   const real = await directory.scheduled('a', 1, 5);
   await directory.scheduled('b', 2, 1);
@@ -129,7 +129,7 @@ test('a cluster that was founded by accident is never chosen', async () => {
   await assert.rejects(directory.restore(), new RegExp(`2 clusters.*${other}.*${real}`, 's'));
 });
 
-test('a restored cluster replaces the earlier one, unless the earlier one has newer backups', async () => {
+test("restore prefers a restored cluster's backups, unless the original cluster has newer ones", async () => {
   const directory = new Directory();
   await directory.scheduled('a', 1, 5);
   const successor = await directory.scheduled('b-restored', 2, 50);
@@ -139,7 +139,7 @@ test('a restored cluster replaces the earlier one, unless the earlier one has ne
   await assert.rejects(directory.restore(), /has backups of 2 clusters/);
 });
 
-test('files that clients have saved count by their revisions, and belong to the cluster of their members', async () => {
+test('restore orders manual backups by revision, and assigns them to a cluster by their members', async () => {
   const directory = new Directory();
   directory.write('copied-last.snapshot', await backupAt(20, 10n), 9);
   directory.write('monday.db.gz', gzipSync(await backupAt(30, 10n)), 1);
@@ -152,12 +152,12 @@ test('files that clients have saved count by their revisions, and belong to the 
   await assert.rejects(directory.restore(), /has backups of 2 clusters/);
 });
 
-test('a restore ends before it fills the disk, and does not try an older backup', async (t) => {
+test('a restore aborts before it fills the disk, and does not try an older backup', async (t) => {
   const directory = new Directory();
   await directory.scheduled('a', 1, 2);
   t.mock.method(fs, 'statfsSync', () => ({ bsize: 4096, blocks: 256_000, bavail: 2560 }));
   syncBuiltinESMExports();
-  await assert.rejects(directory.restore(), /is too full: it lacks at least 42 MB/);
+  await assert.rejects(directory.restore(), /is too full: it needs at least 42 MB/);
   t.mock.restoreAll();
   syncBuiltinESMExports();
   assert.deepEqual([directory.skipped, existsSync(directory.target)], [[], false]);

@@ -23,7 +23,7 @@ const hasEtcd = ['etcd --version', 'etcdutl version'].every(
 );
 const skip = hasEtcd ? false : 'etcd and etcdutl are not installed: make integration';
 
-test('etcd has every revision of a store, and the store then has those of etcd', {
+test('backups preserve every revision from the store to etcd, and back', {
   skip,
 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-etcd-'));

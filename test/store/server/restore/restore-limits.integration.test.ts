@@ -70,7 +70,7 @@ test('a backup and a data directory that are larger than the heap are restored',
   client.close();
 });
 
-test('a restore that is ended in any of its steps leaves the directory as it was', async () => {
+test('a restore that is aborted in any of its steps leaves the directory as it was', async () => {
   const file = backupWith('small', 10, 10);
   const complete = join(directory, 'complete');
   const attempt = async (
@@ -102,7 +102,7 @@ test('a restore that is ended in any of its steps leaves the directory as it was
   }
 });
 
-test('after a signal nothing is left, and after a kill nothing that looks complete', async () => {
+test('a restore leaves no files after a signal, and no directory that looks complete after SIGKILL', async () => {
   const source = backupWith('signals', 10, 10);
   const dataDir = join(directory, 'signalled');
   const args = ['restore', source, '--data-dir', dataDir];
@@ -128,7 +128,7 @@ test('after a signal nothing is left, and after a kill nothing that looks comple
   );
 });
 
-test('damage that is found late is named, and nothing is left', async () => {
+test('corruption found late in a restore is reported, and no files are left behind', async () => {
   const target = join(directory, 'target');
   const refused = async (source: string, cause: RegExp): Promise<void> => {
     const { status, stderr } = await run(program, ['restore', source, '--data-dir', target]);
@@ -145,7 +145,7 @@ test('damage that is found late is named, and nothing is left', async () => {
   await refused(damaged, /damaged.state.\d+\.table, byte 0 is damaged: the checksum/);
 });
 
-test('snapshot status checks a backup, and says what it has', async () => {
+test('snapshot status verifies a backup, and summarizes its contents', async () => {
   const path = backupWith('status', 5, 10);
   const status = (...flags: string[]) =>
     run(program, ['ctl', 'snapshot', 'status', path, ...flags]);

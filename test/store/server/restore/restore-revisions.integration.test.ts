@@ -1,4 +1,4 @@
-/** Every restore begins above all revisions that clients have seen, and ends all logins. */
+/** Every restore starts above all revisions that clients have seen, and invalidates all auth tokens. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -20,7 +20,7 @@ import { Restorable } from '../restorable.ts';
 const finish = (revision: number): Uint8Array =>
   commandOf(commandKinds.finishRestore, restoreEnd.encode({ revision }));
 
-/** As a member reads it from the snapshot that `restore` has written. */
+/** The state machine as a member loads it from the snapshot that `restore` wrote. */
 function restoredAt(revision: number, raisesRevision = true): StoreMachine {
   const keyspace = keyspaceInMemory();
   keyspace.restore(revision, 0);
@@ -36,7 +36,7 @@ const revisionsOf = ({ keyspace, access }: StoreMachine): readonly number[] => [
   ...[keyspace.revision, keyspace.compactRevision, access.revision],
 ];
 
-test('each second has 100,000 revisions, and no clock gives one that a number cannot hold', () => {
+test('the clock-based revision advances by 100,000 per second, and is always a safe integer', () => {
   assert.equal(revisionAt(Date.UTC(2025, 0, 1, 0, 0, 1)), 100_000);
   assert.ok(revisionAt(Date.UTC(2056, 0, 1)) < 1e14);
   assert.equal(revisionAt(0), 0);
@@ -45,7 +45,7 @@ test('each second has 100,000 revisions, and no clock gives one that a number ca
 
 test('the first command that finishes a restore decides the revision', () => {
   const machine = restoredAt(50);
-  // As it stands in logs: the kind, and the revision 5e12.
+  // The stored encoding: the command kind, and the revision 5e12.
   machine.apply(Buffer.from('110880a0e5b9c29101', 'hex'));
   machine.apply(finish(6e12));
   assert.deepEqual(revisionsOf(machine), [5e12, 5e12, 5e12]);
@@ -56,19 +56,19 @@ test('the first command that finishes a restore decides the revision', () => {
   assert.throws(() => checkCommand(finish(6e12).subarray(0, -1)), /cut off/);
 });
 
-test('the revision rises although the clock is behind the backup', () => {
+test('a restore raises the revision even if the clock is behind the backup', () => {
   const machine = restoredAt(50);
   machine.apply(finish(0));
   assert.deepEqual(revisionsOf(machine), [1e9 + 50, 1e9 + 50, 1e9 + 7]);
 });
 
-test('a revision that the operator has chosen stays, but logins end', () => {
+test('a restore keeps a revision chosen by the operator, but still invalidates auth tokens', () => {
   const machine = restoredAt(50, false);
   machine.apply(finish(5e12));
   assert.deepEqual(revisionsOf(machine), [50, 0, 5e12]);
 });
 
-test('revisions never repeat, and signed tokens end, whichever backup is restored', async (t) => {
+test('revisions never repeat, and signed tokens are invalidated, whichever backup is restored', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-secret-'));
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'secret'), randomBytes(32));
@@ -97,7 +97,7 @@ test('--bump-revision raises the revision by exactly that much', async () => {
   assert.equal(await keyspace.put('a', '2'), revision + 5 + 1);
 });
 
-test('clients wait until a majority has raised the revision', async () => {
+test('after a restore, clients wait until a quorum has raised the revision', async () => {
   const keyspace = await Restorable.start(2);
   const { members } = keyspace;
   await keyspace.put('a', '1');
@@ -112,7 +112,7 @@ test('clients wait until a majority has raised the revision', async () => {
   const refusal = await post(members.ports[0], 'maintenance/snapshot', {});
   assert.match(JSON.stringify(refusal.body), /has not reached a majority/);
   await members.restart(1);
-  // On a slow machine, the time of a request may be over before the second member is there.
+  // On a slow machine, a request may time out before the second member is up.
   const answers = await Promise.all([early, read()]);
   for (const { status, body } of answers) {
     if (status !== 503) assert.match(JSON.stringify(body), /"revision":"\d{10,}".*"count":"1"/);
@@ -133,7 +133,7 @@ test('a directory that was restored and never started can be restored again', as
   assert.ok(revision > 1e9);
 });
 
-test('a restored directory, as its first version wrote it, opens with its keys on disk', async () => {
+test('a restored directory in the original on-disk format still opens, with its keys on disk', async () => {
   const flags = ['--keys-in-memory-bytes', '0', '--snapshot-count', '20'];
   const members = await Members.continued(
     repositoryFile('test/store/server/restored-member'),

@@ -47,7 +47,7 @@ const annWith = (...granted: readonly (readonly [number, string, string])[]): Ac
 
 const key = (name: string) => ({ key: name, rangeEnd: '' });
 
-test('both permissions count that a role has for one range, until the range is revoked', () => {
+test('two restored permissions of a role for the same range both apply, until the range is revoked', () => {
   const state = annWith([read, 'a', ''], [read, 'a', 'c'], [write, 'a', 'c']);
   const access = restored(ofEtcd(userEntries(state, 1)));
   const rights = () => [access.mayRead('ann', key('b')), access.mayWrite('ann', key('b'))];
@@ -56,7 +56,7 @@ test('both permissions count that a role has for one range, until the range is r
   assert.deepEqual(rights(), [false, false]);
 });
 
-test('ranges that have no keys in etcd give no rights, and do not stop the restore', () => {
+test('permission ranges that are empty in etcd grant nothing, and do not fail the restore', () => {
   const state = annWith([readWrite, '', '\0'], [readWrite, 'c', 'a'], [read, 'd', '']);
   const access = restored(ofEtcd(userEntries(state, 1)));
   assert.deepEqual(
@@ -69,7 +69,7 @@ test('ranges that have no keys in etcd give no rights, and do not stop the resto
   );
 });
 
-test('only a user that was added without a password can never get one', async () => {
+test('a restored user can be given a password, unless it was created as a no-password user', async () => {
   const buckets = ofEtcd(userEntries(annWith(), 1));
   assert.equal(restored(buckets).user('ann').password, '');
   // etcd stores only the name when a password is changed to an empty one.
@@ -79,7 +79,7 @@ test('only a user that was added without a password can never get one', async ()
   assert.equal(await isPassword('', password), false);
 });
 
-test("the store's mark for authentication counts only until etcd has changed keys or users", () => {
+test("the store's auth-enabled marker in a backup applies only until etcd changes keys or users", () => {
   const users = [{ name: 'root', password: 'scrypt:', since: 1, roles: ['root'] }];
   const buckets = userEntries({ ...annWith(), users }, 20);
   const withAuth = (key: string, value: Buffer): Buckets => ({

@@ -73,7 +73,7 @@ test('three members restore one backup, and clients notice that the revision has
   old.close();
 });
 
-test('only members that were restored alike form a cluster', async () => {
+test('only members restored from the same backup with the same options form a cluster', async () => {
   const old = await StoreClient.of(await Members.start(1));
   const path = stored('alike.db', await old.backup());
   old.close();
@@ -111,7 +111,7 @@ test('a restore can keep revisions and history', async () => {
   for (const each of [old, client]) each.close();
 });
 
-test('users, roles and passwords come back, and access is still checked', async () => {
+test('a restore preserves users, roles and passwords, and still enforces permissions', async () => {
   const old = await Members.start(1);
   const set = async (path: string, body: object): Promise<void> => {
     assert.equal((await post(old.ports[0], `auth/${path}`, body)).status, 200, path);
@@ -167,7 +167,7 @@ test('a cluster that has lost its majority is restored from the remaining data',
   for (const each of [first, survivor]) each.close();
 });
 
-test('what cannot be restored is refused with the cause, and nothing is written', async () => {
+test('an invalid restore source is rejected with the cause, and nothing is written', async () => {
   const old = await StoreClient.of(await Members.start(1));
   await writtenTo(old);
   const backup = await old.backup();
@@ -189,7 +189,7 @@ test('what cannot be restored is refused with the cause, and nothing is written'
   await refused(stored('empty', Buffer.alloc(0)), /empty/);
   await refused(stored('text', Buffer.from('hello')), /no bbolt file/);
   await refused(stored('damaged', damaged), /do not match the SHA-256/);
-  await refused(stored('cut', backup.subarray(0, 20_000)), /cut off/);
+  await refused(stored('cut', backup.subarray(0, 20_000)), /damaged or truncated/);
   await refused(stored('bare', withoutHash), /no SHA-256.*--skip-hash-check/);
   await refused(join(directory, 'nowhere'), /ENOENT/);
   await refused(full, /not the data directory of a member/);
@@ -239,7 +239,7 @@ test('no member starts with an empty store where a restore was interrupted', asy
   await complete.close();
 });
 
-test('a member that joins a restored cluster knows its name after an interrupted start', async () => {
+test('a member that joins a restored cluster remembers the cluster name after an interrupted start', async () => {
   const dataDir = mkdtempSync(join(directory, 'joining-'));
   const bootstrap = {
     cluster: restoredCluster('token', []),
@@ -252,7 +252,7 @@ test('a member that joins a restored cluster knows its name after an interrupted
   assert.deepEqual(await findBootstrap(flags, null, realHost), bootstrap);
 });
 
-test('the restore decides who the members are, and the first start where', async () => {
+test('restore fixes the set of members, but their addresses can change until the first start', async () => {
   const path = join(directory, 'last one');
   const bootstrap = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
   await writeEmpty(path, bootstrap);

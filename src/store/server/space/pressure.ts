@@ -34,7 +34,7 @@ export interface Measurements {
   /** The state of the last compaction's garbage. */
   readonly garbage: 'collecting' | 'collected' | 'thinned';
   /**
-   * The member that lags for lack of space: this member, or a follower that would have room for this member's tables
+   * The member that lags for lack of space: this member, or a follower that would have space for this member's tables
    * without their garbage.
    */
   readonly behind: 'self' | 'follower' | null;

@@ -67,7 +67,7 @@ async function found(
   return { cluster, first, small, load: loadAt(first), problemsOf, untilLogged, untilCaughtUp };
 }
 
-test('a full member refuses puts and leases, and a deletion with a compaction makes room', async () => {
+test('a member with a full disk rejects puts and leases, and a deletion plus a compaction frees space', async () => {
   const { cluster, small, load, problemsOf } = await found(1);
   const fullBytes = await load.fill(1);
   assert.ok(fullBytes > 0.5 * smallBytes, `${fullBytes}`);
@@ -85,7 +85,7 @@ test('a full member refuses puts and leases, and a deletion with a compaction ma
   assert.ok((await load.fill(1)) > 0.9 * fullBytes);
 });
 
-test('a deletion that returns all values fills no disk with its result', async () => {
+test('a deletion that returns all previous values does not fill the disk with its result', async () => {
   const { cluster, load } = await found(2);
   await load.fill(1);
   const deletion = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0', prevKv: true });
@@ -98,7 +98,7 @@ test('a deletion that returns all values fills no disk with its result', async (
   await load.check();
 });
 
-test('overwrites fill a disk with history, and a compaction alone makes room', async () => {
+test('a compaction alone frees a disk that overwrites have filled with history', async () => {
   const { load } = await found(1, 300);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 10) % 100) await load.put(at, 10);
@@ -120,7 +120,7 @@ test('deletions that are not compacted are refused before they fill the disk', a
   await load.check();
 });
 
-test('the collector leaves space for thinning while a view keeps tables', async () => {
+test('garbage collection leaves space for rewriting tables while a read view pins old ones', async () => {
   const { cluster, small, load, problemsOf } = await found(1, 1);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
@@ -134,14 +134,17 @@ test('the collector leaves space for thinning while a view keeps tables', async 
   const files = [...small.volume.log.files.values(), ...small.volume.tables.files.values()];
   const leftBytes = files.reduce((left, { length }) => left - length, smallBytes);
   assert.ok(leftBytes > smallBytes / 12, `${leftBytes}`);
-  assert.match(problemsOf(small), /no room to finish a compaction: enlarge/);
+  assert.match(problemsOf(small), /lacks disk space to finish a compaction: enlarge/);
   view.release();
   await load.untilTaken();
   await load.check();
-  await cluster.until('the end of the problem', () => !problemsOf(small).includes('no room'));
+  await cluster.until(
+    'the end of the problem',
+    () => !problemsOf(small).includes('lacks disk space'),
+  );
 });
 
-test('a lease ends although its keys have filled the disk', async () => {
+test('a lease can end even if its keys have filled the disk', async () => {
   const { load } = await found(1, 300);
   load.lease = 7n;
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: load.lease }));
@@ -153,7 +156,7 @@ test('a lease ends although its keys have filled the disk', async () => {
   await load.check();
 });
 
-test('a full follower stops no put, and is ready again with the space that it asks for', async () => {
+test('a follower with a full disk blocks no puts, and becomes ready once it gets the space that it reports needing', async () => {
   const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
   const need = (): string | undefined =>
     /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
@@ -175,7 +178,7 @@ test('a full follower stops no put, and is ready again with the space that it as
   assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
 });
 
-test('a full leader hands over once, and no put is refused', async () => {
+test('a leader with a full disk transfers leadership once, and no put is rejected', async () => {
   const { cluster, small, load } = await found(3);
   void memberAt(cluster.byRole[0]).replica.transferLeadership(asNodeId(small.name));
   await cluster.pass(1000);
@@ -186,7 +189,7 @@ test('a full leader hands over once, and no put is refused', async () => {
   assert.equal(memberAt(small).raftTerm, raftTerm + 1);
 });
 
-test('puts stop for one full voter while the majority needs it', async () => {
+test('puts are rejected while the quorum depends on a voter with a full disk', async () => {
   const { cluster, first, load, problemsOf } = await found(3);
   const away = cluster.machines[1] as Machine;
   away.kill(false);
@@ -200,7 +203,7 @@ test('puts stop for one full voter while the majority needs it', async () => {
   await load.untilTaken();
 });
 
-test('at level 0, a deletion that would copy too much is refused, and its advice works', async () => {
+test('at feature level 0, a deletion that needs too much space is rejected, and the suggested remedy works', async () => {
   const { first, load } = await found(2, 2000, [], 3);
   assert.equal(memberAt(first).machine.roster.level, 0);
   const fullBytes = await load.fill(1);
@@ -214,7 +217,7 @@ test('at level 0, a deletion that would copy too much is refused, and its advice
   assert.ok((await load.fill(1)) > 0.8 * fullBytes);
 });
 
-test('the values of an election fill a disk no further than puts', async () => {
+test('values written through the election API are subject to the same disk limit as puts', async () => {
   const { load } = await found(1);
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: 7n }));
   const dice = new Dice(1);
@@ -228,7 +231,7 @@ test('the values of an election fill a disk no further than puts', async () => {
   await load.untilTaken();
 });
 
-test('a few long keys fill a disk, and one deletion removes them', async () => {
+test('a single deletion frees a disk filled by a few very long keys', async () => {
   const { small, load } = await found(1, 1);
   Object.assign(memberAt(small).thresholds, { shortKeys: 1000 });
   load.suffixBytes = 300;
@@ -247,12 +250,12 @@ async function leftBehind(missed: 'entries' | 'tables') {
   const keys = { entries: 50, tables: 250 }[missed];
   for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10));
   small.start();
-  await untilLogged(new RegExp(`n3 logs: this member has no room for the leader's ${missed}`));
+  await untilLogged(new RegExp(`n3 logs: this member lacks disk space for the leader's ${missed}`));
   return founded;
 }
 
 for (const missed of ['entries', 'tables'] as const) {
-  test(`the others go on without a follower that has no room for their ${missed}`, async () => {
+  test(`the cluster continues without a follower that lacks disk space for ${missed}`, async () => {
     const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
     const { life } = small;
     await cluster.pass(1000);
@@ -263,7 +266,7 @@ for (const missed of ['entries', 'tables'] as const) {
     assert.equal(small.life, life);
   });
 
-  test(`a follower without room for ${missed} catches up when the keys are gone`, async () => {
+  test(`a follower that lacks disk space for ${missed} catches up after the keys are deleted`, async () => {
     const { small, load, untilCaughtUp } = await leftBehind(missed);
     const { life } = small;
     await load.makeRoom(1);
@@ -273,7 +276,7 @@ for (const missed of ['entries', 'tables'] as const) {
   });
 }
 
-test('a follower counts the results in a snapshot, which are written after its tables', async () => {
+test("a follower's space check for a snapshot includes the cached results, which are written after the tables", async () => {
   const { cluster, first, small, load, untilLogged, untilCaughtUp } = await found(3);
   small.kill(false);
   await cluster.pass(7000);
@@ -295,12 +298,12 @@ test('a follower counts the results in a snapshot, which are written after its t
   }
 
   small.start();
-  await untilLogged(/n3 logs: this member has no room for the leader's tables/);
+  await untilLogged(/n3 logs: this member lacks disk space for the leader's tables/);
   small.volume.capacityBytes *= 4;
   await untilCaughtUp();
 });
 
-test('a follower takes in parts the entries that it has no room for at once', async () => {
+test('a follower appends entries in smaller batches if they do not all fit on its disk at once', async () => {
   const { cluster, small, load, untilCaughtUp } = await found(3);
   small.kill(false);
   await cluster.pass(7000);
@@ -327,7 +330,7 @@ test('a second deletion of a range waits for a compaction if its copies do not f
   await load.makeRoom(1);
 });
 
-test('tiny values that wait for a second compaction do not hold the quota', async () => {
+test('deleted tiny values that await a second compaction do not count against the quota', async () => {
   const { first, load } = await found(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
   assert.ok(first.life?.offer);
@@ -362,7 +365,7 @@ async function withTinyValuesDeleted(flags: readonly string[]) {
   return { cluster, load, isTaken };
 }
 
-test('a put passes if only a second compaction can drop the tombstones', async () => {
+test('a full disk still admits a put if a new revision is needed to compact the tombstones', async () => {
   const { cluster, load, isTaken } = await withTinyValuesDeleted([]);
   await load.compact();
   await cluster.pass(10_000);
@@ -372,7 +375,7 @@ test('a put passes if only a second compaction can drop the tombstones', async (
   for (let round = 0; round < 10; round++) assert.ok(await isTaken());
 });
 
-test('a member that compacts for space makes both compactions itself', async () => {
+test('automatic compaction for space runs both compactions that are needed to drop the tombstones', async () => {
   const { cluster, load, isTaken } = await withTinyValuesDeleted(['--auto-compaction-mode=space']);
   await cluster.pass(10_000);
   await load.untilTaken();
@@ -420,7 +423,7 @@ test('a member that loses all free space waits, reports what it needs, and resum
   assert.equal(small.life, life);
 });
 
-test('a member that waits for space still stops', async () => {
+test('a member that is waiting for disk space can still shut down', async () => {
   const { cluster, small, load, untilLogged } = await found(1, 300);
   const { life } = small;
   await load.put(0, 5);
@@ -432,7 +435,7 @@ test('a member that waits for space still stops', async () => {
   await cluster.until('the stop', () => small.life !== life);
 });
 
-test('a full member adds an entry for a snapshot only if its log has no new one', async (t) => {
+test('a member with a full disk proposes an empty entry to allow a snapshot only if its log has no new entry', async (t) => {
   const { small, load } = await found(1);
   const member = memberAt(small);
   const renew = member.renewSnapshot.bind(member);

@@ -94,7 +94,7 @@ export class Load {
     assert.equal((await this.#count()).count, this.end - this.first);
   }
 
-  /** Reads, deletes, compacts, and waits until a put is taken. */
+  /** Reads, deletes, compacts, and waits until a put is accepted. */
   async makeRoom(share: number): Promise<void> {
     await this.check();
     await this.delete(share);

@@ -19,7 +19,7 @@ function decideWith(freeMebibytes: number, more: Partial<Measurements> = {}) {
   return { ...decision, due };
 }
 
-test('the pressure rises as the space falls, and work that frees space stops last', () => {
+test('disk pressure rises as free space falls, and work that frees space stops last', () => {
   const decisions = [Number.POSITIVE_INFINITY, 2000, 500, 50, 20, 0].map((free) =>
     decideWith(free),
   );
@@ -34,29 +34,29 @@ test('the pressure rises as the space falls, and work that frees space stops las
   }
 });
 
-test('a shortage needs more free space to end than to begin', () => {
+test('a disk space shortage clears at a higher threshold than the one at which it begins', () => {
   assert.equal(decideWith(28).pressure, 'tight');
   assert.equal(decideWith(28, { wasShort: true }).pressure, 'short');
 });
 
-test('puts leave room for the end of leases, and deletions do not', () => {
+test('puts leave disk space for lease expiry, and deletions do not', () => {
   const { pressure, floors } = decideWith(100, { leasedBytes: 100 * mebibyte });
   assert.deepEqual([pressure, floors.deletions], ['short', decideWith(100).floors.deletions]);
 });
 
-test('the collector and thinning take turns, on a tight disk only', () => {
+test('garbage collection alternates with table rewrites only when disk space is tight', () => {
   const turn = { garbage: 'collecting', dirtyBytes: 20 * mebibyte } as const;
   assert.deepEqual(decideWith(50, turn).due, ['thin', 'holdCollector']);
   assert.deepEqual(decideWith(50, { ...turn, dirtyBytes: 0 }).due, []);
   assert.deepEqual(decideWith(500, turn).due, []);
 });
 
-test('a leader frees garbage for a full follower, and keeps the files of its healings', () => {
+test('a leader reclaims garbage for a follower with a full disk, but keeps its own quarantined files', () => {
   const found = { behind: 'follower', garbage: 'collected', releasableBytes: 1 } as const;
   assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'thin']);
 });
 
-test('the reserve grows into free space, and beyond a hidden limit while the member is idle or refuses puts', () => {
+test('the disk reserve grows into free space, and probes an unreported limit while the member is idle or rejects puts', () => {
   assert.equal(typeof decideWith(500).reserve, 'number');
   assert.equal(decideWith(500, { reserveBytes: 300 * mebibyte, idleMs: 999 }).reserve, 'shrink');
   const atLimit = { allowedBytes: 0, idleMs: 999 };

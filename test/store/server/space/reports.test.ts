@@ -31,18 +31,18 @@ function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, nu
   return { reports, replica, put };
 }
 
-test('puts need room at a majority of the voters that run', () => {
+test('puts need disk space on a quorum of running voters', () => {
   assert.ok(reportsOf({ c: -1, d: -1 }).reports.hasPlenty);
   assert.equal(reportsOf({ b: 5, c: -1 }).put(), verdicts.pass);
   assert.equal(reportsOf({ b: -1, c: -1 }).put(), verdicts.refuse);
   assert.equal(reportsOf({ c: -1 }, { b: null }).put(), verdicts.refuse);
 });
 
-test('a missing report from a voter that has just connected does not count as room', () => {
+test('a newly connected voter is not assumed to have disk space before its first report', () => {
   assert.equal(reportsOf({ c: -1 }, { b: 10 }).put(), verdicts.wait);
 });
 
-test('a price stays reserved until a report comes after the end of its write', () => {
+test("a write's estimated size stays reserved until a space report arrives after the write completes", () => {
   const { reports, put } = reportsOf({ a: 100 });
   const call = { isOver: false };
   assert.equal(put(100, call), verdicts.pass);
@@ -53,7 +53,7 @@ test('a price stays reserved until a report comes after the end of its write', (
   assert.equal(put(), verdicts.pass);
 });
 
-test('a leader hands over only to voters with clearly more room, and writes wait for that', () => {
+test('a leader transfers leadership only to voters with much more disk space, and writes wait for the transfer', () => {
   assert.deepEqual(reportsOf({ a: -1, b: 5, c: 5 }).reports.successors, []);
   assert.deepEqual(reportsOf({ a: -999, b: -99, c: -99 }).reports.successors, []);
   assert.equal(reportsOf({ a: 5 }).put(99), verdicts.wait);
@@ -63,7 +63,7 @@ test('a leader hands over only to voters with clearly more room, and writes wait
   assert.deepEqual([reports.successors, put()], [[], verdicts.pass]);
 });
 
-test('the messages of 0.4.0 are understood or ignored', () => {
+test('disk space messages from 0.4.0 are parsed or ignored', () => {
   const report =
     '{"putBytes":1,"deletionBytes":51,"copyBytes":20,"reserveBytes":100,"databaseBytes":0,"isFreeing":false}';
   const parsed = [report, '', '4000', 'room 7', '{}'].map((text) => parseReport(Buffer.from(text)));

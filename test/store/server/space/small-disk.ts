@@ -17,7 +17,7 @@ export const needsSmallDisk: { readonly skip: string | false } = {
   skip: !canMount && 'this user cannot mount a tmpfs under unshare',
 };
 
-/** Mounts the file system, and then gives it each size that it reads. */
+/** Mounts the file system, and then resizes it to each size read from stdin. */
 const script = `mount -t tmpfs -o size=$1,mode=700 none "$0" && echo mounted &&
   while read size; do mount -o remount,size=$size "$0" && echo resized || exit; done`;
 

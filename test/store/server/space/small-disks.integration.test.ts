@@ -27,7 +27,7 @@ function callAt(port = 0): Call {
 const loadAt = (members: Members, at: number, valueBytes: number): Load =>
   new Load(callAt(members.ports[at]), valueBytes, () => setTimeout(100));
 
-/** Starts a member on each disk. Null: on the usual one. */
+/** Starts one member per disk. Null means the regular file system. */
 async function startOn(disks: readonly (SmallDisk | null)[], flags: readonly string[] = []) {
   const members = await Members.unstarted(disks.length, flags);
   for (const [at, disk] of disks.entries())
@@ -40,7 +40,7 @@ const ctl = async (members: Members, ...args: readonly string[]): Promise<string
   (await run(program, ['ctl', '--endpoints', members.endpoints, ...args])).stdout;
 
 test(
-  'a full member reports it, and restarts twice with no free space',
+  'a member reports its full disk, and can restart twice with no free space',
   needsSmallDisk,
   async () => {
     const disk = await SmallDisk.mount(64);
@@ -74,7 +74,7 @@ test('--force-new-cluster waits for the space that its copy needs', needsSmallDi
   await members.kill(0, 'SIGTERM');
   await disk.resize(disk.usedBytes + megabyte);
   members.setFlags(0, '--force-new-cluster');
-  await members.restart(0, /the member waits for disk space.*it lacks at least/);
+  await members.restart(0, /the member waits for disk space.*it needs at least/);
 
   await disk.resize(256 * megabyte);
 
@@ -83,27 +83,31 @@ test('--force-new-cluster waits for the space that its copy needs', needsSmallDi
   await load.check();
 });
 
-test('with 8 % free, a compaction frees the history, and puts go on', needsSmallDisk, async () => {
-  const disk = await SmallDisk.mount(1024);
-  const members = await startOn([disk], ['--memory-bytes=256MiB', '--keys-in-memory-bytes=0']);
-  const load = loadAt(members, 0, 10_000);
-  for (let at = 0; at < 2100; at += 100) await load.put(at, 100);
-  for (let at = 0; at < 2100; at += 30) await load.put(at, 10);
-  await disk.resize(disk.usedBytes / 0.92);
-  const tableBytes = async (): Promise<number> => {
-    const metrics = await fetch(`http://127.0.0.1:${members.ports[0]}/metrics`);
-    return Number(/^raftwright_tables_bytes (\d+)/m.exec(await metrics.text())?.[1]);
-  };
+test(
+  'with 8 % free, a compaction frees the history, and puts continue',
+  needsSmallDisk,
+  async () => {
+    const disk = await SmallDisk.mount(1024);
+    const members = await startOn([disk], ['--memory-bytes=256MiB', '--keys-in-memory-bytes=0']);
+    const load = loadAt(members, 0, 10_000);
+    for (let at = 0; at < 2100; at += 100) await load.put(at, 100);
+    for (let at = 0; at < 2100; at += 30) await load.put(at, 10);
+    await disk.resize(disk.usedBytes / 0.92);
+    const tableBytes = async (): Promise<number> => {
+      const metrics = await fetch(`http://127.0.0.1:${members.ports[0]}/metrics`);
+      return Number(/^raftwright_tables_bytes (\d+)/m.exec(await metrics.text())?.[1]);
+    };
 
-  await load.compact();
+    await load.compact();
 
-  do assert.ok(await load.add(1));
-  while (await setTimeout(100, (await tableBytes()) > 24e6));
-  await load.check();
-});
+    do assert.ok(await load.add(1));
+    while (await setTimeout(100, (await tableBytes()) > 24e6));
+    await load.check();
+  },
+);
 
 deepTest(
-  'the member that has the log on a small disk of its own goes on',
+  'a member with its WAL on a separate small disk keeps working',
   needsSmallDisk,
   async () => {
     const [data, log] = [await SmallDisk.mount(64), await SmallDisk.mount(8)];
@@ -135,7 +139,7 @@ for (const [megabytes, valueBytes, keysAtOnce] of [
   });
 }
 
-deepTest('three members that share a disk fill it, and come back', needsSmallDisk, async () => {
+deepTest('three members recover after filling a shared disk', needsSmallDisk, async () => {
   const disk = await SmallDisk.mount(96);
   const load = loadAt(await startOn([disk, disk, disk]), 0, 20_000);
   for (const share of [0.5, 1]) {
@@ -144,38 +148,46 @@ deepTest('three members that share a disk fill it, and come back', needsSmallDis
   }
 });
 
-deepTest('a member outlasts a program that takes each free byte', needsSmallDisk, async () => {
-  const disk = await SmallDisk.mount(32);
-  const members = await startOn([disk]);
-  const load = loadAt(members, 0, 10_000);
-  for (let round = 0; round < 10; round++) await load.add(100);
-  const taking = setInterval(() => disk.takeRest(), 5);
-  after(() => clearInterval(taking));
-  await load.fill(1);
-  await members.untilLogged(0, /needs at least.*move files of other programs away/);
+deepTest(
+  'a member survives another program using up all free disk space',
+  needsSmallDisk,
+  async () => {
+    const disk = await SmallDisk.mount(32);
+    const members = await startOn([disk]);
+    const load = loadAt(members, 0, 10_000);
+    for (let round = 0; round < 10; round++) await load.add(100);
+    const taking = setInterval(() => disk.takeRest(), 5);
+    after(() => clearInterval(taking));
+    await load.fill(1);
+    await members.untilLogged(0, /needs at least.*move files of other programs away/);
 
-  clearInterval(taking);
-  disk.giveBack();
+    clearInterval(taking);
+    disk.giveBack();
 
-  await load.untilTaken();
-  await load.makeRoom(0.5);
-});
+    await load.untilTaken();
+    await load.makeRoom(0.5);
+  },
+);
 
-deepTest("a follower gets the leader's tables once its own are gone", needsSmallDisk, async () => {
-  const disk = await SmallDisk.mount(128);
-  const members = await startOn([null, null, disk], ['--memory-bytes=128MiB']);
-  const load = loadAt(members, 0, 10_000);
-  for (let at = 0; at < 7000; at += 100) await load.put(at, 100);
-  await members.kill(2, 'SIGTERM');
-  await load.makeRoom(1);
-  for (let round = 0; round < 70; round++) assert.ok(await load.add(100));
-  await members.restart(2, /no room for the leader's tables.*start it with --rejoin/);
+deepTest(
+  "a follower with a full disk receives the leader's tables once its own are deleted",
+  needsSmallDisk,
+  async () => {
+    const disk = await SmallDisk.mount(128);
+    const members = await startOn([null, null, disk], ['--memory-bytes=128MiB']);
+    const load = loadAt(members, 0, 10_000);
+    for (let at = 0; at < 7000; at += 100) await load.put(at, 100);
+    await members.kill(2, 'SIGTERM');
+    await load.makeRoom(1);
+    for (let round = 0; round < 70; round++) assert.ok(await load.add(100));
+    await members.restart(2, /lacks disk space for the leader's tables.*start it with --rejoin/);
 
-  await members.kill(2);
-  rmSync(join(disk.path, 'n2'), { recursive: true });
-  members.setFlags(2, '--rejoin');
-  await members.restart(2);
+    await members.kill(2);
+    rmSync(join(disk.path, 'n2'), { recursive: true });
+    members.setFlags(2, '--rejoin');
+    await members.restart(2);
 
-  load.call = callAt(members.ports[2]);
-  await load.check();
-});
+    load.call = callAt(members.ports[2]);
+    await load.check();
+  },
+);

@@ -23,7 +23,7 @@ export interface IncarnationsOptions
   readonly log: Log;
   /** Whether a program waits for the first start. That start then fails on a full disk. Default: false. */
   readonly isAwaited?: boolean;
-  /** @param callers more addresses at which to ask for the cluster, besides those in the flags */
+  /** @param callers additional addresses to query for the cluster, besides those in the flags */
   readonly start: (callers: readonly string[], log: Log) => Promise<Running>;
   /** Deletes the files of a member that holds nothing of value. @param next replaces its bootstrap */
   readonly discard: (next?: Bootstrap) => void;
@@ -40,11 +40,11 @@ export interface Incarnations {
   stop(waitMs?: number): Promise<void>;
 }
 
-/** Resolves when the member has started, which may need a healing or more disk space first. */
+/** Resolves when the member has started, which may need a repair or more disk space first. */
 export async function startIncarnations(options: IncarnationsOptions): Promise<Incarnations> {
   const { flags, host, log } = options;
   const timers = new TimerScope(host.clock);
-  // The conditions of a member between two incarnations.
+  // Tracks problems while no incarnation is running.
   const problems = new Problems(timers, log);
   const urls = new Map<string, string>();
   let callers: readonly string[] = [];
@@ -107,7 +107,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     },
     refusal: (damage, prospect) =>
       new DataFault(
-        phrase`${damageText(damage)}. Nothing was changed. To go on, ${remedyOf(prospect, flags)}`,
+        phrase`${damageText(damage)}. Nothing was changed. To recover, ${remedyOf(prospect, flags)}`,
         { code: 'DIRECTORY_DAMAGED' },
       ),
   });
@@ -136,7 +136,7 @@ function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
   return {
     what: 'the member waits for disk space',
     cause: `it cannot write its files, and serves nothing: ${messageOf(systemErrorOf(error))}`,
-    remedy: `add at least ${needed}: ${systemRemedy(error)}. The member goes on by itself`,
+    remedy: `add at least ${needed}: ${systemRemedy(error)}. The member resumes automatically`,
     details: { 'data-dir': flags.dataDir, 'wal-dir': flags.walDir ?? undefined },
   };
 }
@@ -147,6 +147,7 @@ async function setAside(
 ): Promise<void> {
   const kept = intactBootstrap(flags, host) === null ? [] : ([membersFile] as const);
   const folder = await host.damagedFiles(flags).setAside(consent, kept);
-  const what = 'this member has set its damaged files aside, and gets a new copy from the others';
+  const what =
+    'this member quarantined its damaged files, and is fetching a new copy from the others';
   log('warn', what, { cause: consent.damage, folder });
 }

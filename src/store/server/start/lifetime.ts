@@ -1,4 +1,4 @@
-/** The state shared by all phases of a start: the timers, the problems, and the way in which the member ends. */
+/** The state shared by all startup phases: timers, problems, and the shutdown sequence. */
 
 import { Ending } from '../../../common/ending.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -10,10 +10,10 @@ import { surviving } from '../log/failed-tasks.ts';
 import { Problems } from '../log/problems.ts';
 import type { Setup } from './setup.ts';
 
-/** These parts stop first, in this order, and with no wait between them. Then the front closes. */
+/** These components stop first, in this order and without waiting for each other. Then the client frontend closes. */
 const workers = ['services', 'peers', 'timers'] as const;
 
-/** Then these parts close, each when the one before it has closed. */
+/** These components are then closed sequentially. */
 const resources = [
   'space',
   'scrub',
@@ -33,7 +33,7 @@ export class Lifetime {
   /** Like `tasks`, but its timers end with the member. */
   readonly timers: Clock;
   readonly problems: Problems;
-  /** Not null if the member ends in order to look for its cluster again. It then also asks at these addresses. */
+  /** Set if the member is shutting down in order to search for its cluster again, with extra addresses to query. */
   wrongCluster: {
     readonly callers: readonly string[];
     readonly next: Bootstrap | undefined;
@@ -68,7 +68,7 @@ export class Lifetime {
     return this.#ending.reason !== null;
   }
 
-  /** Sets how a part is closed. A phase calls it as soon as it has opened that part. */
+  /** Registers a component's close function. Call it as soon as the component is open. */
   atEnd(part: Part, close: () => Promise<void> | void): void {
     this.#closers.set(part, close);
   }
@@ -85,13 +85,13 @@ export class Lifetime {
     this.failure ??= failure;
     const { kind } = this.next;
     if (kind === 'reread' || kind === 'awaitSpace') log('error', 'the member waits for its disk');
-    else if (kind !== 'stop') log('error', 'the damaged member cannot go on', { reason });
+    else if (kind !== 'stop') log('error', 'the damaged member cannot continue', { reason });
     else
       log('fatal', 'the member has stopped', { reason: failure.text, 'data-dir': flags.dataDir });
     this.#ending.note(reason);
   }
 
-  /** Stops all background work, and closes the front. It may be called more than once. */
+  /** Stops all background work, and closes the frontend. It may be called more than once. */
   async endServing(): Promise<void> {
     for (const part of workers) void this.#close(part);
     await this.#close('front');

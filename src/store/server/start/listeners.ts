@@ -16,7 +16,7 @@ import type { ClientPorts } from './client-ports.ts';
 import type { KeyMaterial } from './key-material.ts';
 import type { Front, Offer } from './setup.ts';
 
-/** When the member ends, open calls may run for this long, or two election timeouts. In milliseconds. */
+/** The shutdown grace period for open calls, in milliseconds; raised to two election timeouts if that is longer. */
 const leastGraceMs = 3000;
 
 export interface ListenersOptions extends KeyMaterial {
@@ -82,7 +82,7 @@ export class Listeners implements Front {
   }
 
   /**
-   * Returns the port.
+   * Starts a listener, and returns its port.
    *
    * @param methods none for an address that only serves metrics and health
    */

@@ -94,7 +94,7 @@ export async function createStorage(
     const volume = path === dataDir || path === tablesDir ? volumes.data : volumes.log;
     return patientDisk(flags.isWithoutSync ? withoutSync(disk) : disk, volume);
   };
-  // The engine syncs in other threads anyway. Its quick reads stay in this one.
+  // The engine always fsyncs on other threads, so `neverWaits` is off to keep its fast reads on this one.
   const state = new MemberState(diskOf(tablesDir, metrics.tables, false), {
     ...thresholds,
     loop: host.loop,
@@ -159,7 +159,7 @@ export function createNetwork(
       } else
         log(
           'warn',
-          "the majority has taken over another end of etcd's log, so this member gets their state",
+          'the majority took over an etcd log that ends at a different entry, so this member adopts their state',
         );
       life.wrongCluster = { callers: url === null ? [] : [url], next };
       life.stopReplica();
@@ -286,7 +286,7 @@ export function buildServices(
       deleteSetAside: async () => {
         const isAdmitted = peers.guard.standing.kind === 'admitted';
         const wereAny = isAdmitted && (await host.damagedFiles(flags).deleteBut(0));
-        if (wereAny) log('warn', 'space is short, so the files that were set aside are deleted');
+        if (wereAny) log('warn', 'deleted the quarantined files to free disk space');
       },
     },
     problems: life.problems,
@@ -298,10 +298,10 @@ export function buildServices(
     tell: raft.tell,
     // A drained member still takes part in Raft.
     drain: async () => {
-      log('info', 'this member is drained: it hands over leadership, and disconnects its clients');
+      log('info', 'this member is drained: it transfers leadership, and disconnects its clients');
       isDrained = true;
       await handOver(member, services);
-      // Do not await, because the front waits for its open calls, and the call that requested the drain is one of them.
+      // Do not await: the frontend waits for its open calls, which include the drain request itself.
       void front.close();
     },
   });
@@ -331,7 +331,7 @@ export function startServices(
   peers.begin(member);
 }
 
-/** Begins to check all files. The log comes first, so that nothing is written into a directory that was emptied. */
+/** Starts the scrubber. It checks the log first, so that it never rewrites files into a directory that was wiped. */
 export function watchFiles(
   smallFiles: SmallFiles,
   { storage, network: { peers }, serving }: Pick<Parts, 'storage' | 'network' | 'serving'>,

@@ -1,4 +1,4 @@
-/** What a start does to the data directory before it opens it. */
+/** Checks, migrates and repairs the data directory before a member opens it. */
 
 import type { MemberFlags } from '../config/flags.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
@@ -20,6 +20,6 @@ export async function prepareDirectory(flags: MemberFlags, log: Log): Promise<vo
   await placeLog(dataDir, walDir);
   for (const damage of damages) logRepairedFile(log, damage);
   await forceNewCluster(flags, log);
-  // The log of a new cluster begins in the data directory.
+  // Repeat this step, because `--force-new-cluster` writes its new log to the data directory.
   await placeLog(dataDir, walDir);
 }

@@ -26,7 +26,7 @@ export interface Running
   readonly problems: Problems;
   /** Whether this member leads, and a majority confirms that within `timeoutMs`. */
   leads(timeoutMs: number): Promise<boolean>;
-  /** Hands over leadership, answers open calls, and ends. `waitMs` shortens the wait for each of the two. */
+  /** Transfers leadership, finishes open calls, and shuts down. `waitMs` caps the wait for each step. */
   stop(waitMs?: number): Promise<void>;
 }
 

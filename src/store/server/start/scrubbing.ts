@@ -1,4 +1,4 @@
-/** The scrub of a member: which files it reads, and where its findings go. */
+/** Sets up the background scrubber: the files that it verifies, and its log lines and metrics. */
 
 import { join } from 'node:path';
 import { FileWatch } from '../../../startup/file-watch.ts';
@@ -36,7 +36,7 @@ export function createFileWatch(
       life.next = { kind: 'setAside', consent };
       void upstairs()?.stop();
     },
-    onTidied: () => log('info', 'the files of earlier healings are deleted'),
+    onTidied: () => log('info', 'deleted the quarantined files of earlier repairs'),
     onRepaired(damage) {
       repairs++;
       noteRepairedFile(life.problems, damage);
@@ -49,18 +49,18 @@ export function createFileWatch(
   registry.collectCounter(
     {
       name: 'raftwright_repaired_files_total',
-      help: 'Damaged files that the scrub has written again.',
+      help: 'Damaged files rewritten by the scrubber.',
     },
     () => repairs,
   );
   registry.collectCounter(
-    { name: 'raftwright_scrubbed_bytes_total', help: 'Bytes that the scrub has read.' },
+    { name: 'raftwright_scrubbed_bytes_total', help: 'Bytes read by the scrubber.' },
     () => scrub.readBytes,
   );
   registry.collectCounter(
     {
       name: 'raftwright_scrub_passes_total',
-      help: 'Passes of the scrub that have found all files intact.',
+      help: 'Scrub passes that found all files intact.',
     },
     () => scrub.passes,
   );
@@ -68,7 +68,7 @@ export function createFileWatch(
   registry.collectGauge(
     {
       name: 'raftwright_scrub_age_seconds',
-      help: 'The time since the scrub has last found all files intact, or since the start.',
+      help: 'Time since the last scrub pass that found all files intact, or since startup.',
     },
     () => (clock.now() - (scrub.lastPassMs ?? startMs)) / 1000,
   );

@@ -23,7 +23,7 @@ export interface Serving {
   readonly services: Services;
   /** See `stopGracefully`. */
   readonly stop: (waitMs?: number) => Promise<void>;
-  /** The longest message of a client, in bytes. */
+  /** The maximum size of a client message, in bytes. */
   readonly maxMessageBytes: number;
 }
 
@@ -33,7 +33,7 @@ export interface Serving {
  */
 export type Upstairs = () => Serving | null;
 
-/** The parts of a member that a `Front` uses to serve clients. */
+/** The parts of a member that a `Frontend` uses to serve clients. */
 export interface Offer extends Serving {
   /** Only for the simulator, which inspects and damages the keyspace. */
   readonly machine: StoreMachine;

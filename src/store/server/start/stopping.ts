@@ -1,4 +1,4 @@
-/** A graceful stop: the member hands over, answers its open calls, and takes a snapshot. */
+/** Graceful shutdown: the member transfers leadership, finishes its open calls, and takes a snapshot. */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';

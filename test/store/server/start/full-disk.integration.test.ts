@@ -19,21 +19,25 @@ async function onFullDisk() {
   return { disk, members };
 }
 
-test('a first start logs once what it needs, and resumes by itself', needsSmallDisk, async () => {
-  const { disk, members } = await onFullDisk();
-  const file = join(disk.path, 'log');
-  members.setFlags(0, '--log-outputs', `stderr,${file}`);
-  await members.restart(0, waiting);
-  const logged = members.logOf(0);
-  await setTimeout(2000);
-  assert.equal(members.logOf(0), logged);
+test(
+  'a first start on a full disk logs the required space once, and resumes automatically',
+  needsSmallDisk,
+  async () => {
+    const { disk, members } = await onFullDisk();
+    const file = join(disk.path, 'log');
+    members.setFlags(0, '--log-outputs', `stderr,${file}`);
+    await members.restart(0, waiting);
+    const logged = members.logOf(0);
+    await setTimeout(2000);
+    assert.equal(members.logOf(0), logged);
 
-  disk.giveBack();
+    disk.giveBack();
 
-  await members.untilLogged(0, /ready to serve/);
-  assert.doesNotMatch(members.logOf(0), /damaged/);
-  while (!existsSync(file) || !waiting.test(readFileSync(file, 'utf8'))) await setTimeout(50);
-});
+    await members.untilLogged(0, /ready to serve/);
+    assert.doesNotMatch(members.logOf(0), /damaged/);
+    while (!existsSync(file) || !waiting.test(readFileSync(file, 'utf8'))) await setTimeout(50);
+  },
+);
 
 test('SIGTERM ends a member that waits for space', needsSmallDisk, async () => {
   const { members } = await onFullDisk();
@@ -41,7 +45,7 @@ test('SIGTERM ends a member that waits for space', needsSmallDisk, async () => {
   assert.equal(await members.kill(0, 'SIGTERM'), 'SIGTERM');
 });
 
-test('startStore rejects on a full disk, because its caller waits', needsSmallDisk, async () => {
+test('startStore rejects on a full disk instead of waiting for space', needsSmallDisk, async () => {
   const { disk } = await onFullDisk();
   await assert.rejects(startStore({ directory: join(disk.path, 'own') }), { code: 'ENOSPC' });
 });

@@ -16,7 +16,7 @@ import { Lifetime } from '../../../../src/store/server/start/lifetime.ts';
 const log = (): void => {};
 
 for (const taken of ['peer', 'client'] as const) {
-  test(`a start whose ${taken} port is taken releases its directory and its other port`, async (t) => {
+  test(`a member that fails to bind its ${taken} port releases its directory and its other port`, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-start-'));
     t.after(() => rmSync(directory, { recursive: true }));
     const [peer, client] = await freePorts(2);
@@ -39,7 +39,7 @@ for (const taken of ['peer', 'client'] as const) {
   });
 }
 
-test('a start that cannot read its identity closes the audit log', {
+test('a member that cannot read its identity at startup closes the audit log', {
   skip: existsSync('/proc/self/stat') ? false : 'only /proc tells which files are open',
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-start-'));
@@ -57,7 +57,7 @@ test('a start that cannot read its identity closes the audit log', {
   assert.ok(!open.some((file) => file?.dev === dev && file.ino === ino));
 });
 
-test('parts close once and in a fixed order, also after one of them has failed', async () => {
+test("a member's components close once and in a fixed order, even if one of them fails", async () => {
   const life = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });
   const closed: string[] = [];
   for (const part of ['state', 'logStore', 'peers', 'guard', 'links', 'front'] as const) {

@@ -29,7 +29,7 @@ async function found(size: number) {
   };
 }
 
-test('after a graceful stop, a member applies no entry again', async () => {
+test('a member replays no log entries after a graceful shutdown', async () => {
   const { cluster, put, countAt, stop, start } = await found(3);
   for (const [at, machine] of cluster.byRole.entries()) {
     await put(machine, machine.name);
@@ -44,7 +44,7 @@ test('after a graceful stop, a member applies no entry again', async () => {
   }
 });
 
-test('after all have stopped, a member that is a little behind gets entries and no tables', async () => {
+test('after a full cluster restart, a slightly lagging member catches up from the log, without a snapshot', async () => {
   const { cluster, put, countAt, stop, start } = await found(3);
   const [leader, behind, third] = cluster.byRole as [Machine, Machine, Machine];
   await stop(behind);

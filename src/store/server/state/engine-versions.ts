@@ -29,7 +29,7 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
   /** This map has the last prefix. So new values sort after all other keys, and the engine need not merge them. */
   readonly values: EngineMap<Bytes> = new EngineMap(this, 'v', valueFormat);
-  /** The size of the changes since the last thinning. */
+  /** The bytes written since the last space-reclaiming compaction. */
   dirtyBytes = 0;
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
@@ -43,7 +43,7 @@ export class EngineVersions implements Versions, SharedEngine {
   #hasEnded = false;
   readonly #leasedKeys: LeasedKey[] = [];
 
-  /** @param files its engine need not be open yet */
+  /** @param files the owner of the engine, which need not be open yet */
   constructor(
     files: Pick<MachineEngine, 'engine'>,
     thresholds: Thresholds = defaultThresholds,

@@ -1,6 +1,6 @@
 /**
- * Divides the keys into parts of `countedKeys`, and keeps the count of each. Counting a range then only scans the parts
- * at its two ends.
+ * Partitions the keyspace into parts of about `countedKeys` keys, and caches each part's key count. Counting a range
+ * then scans only the parts at its two ends.
  *
  * At first, all keys are counted in the background. Later, parts that have grown are divided.
  * Changes that arrive while a part is being counted are recorded, and added afterwards.
@@ -45,7 +45,7 @@ export class KeyCounts {
     return this.#state === 'complete';
   }
 
-  /** Begins to count all keys, unless it has. Until that has ended, each count reads its whole range. */
+  /** Starts the initial count, unless it has already started. Until it completes, each count scans its whole range. */
   begin(): void {
     if (this.#state !== 'new') return;
     this.#state = 'begun';

@@ -11,7 +11,7 @@
  * Both directions keep their memory in a closure, where V8 treats it as constant: see persistence/crc32c.ts.
  */
 
-/** The longest text. So every earlier position is within the reach of a match. */
+/** The maximum input size, chosen so that a 16-bit match offset can reach every earlier position. */
 export const maxTextBytes: number = 64 * 1024;
 
 const minMatch = 4;
@@ -20,13 +20,13 @@ const minMatch = 4;
 const lastMatchStart = 12;
 const lastLiterals = 5;
 
-/** Copies move whole words, and may pass their end. Bytes that do not compress grow by 1 in 255. */
+/** Extra buffer space: word-sized copies may overrun their end, and incompressible input grows by 1 byte in 255. */
 const slackBytes = 512;
 
 /** The result is valid until the next call. */
 export const compress: (text: string | Uint8Array) => Uint8Array = createCompression();
 
-/** @throws Error unless `block` is valid, and holds a text of at most `maxTextBytes` */
+/** @throws Error unless `block` is valid, and decompresses to at most `maxTextBytes` */
 export const decompress: (block: Uint8Array) => string = createDecompression();
 
 function createCompression(): (text: string | Uint8Array) => Uint8Array {
@@ -34,7 +34,9 @@ function createCompression(): (text: string | Uint8Array) => Uint8Array {
   const packed = Buffer.alloc(maxTextBytes + slackBytes);
   const plainWords = new DataView(plain.buffer);
   const packedWords = new DataView(packed.buffer);
-  /** By the hash of six bytes, where they were last seen. Shorter matches save little, and take as long as others. */
+  /**
+   * The match table maps a hash of six bytes to their last position. Shorter matches cost as much time and save little.
+   */
   const hashBits = 11;
   const positions = new Uint16Array(1 << hashBits);
 
@@ -49,14 +51,14 @@ function createCompression(): (text: string | Uint8Array) => Uint8Array {
     return end - start;
   };
 
-  /** Writes the part of a length that its four bits cannot hold. Returns the position behind it. */
+  /** Writes the part of a length that its four bits cannot hold. Returns the position after it. */
   const writeRest = (start: number, length: number): number => {
     let at = start;
     for (let rest = length - 15; rest >= 0; rest -= 255) packed[at++] = Math.min(rest, 255);
     return at;
   };
 
-  /** Writes a sequence up to its distance. Returns the position behind it. */
+  /** Writes a sequence up to its distance. Returns the position after it. */
   const writeLiterals = (start: number, from: number, to: number, matchCode: number): number => {
     const length = to - from;
     packed[start] = (Math.min(length, 15) << 4) | Math.min(matchCode, 15);
@@ -73,7 +75,7 @@ function createCompression(): (text: string | Uint8Array) => Uint8Array {
 
   return (text) => {
     const end = text.length;
-    if (end > maxTextBytes) throw new RangeError('the text is too long for one block');
+    if (end > maxTextBytes) throw new RangeError('the input is too long for one LZ4 block');
     if (typeof text === 'string') plain.write(text, 0, 'latin1');
     else plain.set(text);
     positions.fill(0);
@@ -108,7 +110,7 @@ function createDecompression(): (block: Uint8Array) => string {
   const plainWords = new DataView(plain.buffer);
   const packedWords = new DataView(packed.buffer);
 
-  /** Most copies are short. To copy too much costs less than a loop whose end the processor cannot guess. */
+  /** Most copies are short, and copying extra bytes is cheaper than a mispredicted loop branch. */
   const copy = (source: DataView, from: number, to: number, length: number): void => {
     let done = 0;
     do {

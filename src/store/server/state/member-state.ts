@@ -32,14 +32,14 @@ import { endlessStateSpace, type StateSpace, type StateTables } from './state-sp
  */
 const inBackground: Pace = { workMs: 1, restMs: 9 };
 
-/** The pace when no command has come for `quietMs`, when work piles up, and for a long purge. */
+/** The pace when no command has arrived for `quietMs`, when there is a backlog, or during a long purge. */
 const withoutRests: Pace = { workMs: 1, restMs: 0 };
 const quietMs = 10;
 
-/** A purge stops resting after this time, so that the space is back within a minute. In milliseconds. */
+/** A purge is no longer throttled after this time, so that its space is reclaimed within a minute. In milliseconds. */
 const restingPurgeMs = 5000;
 
-/** How long the tables from before a received snapshot stay readable at least, in milliseconds. */
+/** The minimum time for which the old tables stay readable after a snapshot is installed, in milliseconds. */
 const restoreGraceMs = 500;
 
 /** The pace when writes wait for the background work, or soon will. */
@@ -203,7 +203,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#files.save();
   }
 
-  /** Makes commands wait until the engine has room: see `Engine.room`. */
+  /** Backpressure: makes commands wait until the engine can accept more writes. See `Engine.room`. */
   #room(): Promise<void> | null {
     const { engine } = this.#files;
     const room = engine.room();
@@ -237,8 +237,9 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Removes collected versions from the tables. Because all other versions are rewritten, the garbage must first be as
-   * large as they are, and as a memtable. On a disk without plenty of room, a quarter of their size is enough.
+   * Purges garbage-collected versions from the tables. This rewrites all remaining data, so it runs only once the
+   * garbage is as large as that data, and at least one memtable. If disk space is limited, a quarter of the data's size
+   * is enough.
    *
    * @returns whether the versions were removed. The next snapshot then frees their space
    */

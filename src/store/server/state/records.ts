@@ -38,7 +38,7 @@ export const newestFormat: RecordFormat<Version> = {
   decode: (key, bytes) => decodeVersion(key, asBuffer(bytes), 0),
 };
 
-/** Here, the key in the map is that of `oldKey`. */
+/** The format of historical versions, whose map keys are built by `oldKey`. */
 export const oldFormat: RecordFormat<Version> = {
   encode: encodeVersion,
   decode: (at, bytes) => {
@@ -74,7 +74,10 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
   },
 };
 
-/** Compression must save an eighth. Values above its limit would block the thread, and are mostly archives anyway. */
+/**
+ * A value is stored compressed only if that saves an eighth. Values above the LZ4 input limit are stored raw:
+ * compressing them would block the thread, and most are archives anyway.
+ */
 export const valueFormat: RecordFormat<Bytes> = {
   encode(value) {
     const block = value.length <= maxTextBytes ? compress(value) : null;
@@ -127,11 +130,11 @@ function decodeVersion(key: string, bytes: Buffer, start: number): Version {
 
 function readNumber(cursor: Cursor): number {
   const number = readLeb128(cursor);
-  if (!Number.isFinite(number)) throw new Error('a stored record is cut off or damaged');
+  if (!Number.isFinite(number)) throw new Error('a stored record is truncated or damaged');
   return number;
 }
 
-/** Returns the position behind the text. For short texts, a loop is faster than the call into Node.js. */
+/** Writes a byte string, and returns the offset after it. For short strings, a loop is faster than a native call. */
 export function writeLatin1(bytes: Buffer, start: number, text: Bytes): number {
   if (typeof text !== 'string') bytes.set(text, start);
   else if (text.length > 40) bytes.write(text, start, 'latin1');

@@ -1,6 +1,6 @@
 /**
- * The last snapshot keeps its tables on the disk, also those that merges have replaced. Snapshots follow the growth of
- * the log, but one short command, such as a deletion, can replace all tables.
+ * The last snapshot pins its tables on disk, even after merges have replaced them. Snapshots are normally triggered by
+ * log growth, but a single short command, such as a range deletion, can replace all tables.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -9,7 +9,7 @@ import type { MemberState } from './member-state.ts';
 
 const checkMs = 1000;
 
-/** Asks for a snapshot whenever the replaced tables have grown by a quarter of the others. */
+/** Requests a snapshot whenever the replaced tables have grown by a quarter of the size of the live tables. */
 export function limitReplacedTables(
   state: Pick<MemberState, 'diskBytes' | 'replacedBytes'>,
   thresholds: Thresholds,

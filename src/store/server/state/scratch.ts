@@ -1,6 +1,6 @@
-/** Memory for bytes that are copied at once, as the engine does with keys and values. */
+/** Reusable buffers for bytes that the consumer copies immediately, as the engine does with keys and values. */
 
-/** The views up to this length are kept, because creating one takes longer than filling it. */
+/** Views up to this length are cached, because creating one takes longer than filling it. */
 const shortBytes = 1024;
 
 /** Longer buffers are not reused. */

@@ -90,9 +90,7 @@ class Twins {
 
 const forms = {
   'returns its pairs': [deletion('k', 'l', true)],
-  'stands between other writes': [
-    txn([put('z'), remove('k15', 'l'), remove('k', 'k15'), put('a')]),
-  ],
+  'runs between other writes': [txn([put('z'), remove('k15', 'l'), remove('k', 'k15'), put('a')])],
   'has a key that its transaction reads': [
     txn([remove('k', 'l'), operationOf({ requestRange: rangeOf('k150') })]),
   ],
@@ -105,7 +103,7 @@ const forms = {
 };
 
 for (const [form, commands] of Object.entries(forms)) {
-  test(`nobody waits for the keys of a deletion that ${form}`, async () => {
+  test(`keys are removed in the background for a range deletion that ${form}`, async () => {
     const twins = await Twins.start();
     twins.events.length = 0;
     for (const command of commands) await twins.apply(command);
@@ -135,7 +133,7 @@ test('a very large deletion writes nothing until it is compacted, also after a r
   assert.ok(deferred.isEmpty);
 });
 
-test('many small parts of a deletion leave a place for a very large one', async () => {
+test('many small deferred deletions still leave a slot for a very large one', async () => {
   const twins = await Twins.start();
   await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
   const puts = Array.from({ length: 100 }, (_, at) => put(`k${100 + at}x`));
@@ -146,7 +144,7 @@ test('many small parts of a deletion leave a place for a very large one', async 
   await twins.finish();
 });
 
-test('a key that a transaction deletes twice leaves the size right', async () => {
+test('the database size stays correct when a transaction deletes a key twice', async () => {
   const twins = await Twins.start();
   await twins.apply(txn([remove('k199', '\0'), put('k199'), remove('k199', '\0')]));
   await twins.apply(txn([put('a')]));
@@ -155,7 +153,7 @@ test('a key that a transaction deletes twice leaves the size right', async () =>
 });
 
 for (let seed = 1; seed <= (isDeep ? 12 : 3); seed++) {
-  test(`overlapping deletions, beside their background work and restarts, seed ${seed}`, async () => {
+  test(`overlapping deferred deletions match the in-memory model across restarts, seed ${seed}`, async () => {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
     const drawKey = (): string => `k${100 + draw(100)}`;

@@ -14,7 +14,7 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('ranges have as many keys as are in them, also while keys come and go', async () => {
+test('cached range counts stay exact while keys are added and deleted', async () => {
   const random = createRandom(7);
   const draw = (below: number): number => nextInteger(random, 0, below);
   const keyAt = (number: number): string => `key ${String(number).padStart(6, '0')}`;
@@ -57,7 +57,7 @@ test('ranges have as many keys as are in them, also while keys come and go', asy
   await engine.close();
 });
 
-test('a range is counted without looking at most of its keys, also after a failure', async () => {
+test('a range is counted without scanning most of its keys, even after a read failure', async () => {
   const keys = new MemoryMap<true>();
   for (let at = 0; at < 50_000; at++) keys.set(String(at).padStart(6, '0'), true);
   let counted = 0;
@@ -87,7 +87,7 @@ test('a range is counted without looking at most of its keys, also after a failu
   assert.ok(counted < 3000, `${counted} keys were counted`);
 });
 
-test('a part that is divided without a remainder leaves the count of the next part alone', async () => {
+test("splitting a key count partition evenly does not overwrite the next partition's count", async () => {
   const keys = new MemoryMap<true>();
   const counts = new KeyCounts(
     () => ({ view: keys.view(), release() {} }),

@@ -17,7 +17,7 @@ export const levelFiveLog: readonly Uint8Array[] = [
   put('noise', noise),
   put('small', 'value'),
   ...['gone 1', 'gone 2', 'gone 3'].map((key) => put(key, key.repeat(200))),
-  // The snapshot has it as deferred, with the first key carried out, and the last one rewritten.
+  // In the snapshot, this deletion is deferred: its first key is already removed, and its last key was written again.
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key: 'gone', rangeEnd: 'h' })),
   put('gone 3', 'again'),
 ];

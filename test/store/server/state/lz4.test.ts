@@ -16,7 +16,7 @@ function drawText(random: Random, length: number): string {
   return text.slice(0, length);
 }
 
-test('a text of any length comes back as it was', () => {
+test('LZ4 round-trips input of any length', () => {
   const random = createRandom(1);
   const lengths = [...Array.from({ length: 300 }, (_, at) => at), 5000, maxTextBytes];
   for (const length of lengths) {
@@ -35,7 +35,7 @@ test('a block of liblz4 1.9.4 can be read', () => {
   assert.equal(decompress(Buffer.from(block, 'hex')), text);
 });
 
-test('a block that is cut off, or refers to bytes before its beginning, is refused', () => {
+test('an LZ4 block that is truncated, or refers to bytes before its start, is rejected', () => {
   for (const block of ['', '5061', '1f610100', '10610000', '1061020000', `f0${'ff'.repeat(300)}00`])
     assert.throws(() => decompress(Buffer.from(block, 'hex')), Error, block);
 });

@@ -121,7 +121,7 @@ async function run(seed: number, steps: number): Promise<void> {
       const taken = machine.snapshot();
       const saving = state.save();
       const applied = log.length;
-      // Commands go on while the snapshot is being taken.
+      // Commands continue while the snapshot is being taken.
       await both([drawCommand(random, inMemory), drawCommand(random, inMemory)], step);
       const files = await saving;
       saved?.files.release();
@@ -146,7 +146,7 @@ async function run(seed: number, steps: number): Promise<void> {
       assert.equal(await values.count(everything), apart, 'no value outlives its version');
       seen.valuesApart += apart;
     } else if (event === 4) {
-      // The keyspace becomes small. Commands go on while its space is reclaimed.
+      // The keyspace becomes small. Commands continue while its space is reclaimed.
       const all = deleteRangeRequest.encode({ key: 'k10', rangeEnd: '\0', prevKv: false });
       await both([commandOf(commandKinds.delete, all)]);
       const { revision } = inMemory.keyspace;
@@ -174,14 +174,15 @@ async function run(seed: number, steps: number): Promise<void> {
 }
 
 for (let seed = 1; seed <= (isDeep ? 40 : 6); seed++) {
-  test(`a keyspace on disk answers as one in memory does, seed ${seed}`, () => run(seed, 400));
+  test(`a keyspace on disk returns the same results as one in memory, seed ${seed}`, () =>
+    run(seed, 400));
 }
 
-test('a record that ends within a number is refused', () => {
-  assert.throws(() => newestFormat.decode('key', Uint8Array.of(0, 0x80)), /cut off/);
+test('a stored record truncated inside a number is rejected', () => {
+  assert.throws(() => newestFormat.decode('key', Uint8Array.of(0, 0x80)), /truncated/);
 });
 
-test('keys and values of any length are in a snapshot as they were', async () => {
+test('keys and values of any length survive a snapshot unchanged', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
   const textOf = (length: number): string =>
@@ -199,7 +200,7 @@ test('keys and values of any length are in a snapshot as they were', async () =>
   for (const each of [state, again]) await each.close();
 });
 
-test('changes from before a snapshot of the leader are not written over it', async () => {
+test('pending local writes do not overwrite a snapshot installed from the leader', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
   // Enough keys that the snapshot is complete before they are written.
@@ -229,7 +230,7 @@ test('changes from before a snapshot of the leader are not written over it', asy
   await later.close();
 });
 
-test('commands do not wait for a large deletion, also for its keys and after a restart', async () => {
+test('a large deletion does not block later commands, even on its keys or after a restart', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
   const put = (key: string, lease = 0n): Uint8Array =>
@@ -254,7 +255,7 @@ test('commands do not wait for a large deletion, also for its keys and after a r
   await later.close();
 });
 
-test('a long command during a compacted deletion leaves the size right', async () => {
+test('the database size stays correct when a long command overlaps a compacted deferred deletion', async () => {
   const [state, machine] = await open(new MemoryDisk());
   const { keyspace } = machine;
   const puts = Array.from({ length: 50 }, (_, at) =>
@@ -272,7 +273,7 @@ test('a long command during a compacted deletion leaves the size right', async (
   await state.close();
 });
 
-test('a snapshot of level 5, as its first version wrote it, opens', async () => {
+test('a snapshot in the original format of feature level 5 still opens', async () => {
   const directory = repositoryFile('test/store/server/state/level-5');
   const files = readdirSync(directory).map(
     (name) => [name, readFileSync(join(directory, name))] as const,
@@ -293,7 +294,7 @@ test('a snapshot of level 5, as its first version wrote it, opens', async () => 
   }
 });
 
-test('a snapshot that contains all keys, as 0.3.0 writes it at level 0, moves to the tables', async () => {
+test('a 0.3.0 snapshot with inline keys (feature level 0) is migrated to tables', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
   machine.restore(readFileSync(repositoryFile('test/store/server/state/level-0-snapshot')));

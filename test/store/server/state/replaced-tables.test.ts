@@ -26,10 +26,10 @@ test('a snapshot is due when a quarter of the tables is replaced', () => {
   assert.deepEqual(renewals(400, [50, 99, 110, 0, 60, 105]), [110, 105]);
 });
 
-test('tables that a backup keeps cause only one snapshot', () => {
+test('replaced tables pinned by a backup trigger only one snapshot', () => {
   assert.deepEqual(renewals(400, [300, 300, 300, 350, 0, 120]), [300, 120]);
 });
 
-test('a few megabytes cause none', () => {
+test('a few megabytes of replaced tables trigger no snapshot', () => {
   assert.deepEqual(renewals(0, [0, 10, 30]), []);
 });

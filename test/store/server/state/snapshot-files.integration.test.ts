@@ -11,7 +11,7 @@ import { Members } from '../members.ts';
 
 const flags = ['--snapshot-count', '40', '--corrupt-check-time', '0'];
 
-test('a killed member gets the files that it has missed', async () => {
+test("a killed member catches up by receiving the leader's table files", async () => {
   const members = await Members.start(3, flags);
   const first = await StoreClient.of(members, 0);
   const write = async (from: number, to: number): Promise<void> => {
@@ -42,7 +42,7 @@ test('a killed member gets the files that it has missed', async () => {
   client.close();
 });
 
-test('a directory from before there were tables is taken over', async () => {
+test('a data directory from before the storage engine is migrated', async () => {
   const earlier = repositoryFile('test/store/server/earlier-member');
   const members = await Members.continued(earlier, ['--snapshot-count', '20']);
   for (const hasNewSnapshot of [false, true]) {
@@ -75,7 +75,7 @@ test('a directory from before there were tables is taken over', async () => {
   }
 });
 
-test('a damaged table is named, by the member that refuses to start and by the tool', async () => {
+test('both a failed startup and wal verify name the corrupt table', async () => {
   const earlier = repositoryFile('test/store/server/earlier-member');
   const members = await Members.continued(earlier, ['--snapshot-count', '20']);
   const client = await StoreClient.of(members);

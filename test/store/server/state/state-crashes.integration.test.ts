@@ -1,6 +1,6 @@
 /**
- * A member's log and its tables on a disk that loses its power at any byte: the next start has every
- * command that was acknowledged, and the state that these commands make.
+ * Simulates a power failure at any byte of a member's log and tables. The next start must recover every acknowledged
+ * command, and the resulting state.
  */
 
 import assert from 'node:assert/strict';
@@ -32,7 +32,7 @@ const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, loose
 const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
 const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
 
-/** Every eighth is large enough to be kept apart. */
+/** Every eighth value is large enough to be stored separately from its key. */
 const valueAt = (index: number): string =>
   `value ${index}`.padEnd(index % 8 === 3 ? defaultThresholds.apartBytes : 0);
 
@@ -100,7 +100,7 @@ class Node {
     await this.apply(command);
   }
 
-  /** Commands go on meanwhile. Returns why there is no snapshot. */
+  /** Takes a snapshot while commands continue. Returns the error if it fails. */
   async trySnapshot(): Promise<Error | null> {
     const { index } = this;
     const saved = new Promise<Error | null>((done) =>
@@ -231,7 +231,7 @@ test('a crash at any byte loses no command', async () => {
   assert.ok(crashes > 500, `${crashes} crashes`);
 });
 
-test('a store ends when the disk is full, and the next start has everything', async () => {
+test('a store halts when its disk is full, and recovers all data at the next start', async () => {
   const disks = { log: createDisk(), state: createDisk() };
   const node = await Node.start(mounted(disks));
   for (let at = 0; at < 5; at++) await node.command();
@@ -251,7 +251,7 @@ test('a store ends when the disk is full, and the next start has everything', as
   await again.close();
 });
 
-test('a store continues if its disk has room again before the next command', async () => {
+test('a store continues if its disk has space again before the next command', async () => {
   const disks = { log: createDisk(), state: createDisk() };
   const node = await Node.start(mounted(disks));
   for (let at = 0; at < 5; at++) await node.command();

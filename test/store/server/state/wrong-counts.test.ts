@@ -13,7 +13,7 @@ import { rangeOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 
 for (const wrongCount of [0, 1_000_000]) {
-  test(`lists and deletions follow the keys, although each count is ${wrongCount}`, async (t) => {
+  test(`range reads and deletions stay correct even if every cached key count is ${wrongCount}`, async (t) => {
     t.mock.method(KeyCounts.prototype, 'view', () => () => wrongCount);
     const state = new MemberState(new MemoryDisk(), { shortKeys: -1 });
     const { machine } = state;

@@ -12,10 +12,10 @@ type Cluster = MemberFlags['initialCluster'];
 const placeholder = 'http://localhost:2380';
 
 /**
- * After its first start, etcd ignores `--initial-cluster`, so the flag is often out of date: with kubeadm, the first
- * member names only itself.
+ * Derives the members from etcd's data. etcd ignores `--initial-cluster` after its first start, so that flag is often
+ * stale: with kubeadm, the first member lists only itself.
  *
- * @returns null for a single member whose address is that of its flags
+ * @returns null for a single member that should take its address from the flags
  * @throws DataFault when the directory or the flags are not those of one of the voters
  */
 export function continuedCluster(
@@ -53,11 +53,11 @@ export function continuedCluster(
   }
   if (cluster.has('')) {
     throw refusal(
-      phrase`One has never started: remove it in etcd, or name it in ${setting('initial-cluster')}`,
+      phrase`One voter has never started: remove it in etcd, or name it in ${setting('initial-cluster')}`,
     );
   }
   if (cluster.size < voters.length) {
-    throw refusal('Each needs a name of its own: restart etcd with different --name flags');
+    throw refusal('Each voter needs a unique name: restart etcd with different --name flags');
   }
   if (!cluster.has(name))
     throw refusal(phrase`This member is ${name}, and ${setting('name')} must be one of them`);

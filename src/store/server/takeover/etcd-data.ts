@@ -13,7 +13,7 @@ import { hasMember } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 
 /**
- * With an empty keyspace, clients would conclude that everything was deleted.
+ * Refuses to start empty where etcd has data, because clients would conclude that all keys were deleted.
  *
  * @throws Error when etcd has data at these flags, and this member has none
  */
@@ -49,13 +49,15 @@ function isOutvoted(flags: MemberFlags): boolean {
   }
 }
 
-/** Without `--data-dir`, all members have the same directory, while etcd has one for each name. */
+/**
+ * Whether the data directory belongs to another member. The default directory is the same for all names, unlike etcd's.
+ */
 function isOfAnother(flags: MemberFlags): boolean {
   const stored = flags.dataDir === flags.etcdDataDir ? null : readBootstrap(flags);
   return stored !== null && (stored.published?.name ?? stored.node) !== flags.name;
 }
 
-/** Warns if etcd has run after the takeover, or while the store was tried. */
+/** Warns if etcd has written to its log since this member's directory was created. */
 function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log): void {
   const timeOf = (path: string): number => statSync(path).mtimeMs;
   try {

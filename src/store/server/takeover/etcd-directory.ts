@@ -1,6 +1,6 @@
 /**
- * Opens the directory of etcd, and changes nothing there. etcd commits its database only every 100 ms, so the last
- * acknowledged writes may be in its log alone.
+ * Opens an etcd data directory read-only. etcd commits its database only every 100 ms, so the last acknowledged writes
+ * may exist only in its WAL.
  */
 
 import { existsSync } from 'node:fs';
@@ -24,7 +24,7 @@ export interface EtcdFacts {
   readonly isOfLearner: boolean;
   /** The last entry of the log. */
   readonly last: Position;
-  /** How many entries are in the log alone. Negative if the database is ahead. */
+  /** The number of log entries not yet applied to the database. Negative if the database is ahead. */
   readonly lateEntries: number;
   readonly isTorn: boolean;
   readonly hasV2Keys: boolean;
@@ -41,7 +41,9 @@ export interface EtcdDirectory {
 
 export interface EtcdReading {
   readonly walDir: string | null;
-  /** If etcd may be running, the records may be of different times, and are good only for a survey. */
+  /**
+   * Whether etcd may be running. The records may then be mutually inconsistent, and are suitable only for a dry run.
+   */
   readonly mayRun: boolean;
   readonly onProgress: OnProgress;
 }

@@ -23,7 +23,7 @@ export const fields = {
 
 export type Parts = Map<number, Buffer>;
 
-/** The fields of a request that are messages or texts, by their numbers. */
+/** The length-delimited fields of a request, keyed by field number. */
 export function partsOf({ data }: EtcdEntry): Parts {
   const encoded = Buffer.from(data, 'latin1');
   const [reader, end, parts] = [new Reader(encoded), encoded.length, new Map<number, Buffer>()];

@@ -1,8 +1,8 @@
 /**
  * Reads etcd's write-ahead log, a record at a time. (etcd, server/storage/wal)
  *
- * A record follows its length in eight bytes, and is padded to a multiple of eight. Its checksum covers the data of all
- * records so far. An entry replaces all earlier ones with the same or a higher index.
+ * Each record has an eight-byte length prefix, and is padded to a multiple of eight bytes. Its rolling checksum covers
+ * the data of all records so far. An entry replaces all earlier entries with the same or a higher index.
  */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
@@ -80,7 +80,7 @@ export class EtcdLog {
   readonly #segments: readonly string[];
   readonly #onProgress: OnProgress;
   readonly #isGrowing: () => boolean;
-  /** At each of these places, the entries from an index on were dropped. */
+  /** The log truncations: at each `place`, the entries from `index` onwards were dropped. */
   readonly #cuts: { readonly place: number; readonly index: number }[] = [];
   /** The entries that have data, as runs of one term. */
   #runs: { readonly term: number; readonly first: number; index: number }[] = [];
@@ -109,7 +109,7 @@ export class EtcdLog {
     return log;
   }
 
-  /** The last entry that has data. Two logs with the same one lead to the same state. */
+  /** The last entry that has data. Two logs that agree on this entry produce the same state. */
   get lastChange(): Position {
     const { term, index } = this.#runs.at(-1) ?? this.last;
     return { term, index };
@@ -120,7 +120,10 @@ export class EtcdLog {
     return Math.min(index, this.#runs.findLast(({ first }) => first <= index)?.index ?? 0);
   }
 
-  /** etcdutl writes the members in term 1, and a snapshot of them. etcd's first leader has term 2. */
+  /**
+   * Whether etcdutl created this log and etcd never ran on it. etcdutl writes the members in term 1 and snapshots them;
+   * etcd's first leader has term 2.
+   */
   get isUnused(): boolean {
     return this.last.term === 1 && this.snapshot.index === this.last.index;
   }

@@ -25,7 +25,7 @@ export interface EtcdRecords {
   readonly snapDirectory: string;
   readonly log: EtcdLog;
   readonly database: Backup;
-  /** The last entry of the log that the database has. */
+  /** The index of the last log entry applied to the database. */
   readonly applied: number;
   /** The minor number of etcd's version, such as 6 for 3.6.0. */
   readonly minorVersion: number;

@@ -1,6 +1,6 @@
 /**
- * Validates the requests in etcd's log as etcd does at its start. The log also has those that etcd refuses only when it
- * applies them: for lack of rights, or during an alarm. (etcd, server/etcdserver/apply)
+ * Validates the requests in etcd's log as etcd does during replay. The log includes requests that etcd rejects at apply
+ * time, for missing permissions or because of an alarm. (etcd, server/etcdserver/apply)
  */
 
 import { int, text } from '../../../rpc/protobuf/fields.ts';
@@ -42,12 +42,12 @@ const accessMethods: { readonly [field: number]: string } = {
   1204: 'RoleRevokePermission',
 };
 
-/** The requests that a takeover skips: reads, logins, the ages of leases, the addresses of members, and downgrades. */
+/** The requests that a takeover skips: reads, logins, lease checkpoints, the addresses of members, and downgrades. */
 const withoutEffect = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1301, 1302, 9900];
 
 interface Sender {
   readonly user: string;
-  /** The revision of users and roles that the sender has seen. */
+  /** The auth revision that the sender had seen. */
   readonly revision: number;
 }
 
@@ -56,10 +56,10 @@ const header = new MessageType<Sender>({ user: text(2), revision: int(3) });
 const [activate, deactivate] = [1, 2];
 const [noSpace, corrupt] = [1, 2];
 
-/** The limits of a lease's time in etcd, with its default election timeout. In seconds. */
+/** etcd's minimum and maximum lease TTL with its default election timeout, in seconds. */
 const [leastTtl, mostTtl] = [2, 9_000_000_000];
 
-/** Why etcd refuses a request. The store has no error for a login that is older than a change of users. */
+/** Why etcd rejects a request. `oldRevision` (a stale auth revision) has no equivalent error in this store. */
 type Reason = ApiErrorName | 'oldRevision';
 
 /** An entry whose effect in etcd is not known for certain. */
@@ -73,20 +73,23 @@ export class UncertainEntry extends DataFault {
 }
 
 export class EtcdRequests {
-  /** The numbers of refused writes, by the texts of etcd's errors. */
+  /** The number of rejected writes per etcd error message. */
   readonly refused: Map<string, number> = new Map();
   readonly #leases: Leases;
   #access: AccessControl;
   #alarms: readonly AlarmMember[];
   #minorVersion: number;
-  /** etcd has certainly reached this revision of users and roles: its database or a sender says so. */
+  /** The highest auth revision that etcd is known to have reached, from its database or from a request header. */
   #confirmed: number;
-  /** A request that was dropped for an old revision, and the revision that all such drops need. */
+  /**
+   * The auth revision that etcd must have reached to justify all requests dropped as stale, and the index of the
+   * request that requires it.
+   */
   #dropped = { index: 0, revision: 0 };
 
   /**
    * Must be called after the events of the database have been read.
-   * @param leases of the keyspace that gets the commands
+   * @param leases the leases of the keyspace that receives the commands
    */
   constructor({ database, log, minorVersion }: EtcdRecords, leases: Leases) {
     this.#leases = leases;
@@ -99,7 +102,7 @@ export class EtcdRequests {
     this.#alarms = keys.map((key) => alarmMember.decode(key));
   }
 
-  /** The same on all members, whether a password was in the database or in the log. */
+  /** The auth state, normalized so that it is the same whether a password came from the database or from the log. */
   get access(): AccessState {
     const { isEnabled, revision, users, roles } = this.#access;
     return { isEnabled, revision, roles, users: users.map((user) => ({ ...user, since: 1 })) };
@@ -111,7 +114,8 @@ export class EtcdRequests {
   }
 
   /**
-   * Called after the last entry. A change that only this replay has counted would drop all later writes.
+   * Call after the last entry. If this replay accepted an auth change that etcd rejected, it would wrongly drop all
+   * later writes as stale.
    *
    * @throws UncertainEntry when no sender has seen the revision for which a request was dropped
    */
@@ -256,7 +260,7 @@ export class EtcdRequests {
       change = () => access.changePassword(user.name, hash);
     } else if (method === 'RoleGrantPermission') change = () => this.#grant(request);
     const reason = refusalOf(change);
-    // No login of etcd's is checked here.
+    // Reset token invalidation, because this replay checks no etcd tokens.
     this.#access = new AccessControl({ ...this.#access.save(), loginsFrom: 0 });
     return reason;
   }
@@ -296,7 +300,7 @@ function refusalOf(action: () => void): Reason | null {
   }
 }
 
-/** Up to 3.6, etcd drops the reads of a transaction for which no client waits. So they cannot make it fail. */
+/** Up to 3.6, etcd strips the reads from a transaction that no client is waiting for, so they cannot make it fail. */
 function withoutReads(txn: TxnMessage): TxnMessage {
   const others = (operations: TxnMessage['success']) =>
     operations.filter(({ requestRange }) => requestRange === undefined);
@@ -308,7 +312,7 @@ const hasPut = ({ success, failure }: TxnRequest): boolean =>
     ({ requestPut, requestTxn }) => requestPut !== undefined || (requestTxn && hasPut(requestTxn)),
   );
 
-/** The part of a transaction that all releases check: no nested one, and of a put only the key. */
+/** Reduces a transaction to what every etcd release checks: no nested transactions, and only the key of each put. */
 function asEarlierChecked(txn: TxnRequest): TxnRequest {
   const success = [...txn.success, ...txn.failure].map(({ requestPut, ...operation }) => ({
     ...operation,
@@ -318,13 +322,13 @@ function asEarlierChecked(txn: TxnRequest): TxnRequest {
   return { ...txn, success, failure: [] };
 }
 
-/** As Go's `base64.StdEncoding` reads it. */
+/** Whether Go's `base64.StdEncoding` would accept the string. */
 function isBase64(text: string): boolean {
   const digits = text.replace(/[\r\n]/g, '');
   return digits.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(digits);
 }
 
-/** Up to 3.4, etcd's log has the password itself. */
+/** Returns a request's password hash. Up to 3.4, etcd logs the plaintext password, which is hashed here. */
 async function hashOf(user: { password: string; hashedPassword: string }): Promise<string> {
   if (user.hashedPassword !== '')
     return Buffer.from(user.hashedPassword, 'base64').toString('latin1');

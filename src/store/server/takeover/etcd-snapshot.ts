@@ -11,7 +11,7 @@ import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import type { Position } from './etcd-log.ts';
 
-/** The IDs of the members that Raft counts. */
+/** The member IDs in the Raft configuration (etcd's `ConfState`). */
 export interface Configuration {
   readonly voters: readonly bigint[];
   readonly learners: readonly bigint[];

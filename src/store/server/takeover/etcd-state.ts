@@ -19,9 +19,9 @@ import type { EtcdRecords } from './etcd-members.ts';
 import { EtcdRequests, UncertainEntry } from './etcd-requests.ts';
 
 export interface EtcdState extends RestoredState {
-  /** How many writes of the log were refused, by the texts of etcd's errors. */
+  /** The number of rejected log writes per etcd error message. */
   readonly refused: ReadonlyMap<string, number>;
-  /** Undefined if etcdutl has made the log, which then says nothing about the state. */
+  /** Undefined if etcdutl created the log, because its position then does not identify the state. */
   readonly etcdLog: EtcdLogEnd | undefined;
 }
 
@@ -46,7 +46,7 @@ export async function loadState(
     // A follower may apply an entry before it has written it to its log.
     const { term, index } =
       applied > log.last.index ? { ...log.last, index: applied } : log.lastChange;
-    // etcdutl gives different backups the same log.
+    // Include the revision, because etcdutl writes identical logs for different backups.
     const source = ['etcd', log.owner.cluster, term, index, machine.keyspace.revision].join('-');
     const restored = await restoredFrom(state, machine.keyspace, requests.access, source);
     const committedChange = log.lastChangeUntil(Math.max(applied, log.commit));
@@ -64,9 +64,9 @@ export async function loadState(
 }
 
 /**
- * Runs the checks of `loadState`, without a keyspace. So each write of the log counts with its whole size.
+ * Runs the checks of `loadState` without building a keyspace, so each logged write is counted at its full size.
  *
- * @param isRunning a running etcd applies an uncertain entry before it is taken over
+ * @param isRunning if true, uncertain entries are ignored, because etcd will apply them before the takeover
  * @throws DataFault
  */
 export async function surveyState(

@@ -10,7 +10,7 @@ export interface EtcdMember {
   /** Empty until the member has started. */
   readonly name: string;
   readonly peerURLs: readonly string[];
-  /** `none`: etcd lists the member, but Raft does not count it. */
+  /** `none`: etcd lists the member, but it is not in the Raft configuration. */
   readonly role: 'voter' | 'learner' | 'none';
 }
 
@@ -91,7 +91,9 @@ export class MemberList {
     if (known !== undefined) this.members.set(id, { ...known, ...changed });
   }
 
-  /** The log also has the changes that etcd has refused. (etcd, `ValidateConfigurationChange`) */
+  /**
+   * Validates and applies a membership change, as the log also has rejected ones. (etcd, `ValidateConfigurationChange`)
+   */
   #change({ index, data }: EtcdEntry): void {
     const { type, member, context } = change.decode(Buffer.from(data, 'latin1'));
     const id = member.toString(16);

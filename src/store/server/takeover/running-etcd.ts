@@ -32,8 +32,9 @@ export function watchEtcd(database: string, segment: string): () => boolean {
 }
 
 /**
- * On overlayfs and Btrfs, the device of a lock is not that of its file. There, the numbers of two inodes must match. The
- * database cannot be one of them: Linux hides its kind of lock if the owner is in another PID namespace.
+ * Whether etcd holds a lock on its files. On overlayfs and Btrfs, /proc/locks shows a different device than `stat`, so
+ * two inode numbers must match instead. The database cannot be one of the two, because Linux hides its type of lock if
+ * the owner is in another PID namespace.
  *
  * @param locks the text of /proc/locks
  * @param mounts the text of /proc/self/mountinfo

@@ -45,7 +45,7 @@ export async function killed(child: Child): Promise<void> {
 
 export const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
-/** Many of them are refused, some only when etcd applies them. */
+/** Sends requests of every kind. etcd rejects many of them, some only at apply time. */
 export async function sendEveryKind(port: number): Promise<void> {
   let token: string | undefined;
   const call = (path: string, body: object = {}) => post(port, path, body, token);

@@ -82,7 +82,7 @@ export class Life {
     }
   }
 
-  /** Founds a new cluster at new addresses. @param restore the program and arguments that make each directory */
+  /** Bootstraps a new cluster at new addresses. @param restore the program and arguments that make each directory */
   async found(names: readonly string[], restore: readonly string[] = []): Promise<void> {
     await this.kill();
     this.#members.clear();

@@ -1,4 +1,4 @@
-/** Takeovers of etcd directories with a history of changes. lives.deep.test.ts creates and describes them. */
+/** Takeovers of recorded etcd directories with a history of changes. etcd-histories.deep.test.ts creates them. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ const takenOver = ({ data, name }: ReturnType<typeof lived>) =>
   restored(data, '--data-dir', data, '--name', name);
 
 for (const story of livedNames()) {
-  test(`${story}: the store has what etcd has served after its restart`, async () => {
+  test(`${story}: after a takeover, the store serves what etcd served after its restart`, async () => {
     const etcd = lived(story);
     const { data, served } = etcd;
     const { from, bumpRevision } = await takenOver(etcd);
@@ -29,7 +29,7 @@ for (const story of livedNames()) {
   });
 }
 
-test('the report counts the refused writes by their reasons', async () => {
+test('the takeover report counts rejected writes by reason', async () => {
   const refusedIn = async (story: string) =>
     Object.fromEntries((await takenOver(lived(story))).etcd?.refused ?? []);
   // Up to 3.6, a read cannot make a transaction fail when etcd applies it at its start.
@@ -44,13 +44,13 @@ test('the report counts the refused writes by their reasons', async () => {
   assert.deepEqual(await refusedIn('back-from-3.6'), {});
 });
 
-test("the store's users stay off in a database on which etcd has run without them", async () => {
+test('authentication stays disabled when taking over a store backup on which etcd ran without authentication', async () => {
   const database = join(lived('back-from-3.6').data, 'member/snap/db');
   const { findings } = await restored(database, '--data-dir', newDirectory());
   assert.match(findings.map(({ text }) => text).join(), /is off, as in etcd.*etcdctl auth enable/);
 });
 
-test('a damaged snapshot is skipped. Without any, only records that agree are used', async () => {
+test('a takeover skips a corrupt etcd snapshot, and without any snapshot requires the membership records to agree', async () => {
   const snapshotsOf = ({ data }: ReturnType<typeof lived>): string[] =>
     readdirSync(join(data, 'member/snap'))
       .filter((name) => name.endsWith('.snap'))

@@ -1,6 +1,6 @@
 /**
  * Takeovers of real etcd clusters with a history of changes. The store must serve what etcd serves after its own
- * restart. `FIXTURE=test/store/server/takeover/lived` keeps some directories for lived.integration.test.ts.
+ * restart. `FIXTURE=test/store/server/takeover/lived` keeps some directories for recorded.integration.test.ts.
  */
 
 import assert from 'node:assert/strict';
@@ -36,7 +36,7 @@ function lifeOf(t: TestContext, etcd: string, ...flags: readonly string[]): Life
 
 for (const [version, etcd] of Object.entries(releases)) {
   for (const flags of version === '3.5.16' ? [[], [withSnapshots]] : [[withSnapshots]]) {
-    test(`${version} has grown through learners, moved and shrunk ${flags}`, async (t) => {
+    test(`takes over etcd ${version} after learners were promoted, and members moved and removed ${flags}`, async (t) => {
       const life = lifeOf(t, etcd, ...flags);
       await life.found(['a']);
       await life.move('a');
@@ -52,7 +52,7 @@ for (const [version, etcd] of Object.entries(releases)) {
     });
   }
 
-  test(`${version} has had users on and off, and is killed`, async (t) => {
+  test(`takes over a killed etcd ${version} on which authentication was enabled and disabled`, async (t) => {
     const life = lifeOf(t, etcd, lateCommits);
     await life.found(['a']);
     await sendEveryKind(life.port);
@@ -72,7 +72,7 @@ for (const [version, etcd] of Object.entries(releases)) {
   });
 
   for (const names of version === '3.6' ? [['a'], ['a', 'b', 'c']] : [['a', 'b', 'c']]) {
-    test(`${version} with ${names} is checked under load, and killed`, async (t) => {
+    test(`takes over etcd ${version} with members ${names} after a dry run under load and a kill`, async (t) => {
       const life = lifeOf(t, etcd, '--snapshot-count=300');
       await life.found(names);
       const client = await StoreClient.of({ ports: [life.port] });
@@ -98,7 +98,7 @@ for (const [version, etcd] of Object.entries(releases)) {
     });
   }
 
-  test(`${version} has lost its majority, and was forced into a new cluster`, async (t) => {
+  test(`takes over etcd ${version} after quorum loss and --force-new-cluster`, async (t) => {
     const life = lifeOf(t, etcd, withSnapshots);
     await life.found(['a', 'b', 'c']);
     await life.write(9);
@@ -112,7 +112,7 @@ for (const [version, etcd] of Object.entries(releases)) {
   });
 }
 
-test('3.4 was restored, and then upgraded to 3.7', async (t) => {
+test('takes over an etcd that was restored on 3.4 and then upgraded to 3.7', async (t) => {
   const life = lifeOf(t, releases['3.4.13']);
   await life.found(['a', 'b', 'c']);
   await life.write();
@@ -132,7 +132,7 @@ test('3.4 was restored, and then upgraded to 3.7', async (t) => {
   await life.compare({ fixture: 'upgraded-3.7.5' });
 });
 
-test('3.6 has inherited former members from a restore of 3.4', async (t) => {
+test('takes over etcd 3.6 with stale members left by a restore on 3.4', async (t) => {
   const life = lifeOf(t, releases['3.4.13'], withSnapshots);
   await life.found(['a', 'b']);
   await life.write();
@@ -145,7 +145,7 @@ test('3.6 has inherited former members from a restore of 3.4', async (t) => {
 });
 
 for (const flags of [[], [withSnapshots]]) {
-  test(`3.6 has inherited missed changes from 3.5.16 ${flags}`, async (t) => {
+  test(`takes over etcd 3.6 whose database missed membership changes under 3.5.16 ${flags}`, async (t) => {
     const life = lifeOf(t, releases['3.5.16'], ...flags);
     await life.found(['a', 'b']);
     await life.grow('c');
@@ -166,7 +166,7 @@ for (const flags of [[], [withSnapshots]]) {
   });
 }
 
-test('one voter of 3.5.16 has stopped before the others', async (t) => {
+test('takes over etcd 3.5.16 when one voter stopped before the others', async (t) => {
   const life = lifeOf(t, releases['3.5.16']);
   await life.found(['a']);
   for (const name of ['b', 'c']) await life.grow(name);
@@ -175,7 +175,7 @@ test('one voter of 3.5.16 has stopped before the others', async (t) => {
   await life.compare();
 });
 
-test('a restore has left the former voters in confState', async (t) => {
+test('takes over a restored etcd whose confState still lists the former voters', async (t) => {
   const life = lifeOf(t, releases['3.6']);
   await life.found(['a', 'b', 'c']);
   await life.write();
@@ -198,7 +198,7 @@ test('a learner that 3.5.16 lists as a voter after an update does not become a v
 });
 
 for (const version of ['3.5.16', '3.6'] as const) {
-  test(`${version} has run without the users of the store whose backup it has`, async (t) => {
+  test(`takes over etcd ${version} that ran without authentication on a backup of this store`, async (t) => {
     const { port, flags } = await siteAt('s', newDirectory());
     const store = await started(program, ['serve', ...flags]);
     const root = { name: 'root', password: 'first' };

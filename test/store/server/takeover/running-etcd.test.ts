@@ -18,19 +18,19 @@ const mounts = [
   '31 1 0:42 / /other rw shared:7 - tmpfs tmpfs rw',
 ].join('\n');
 
-test('a lock on the device of the file is enough', () => {
+test("a running etcd is detected by a lock that matches its file's device and inode", () => {
   for (const inode of [10, 11])
     assert.ok(isLocked(filesOn(0xfe01n), locks('fe:01', inode), mounts));
   assert.ok(!isLocked(filesOn(0xfe01n), locks('fe:01', 14), mounts));
 });
 
-test('on overlayfs, the locks of the log are enough, because that of the database may be hidden', () => {
+test('on overlayfs, a running etcd is detected by its WAL locks, because the database lock may be hidden', () => {
   assert.ok(isLocked(filesOn(40n), locks('00:29', 11, 13), mounts));
   assert.ok(isLocked({ ...filesOn(40n), spares: [] }, locks('00:29', 11), mounts), 'a full disk');
   assert.ok(isLocked(filesOn(0xfe01n), locks('00:50', 11, 12), mounts), "a container's mount");
 });
 
-test('the same numbers on another file system, and a single one by chance, do not count', () => {
+test('locks on the same inode numbers of another file system, or one chance match, are not mistaken for etcd', () => {
   assert.ok(!isLocked(filesOn(0xfe01n), locks('fe:02', 10, 11, 12), mounts));
   assert.ok(!isLocked(filesOn(43n), locks('00:2a', 10, 11, 12), mounts));
   assert.ok(!isLocked(filesOn(40n), locks('00:29', 11), mounts));

@@ -122,7 +122,7 @@ const livedDirectory = repositoryFile('test/store/server/takeover/lived');
 export const livedNames = (): string[] =>
   readdirSync(livedDirectory).map((file) => file.replace('.json.gz', ''));
 
-/** Unpacks what lives.deep.test.ts has kept. */
+/** Unpacks a fixture recorded by etcd-histories.deep.test.ts. */
 export function lived(name: string): Omit<Lived, 'files'> & { readonly data: string } {
   const json = gunzipSync(readFileSync(join(livedDirectory, `${name}.json.gz`)));
   const { files, ...rest } = JSON.parse(json.toString()) as Lived;

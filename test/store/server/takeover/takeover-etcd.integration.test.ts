@@ -11,7 +11,7 @@ import { post, program } from '../members.ts';
 import { killed, sendEveryKind, siteAt, skip, started } from './etcd.ts';
 import { newDirectory, restored, stateOf, stateOfDatabase } from './states.ts';
 
-test('the entries of the log have the effect that they have when etcd restarts', {
+test("a takeover replays etcd's WAL with the same result as an etcd restart", {
   skip,
 }, async () => {
   const [data, kept] = [newDirectory(), newDirectory()];
@@ -94,7 +94,7 @@ test('a member starts from what etcdutl has restored, unless etcd has run there'
 });
 
 for (const count of [1, 3]) {
-  test(`after SIGKILL under load, a cluster of ${count} has what etcd had acknowledged`, {
+  test(`a takeover of ${count} etcd member(s) killed under load keeps every acknowledged write`, {
     skip,
   }, async () => {
     const names = ['a', 'b', 'c'].slice(0, count);

@@ -33,7 +33,7 @@ const prepared = (...flags: readonly string[]): Promise<void> =>
   prepareDirectory(parseMemberFlags(flags, {}), () => {});
 
 for (const version of ['3.4', '3.6']) {
-  test(`the log of etcd ${version} leads to the state that etcd had, and its files stay`, async () => {
+  test(`a takeover of etcd ${version} reproduces its state, and leaves its files unchanged`, async () => {
     const data = etcdDirectory(version);
     const { bumpRevision, etcd } = await restored(data, '--data-dir', data);
     assert.equal(bumpRevision, 0);
@@ -47,7 +47,7 @@ for (const version of ['3.4', '3.6']) {
   });
 }
 
-test('a member refuses to start where etcd would find data, and names the command', async () => {
+test('a member refuses to start empty next to etcd data, and prints the restore command', async () => {
   const data = etcdDirectory();
   const command = `raftwright restore ${data} --name=default --data-dir=${data}$`;
   await assert.rejects(prepared('--data-dir', data), new RegExp(command));
@@ -83,17 +83,17 @@ test('a member refuses to start where etcd would find data, and names the comman
   }
 });
 
-test('an interrupted takeover is repeated, and nobody is told to empty the directory', async () => {
+test('an interrupted takeover can be repeated, and the error does not advise emptying the directory', async () => {
   const data = etcdDirectory();
   for (const name of [barrier, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
   await assert.rejects(prepared('--data-dir', data), /data of etcd/);
-  assert.throws(() => checkNotInterrupted(data), /take etcd's data over again/);
+  assert.throws(() => checkNotInterrupted(data), /repeat the takeover of etcd's data/);
   await restored(data, '--data-dir', data);
   assert.ok(!existsSync(join(data, barrier)));
 });
 
-test("with --wal-dir, the advice names all files of the store, and none of etcd's", async () => {
+test("with --wal-dir, the takeover error lists all of the store's files to move, and none of etcd's", async () => {
   const data = etcdDirectory();
   const flags = ['--data-dir', data, '--wal-dir', join(data, 'member/wal')];
   const follow = async (attempt: Promise<unknown>): Promise<void> => {
@@ -112,7 +112,7 @@ test("with --wal-dir, the advice names all files of the store, and none of etcd'
   assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal'));
 });
 
-test("the store's own member/wal is no data of etcd", async () => {
+test("the store's own WAL in member/wal is not mistaken for etcd data", async () => {
   const data = newDirectory();
   for (const _ of [1, 2]) await prepared('--data-dir', data, '--wal-dir', join(data, 'member/wal'));
 });
@@ -189,7 +189,7 @@ async function newKeysOf(data: string, ...flags: readonly string[]): Promise<str
   return (await stateOf(data)).keys.map(([key]) => key).filter((key) => key.startsWith('+'));
 }
 
-test('entries beyond the commit index count, and those that a leader has replaced do not', async () => {
+test('a takeover applies entries beyond the commit index, but not those that a later leader overwrote', async () => {
   const old = ['+kept', '+replaced', '+cut'].map((key, at) => put(term, next + at, key));
   assert.deepEqual(await newKeysOf(continued(...old, put(term + 1, next + 1, '+new'))), [
     '+kept',
@@ -197,7 +197,7 @@ test('entries beyond the commit index count, and those that a leader has replace
   ]);
 });
 
-test('a torn last write is dropped. Other damage and gaps are refused, and nothing is left', async () => {
+test('a takeover drops a torn last write, but rejects other corruption and gaps without leaving files', async () => {
   const [whole] = segment(real.crc, [put(term, next, '+whole'), put(term, next + 1, '+torn')]);
   for (const torn of [whole.subarray(0, -100), Buffer.from(whole).fill(0, 3072)]) {
     assert.deepEqual(await newKeysOf(continuedBy(torn)), ['+whole']);
@@ -245,7 +245,7 @@ test('a snapshot that etcd has received replaces its database and the log before
   assert.deepEqual(await newKeysOf(data, ...walDir), ['+after']);
 });
 
-test("the voters are etcd's, and only those with the same changes form a cluster", async () => {
+test("a takeover keeps etcd's voters, and only those with identical logs form a cluster", async () => {
   const three = [
     change(next, addVoter, 2, memberAt(2, 'f')),
     change(next + 1, addVoter, 3, memberAt(3, 'g')),
@@ -263,8 +263,8 @@ test("the voters are etcd's, and only those with the same changes form a cluster
   assert.ok(hasToken(e.cluster, 'prod'));
   await assert.rejects(taken('h', []), /etcd's voters are e=/);
   const added = (name: string) => [change(next + 2, addVoter, 4, memberAt(4, name))];
-  await assert.rejects(taken('e', added('f')), /Each needs a name of its own/);
-  await assert.rejects(taken('e', added('')), /One has never started/);
+  await assert.rejects(taken('e', added('f')), /Each voter needs a unique name/);
+  await assert.rejects(taken('e', added('')), /One voter has never started/);
   const naming = '--initial-cluster=e=http://e:1,h=http://127.0.0.1:4';
   assert.deepEqual((await taken('e', added(''), naming)).members, ['e', 'f', 'g', 'h']);
   // The others may have had more revisions.
@@ -272,7 +272,7 @@ test("the voters are etcd's, and only those with the same changes form a cluster
   assert.deepEqual([alone.members, alone.bumpRevision], [['e'], null]);
 });
 
-test('changes of members that etcd has refused do not count, nor does an old --initial-cluster', async () => {
+test('a takeover ignores membership changes that etcd rejected, and a stale --initial-cluster', async () => {
   const changes = [
     [addVoter, 2, memberAt(2, 'f')],
     [addVoter, 3, memberAt(2, 'same address')],
@@ -297,13 +297,13 @@ test('changes of members that etcd has refused do not count, nor does an old --i
   assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
 });
 
-test('keys of the v2 API are not dropped silently', async () => {
+test('a takeover warns when it drops keys of the v2 API', async () => {
   const data = continued(entry(term, next, encoded([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])));
   const { findings } = await restored(data, '--data-dir', data);
   assert.match(findings[0]?.text ?? '', /v2 API are not taken over/);
 });
 
-test("a learner's directory founds a cluster only by force, and with a raised revision", async () => {
+test("an etcd learner's directory can be taken over only with --force-new-cluster, which raises the revision", async () => {
   const data = continued(
     [1, encoded([1, 2], [2, 7])],
     change(next, addLearner, 2, memberAt(2, 'f')),
@@ -313,7 +313,7 @@ test("a learner's directory founds a cluster only by force, and with a raised re
   assert.equal((await restored(data, ...flags, '--force-new-cluster')).bumpRevision, null);
 });
 
-test('changes of users that etcd has refused do not count, and no write is dropped in doubt', async () => {
+test('a takeover ignores auth changes that etcd rejected, and fails instead of dropping an uncertain write', async () => {
   const database = join(directoryWith({ db: fixture('last.db') }), 'db');
   const { revision } = (await stateOfDatabase(database))['access'] as AccessState;
   const write = (key: string): Field => [4, putRequest.encode({ key })];

@@ -22,7 +22,7 @@ export type PeerNetwork = Network &
   Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode' | 'renewTls'>;
 
 export interface Host {
-  /** A busy member handles the requests of all its clients, and then writes and sends once, by `defer`. */
+  /** Its `defer` batches work: a busy member first handles all pending client requests, then writes and sends once. */
   readonly clock: Clock;
   readonly loop: EventLoop;
   readonly sideWork: SideWork;
@@ -32,7 +32,7 @@ export interface Host {
   readonly isPassword: typeof isPassword;
   readonly files: TextFiles;
   readonly damagedFiles: typeof damagedFilesOf;
-  /** @param neverWaits whether this thread must not even wait for a quick read or sync */
+  /** @param neverWaits if true, even fast reads and fsyncs must not block this thread */
   disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
   /** The size of a file system, in blocks. Paths on one file system have the same `device`. */
   statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number; device?: number }>;

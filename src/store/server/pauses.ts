@@ -15,7 +15,7 @@ export interface Pace {
 /** How often to check whether a slow client has read what is queued for it. */
 const slowReaderMs = 5;
 
-/** When to check again on a client that has not read for this long. Both in milliseconds. */
+/** The delay before polling a slow reader again, given how long it has been idle. Both in milliseconds. */
 export const nextCheckMs = (waitedMs: number): number => Math.min(100, slowReaderMs + waitedMs / 4);
 
 const answering: Pace = { workMs: 5, restMs: 0 };
@@ -43,11 +43,11 @@ export function pauses(
   };
 }
 
-/** Schedules the jobs that clients can start in any number. They share one step in each turn of the event loop. */
+/** Schedules client-initiated jobs, whose number is unbounded. They share one time slice per event loop iteration. */
 class SharedTurns {
   readonly #loop: EventLoop;
   readonly #waiting: (() => void)[] = [];
-  /** When the first job of this turn has ended a step. */
+  /** When the current iteration's time slice began. */
   #beganMs: number | null = null;
 
   constructor(loop: EventLoop) {
@@ -79,7 +79,7 @@ class SharedTurns {
 
 const turnsOf = new WeakMap<EventLoop, SharedTurns>();
 
-/** Like `pauses`, for jobs that clients can start in any number. Raft waits for one step, and not for one of each. */
+/** Like `pauses`, but all jobs share one time slice, so that Raft's delay does not grow with the number of jobs. */
 export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
   const turns = turnsOf.get(loop) ?? new SharedTurns(loop);
   turnsOf.set(loop, turns);

@@ -32,7 +32,10 @@ export interface RunningMember extends Pick<Running, 'problems' | 'leads' | 'sto
 export interface ServeOptions extends Pick<IncarnationsOptions, 'isAwaited'> {
   /** Wraps the peer network, so that tests can create partitions. */
   readonly wrapNetwork?: (network: Network) => Network;
-  /** Called when the member is too damaged to start, and waits for the others. It will listen at these URLs. */
+  /**
+   * Called when the member is too corrupt to start and requests a repair from its peers. It will later listen at these
+   * URLs.
+   */
   readonly onPetition?: (clientUrls: readonly string[]) => void;
 }
 

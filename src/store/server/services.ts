@@ -77,7 +77,7 @@ export interface ServicesOptions {
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   /** The cluster name that members exchange. */
   readonly clusterName: string;
-  /** The longest message of a client, in bytes. */
+  /** The maximum size of a client message, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
   /** Sends bytes to `receive` of another member. They may be lost. */
@@ -88,12 +88,12 @@ export interface ServicesOptions {
   readonly problems: Problems;
   /** Null: there is no audit log. */
   readonly auditFile: OpenFile | null;
-  /** What only the doctor needs. */
+  /** Inputs that only the doctor needs. */
   readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'isDrained'>;
   readonly evidence: Pick<HealthOptions, 'leadership' | 'files' | 'logDisk'> & {
     readonly peers: Peers;
   };
-  /** Null: members remember tokens. */
+  /** Null if tokens are not signed, in which case members keep them in memory. */
   readonly signedTokens: SignedTokens | null;
   /** Resolves when this member has stopped serving clients. */
   readonly drain: () => Promise<void>;
@@ -115,7 +115,7 @@ export interface Services {
   readonly auditLog: AuditLog | null;
   readonly backups: BackupSchedule | null;
   readonly follow: Announce;
-  /** Handles a message that another member has sent by `tell`. */
+  /** Handles a non-Raft message from another member. */
   readonly receive: (from: string, bytes: Uint8Array) => void;
   /** Stops all background work. Otherwise timers and retries would keep the process alive. */
   readonly stop: () => void;
@@ -136,7 +136,7 @@ export function createServices(given: ServicesOptions): Services {
 
 type Parts = ReturnType<typeof createParts>;
 
-/** @param lasting a clock whose timers keep running after the services have stopped */
+/** @param unscopedClock a clock whose timers keep running after the services have stopped */
 function createParts(options: ServicesOptions, lasting: Clock) {
   const { member, state, flags, guard, clock, log } = options;
   const hub = createHub(options);
@@ -214,7 +214,7 @@ function startAutoCompaction({ member, flags, host, guard, clock, problems }: Se
   });
 }
 
-/** The parts that keep room for writes, within the quota and on the disks. */
+/** Creates the components that manage the quota and disk space. */
 function createRoom(options: ServicesOptions) {
   const { member, state, disk, flags, guard, clock, log, problems } = options;
   const { quotaBytes } = flags;
@@ -240,7 +240,7 @@ function createRoom(options: ServicesOptions) {
   return { garbage, reports, quota, admission, space };
 }
 
-/** The parts that operators use. */
+/** Creates the operational components: health, preferred leader, audit log, backups and doctor. */
 function createOperations(
   options: ServicesOptions,
   { quota, space, reports }: ReturnType<typeof createRoom>,
@@ -347,7 +347,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
     }),
     ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
   };
-  // The check of a user may wait for a leader, so it comes last.
+  // Authentication may wait for a leader, so it is the innermost wrapper and runs last.
   const checked = withUsers(methods, { member, tokens, signedTokens });
   const gated = new OutageGate(member, clock).guard(checked);
   const admitted = withRequiredLeader(gated, member, isolation);

@@ -1,6 +1,6 @@
 /**
- * Things come and go at a member, each with a long time to live. The member's memory must stay flat. `CHURN` says how
- * many of each kind, and `CHURN_MEMBERS` how many members there are. Each test prints the memory of each member.
+ * Creates and removes many objects with long TTLs, and checks that memory use stays flat. `CHURN` sets the number of
+ * objects of each kind, and `CHURN_MEMBERS` the number of members. Each test prints each member's memory use.
  */
 
 import assert from 'node:assert/strict';
@@ -87,7 +87,7 @@ class Churning {
   }
 }
 
-/** Lets one thing come and go. Lease 1 exists. */
+/** Each function creates and removes one object. Lease 1 already exists. */
 const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unknown> } = {
   async leases(at, n) {
     const ID = BigInt(n + 2);
@@ -145,7 +145,7 @@ const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unk
 };
 
 for (const [name, comeAndGo] of Object.entries(kinds)) {
-  deepTest(`memory stays flat while ${name} come and go`, async (context) => {
+  deepTest(`memory stays flat while ${name} are created and removed`, async (context) => {
     const members = await Members.probed(memberCount, [
       '--unsafe-no-fsync',
       '--snapshot-count',
@@ -172,7 +172,7 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
 }
 
 // A real login takes too long, because its password is hashed.
-deepTest('memory stays flat while tokens come and go', async (context) => {
+deepTest('memory stays flat while tokens are created and removed', async (context) => {
   const clock = new VirtualClock();
   const tokens = new Tokens(clock, 1000 * TTL);
   const access = new AccessControl();
@@ -193,7 +193,8 @@ deepTest('memory stays flat while tokens come and go', async (context) => {
 });
 
 /**
- * Buffers are only printed. Each new key fills the engine's memtables and cache, up to their own limits.
+ * Asserts on the heap only. Buffer use is just printed, because new keys fill the memtables and cache up to their
+ * limits.
  *
  * @param retained for each process, its memory after each round
  */

@@ -55,7 +55,7 @@ const repeats = 90;
 setFlagsFromString('--no-turbofan');
 setFlagsFromString('--no-maglev');
 
-/** Leaves out the simulator and the test. Code of Node.js counts for its caller. */
+/** Excludes the simulator and the test. Allocations in Node.js code are attributed to the caller. */
 function productBytes(node: HeapProfiler.SamplingHeapProfileNode, isCallerProduct = false): number {
   const { url } = node.callFrame;
   const isProduct = url.startsWith('file:') ? /\/dist\/src\/(?!lab\/)/.test(url) : isCallerProduct;
@@ -87,7 +87,7 @@ async function countCalls(work: () => Promise<void>): Promise<Omit<Costs, 'kilob
 }
 
 for (const name of Object.keys(recorded) as (keyof typeof recorded)[])
-  test(`${name} costs at most a tenth more than is recorded`, async (t) => {
+  test(`${name} costs at most 10% more than its recorded baseline`, async (t) => {
     const thresholds = { segmentBytes: 500_000, reserveBytes: 50_000 };
     const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}), thresholds });
     const [leader] = cluster.byRole;

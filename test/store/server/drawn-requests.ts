@@ -1,4 +1,4 @@
-/** Random requests to the key-value service, about few keys, so that they meet. */
+/** Random requests to the key-value service. They use few keys, so that they conflict. */
 
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import type {
@@ -21,7 +21,7 @@ export function drawOperation(random: Random, plain: PlainService): Operation {
   const rarely = (end = 2): number => (draw(4) === 0 ? draw(end) : 0);
   const oneOf = (texts: readonly string[]): string => texts[draw(texts.length)] ?? '';
   const pairs = [...plain.keyspace.after([]).values()];
-  /** One that a pair has, so that comparisons can hold. */
+  /** Picks a value that an existing pair has, so that comparisons can succeed. */
   const revision = (): number => {
     const pair = pairs[draw(pairs.length)];
     return (draw(2) > 0 ? pair?.modRevision : pair?.createRevision) ?? 0;
@@ -33,7 +33,7 @@ export function drawOperation(random: Random, plain: PlainService): Operation {
   const read = (): RangeRequest => {
     const { key, rangeEnd } = range();
     const [sortOrder, sortTarget] = [draw(3), draw(5)];
-    // Without an order, etcd only sorts what the limit has left. Nobody can rely on that.
+    // Without a sort order, etcd sorts only after applying the limit, which clients cannot rely on.
     const limit = sortOrder === 0 && sortTarget > 0 ? 0 : rarely(5);
     return rangeOf(key, rangeEnd, {
       limit,

@@ -28,7 +28,7 @@ test('npm’s etcd3 works with three members', async () => {
   client.close();
 });
 
-test('npm’s etcd3 watches, leases, locks and elects', async () => {
+test('watches, leases, locks and elections work with npm’s etcd3', async () => {
   const client = new Etcd3({ hosts: ports.map((port) => `127.0.0.1:${port}`) });
   const watcher = await client.watch().prefix('w/').withPreviousKV().create();
   const events: string[] = [];

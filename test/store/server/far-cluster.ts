@@ -70,7 +70,7 @@ export class FarCluster {
     return this.world.clock.now();
   }
 
-  /** The leader first. */
+  /** The machines, with the leader first. */
   get byRole(): [leader: Machine, follower: Machine, ...others: Machine[]] {
     const leads = ({ life }: Machine): number =>
       Number(life?.offer?.member.replica.status().role === 'leader');
@@ -91,7 +91,7 @@ export class FarCluster {
     await this.until('time', () => this.nowMs >= untilMs, ms + 1);
   }
 
-  /** Begins a call with one answer. */
+  /** Starts a unary call. */
   begin(machine: Machine, path: string, request: Uint8Array): Promise<Buffer> {
     const { life } = machine;
     assert.ok(life?.offer, `${machine.name} takes calls`);

@@ -10,7 +10,7 @@ test('a malformed request of any method is refused before it reaches the log', a
   const client = await GrpcClient.connect(port);
   for (const { method } of Object.values(routes)) {
     if (method.endsWith('/Snapshot')) continue;
-    // A field that is cut off. Methods that do not read their request answer it.
+    // A truncated field. Methods that ignore their request body still succeed.
     await client.unary(method, Buffer.of(0x0a)).catch((error: unknown) => {
       assert.doesNotMatch(String(error), /server stopped/, method);
     });

@@ -35,7 +35,7 @@ import { Writers } from './writers.ts';
 const hasEtcdctl = spawnSync('etcdctl', ['version']).status === 0;
 const etcdctl = { skip: hasEtcdctl ? false : 'etcdctl is not installed' };
 
-test('etcdctl works with it', etcdctl, async () => {
+test('etcdctl works with the store', etcdctl, async () => {
   const { endpoints } = await Members.start(1);
   const ctl = async (...args: readonly string[]): Promise<string> => {
     const flags = ['--endpoints', endpoints, '--command-timeout', '1000s', ...args];
@@ -74,7 +74,7 @@ test('after a kill of any member, acknowledged writes and leases remain, and wat
   await follower.end(keys);
 });
 
-/** Watches all keys, and goes on at the next member when one is gone. */
+/** Watches all keys, and resumes on the next member when one fails. */
 class Follower {
   readonly #ports: readonly number[];
   readonly #values = new Map<string, string>();
@@ -166,7 +166,7 @@ async function renewing(
   return confirmed;
 }
 
-test('a full store takes no more, until something is deleted and compacted', async () => {
+test('a store over its quota rejects puts until keys are deleted and compacted', async () => {
   const { ports } = await Members.start(1, ['--quota-backend-bytes', '100000']);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   const call = (method: string, request: Uint8Array) =>
@@ -185,7 +185,7 @@ test('a full store takes no more, until something is deleted and compacted', asy
   client.close();
 });
 
-test('a member that can store nothing more ends, and says why', async () => {
+test('a member that can no longer write its files exits and logs the reason', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-full-'));
   const [port = 0] = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
@@ -198,7 +198,7 @@ test('a member that can store nothing more ends, and says why', async () => {
   assert.match(stderr, /EFBIG/);
 });
 
-test('a member whose address is taken does not start, and does not linger', async () => {
+test('a member whose address is in use fails to start, and exits promptly', async () => {
   const { ports } = await Members.start(1);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-taken-'));
   const url = `http://127.0.0.1:${ports[0]}`;
@@ -209,7 +209,7 @@ test('a member whose address is taken does not start, and does not linger', asyn
   assert.match(stderr, /EADDRINUSE/);
 });
 
-test('it ends in order by the signal that it was sent, and starts again with its data', async () => {
+test('a member shuts down gracefully on a signal, exits with that signal, and restarts with its data', async () => {
   const members = await Members.start(1);
   const put = async () => {
     const client = await GrpcClient.connect(members.ports[0] ?? 0);

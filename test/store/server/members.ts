@@ -36,7 +36,7 @@ export class Members {
   readonly #children: (Child | null)[];
   readonly #cluster: string[];
   readonly ports: number[];
-  /** What is started from now on. */
+  /** The executable used for subsequent starts. */
   program: string = program;
   readonly #env: Record<string, string> = {};
 
@@ -62,7 +62,7 @@ export class Members {
   /**
    * Starts members, and resolves when all of them serve clients.
    *
-   * @param programs of each, if they differ
+   * @param programs the executable of each member, if they differ
    */
   static async start(
     count: number,
@@ -83,7 +83,7 @@ export class Members {
     return new Members(await freePorts(2 * count), flags);
   }
 
-  /** Starts members that `probe` can ask. */
+  /** Starts members with probe.ts loaded. */
   static async probed(count: number, flags: readonly string[] = []): Promise<Members> {
     const members = new Members(await freePorts(2 * count), flags);
     members.#env['NODE_OPTIONS'] = `--import=${new URL('probe.js', import.meta.url)}`;
@@ -155,17 +155,17 @@ export class Members {
     this.#flags[at]?.push(...flags);
   }
 
-  /** Where a member was first said to listen to the others. */
+  /** A member's original peer address. */
   peerUrlOf(at: number): string {
     return this.#cluster[at]?.split('=')[1] ?? '';
   }
 
-  /** Whether a member has noted what the others know of it. */
+  /** Whether a member has recorded its published details. */
   hasPublished(at: number): boolean {
     return 'published' in JSON.parse(readFileSync(join(this.dataOf(at), 'members.json'), 'utf8'));
   }
 
-  /** Resolves when the log of a running member has something. */
+  /** Resolves when a running member's log matches. */
   async untilLogged(at: number, sign: RegExp): Promise<void> {
     await this.#children[at]?.until(({ stderr }) => sign.test(stderr));
   }
@@ -178,7 +178,7 @@ export class Members {
     return join(this.directory, `n${at}`);
   }
 
-  /** Starts a member that must refuse, and resolves to what it says. */
+  /** Starts a member that is expected to fail, and resolves to its output. */
   async refusal(at: number): Promise<string> {
     const child = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
     const { stderr } = await child.ended;
@@ -189,7 +189,7 @@ export class Members {
     return this.ports.map((port) => `127.0.0.1:${port}`).join();
   }
 
-  /** Resolves when its log says that the member serves clients, or what else is expected. */
+  /** Resolves when the member logs that it is ready, or logs another expected line. */
   async restart(at: number, sign: RegExp = ready, env: Record<string, string> = {}): Promise<void> {
     this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], {
       ...this.#env,
@@ -208,7 +208,7 @@ export class Members {
     return (await this.#children[at]?.ended)?.stderr ?? '';
   }
 
-  /** Ends a member, and returns how it has ended. */
+  /** Stops a member, and returns its exit status. */
   async kill(at: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<NodeJS.Signals | null> {
     const child = this.#children[at];
     this.#children[at] = null;

@@ -53,50 +53,53 @@ const phases: { readonly [name: string]: (socket: Socket) => void } = {
   },
 };
 
-deepTest('a member stays within 256 MiB, and serves a modest client meanwhile', async (t) => {
-  const flags = ['--memory-bytes=256MiB', '--quota-backend-bytes=-1'];
-  const members = await Members.start(1, flags);
-  const [port = 0] = members.ports;
-  const notePeak = (phase: string): void => {
-    const directory = `/proc/${members.pidOf(0)}`;
-    const peak = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`${directory}/status`, 'utf8'))?.[1]);
-    t.diagnostic(`${phase}: ${Math.round(peak / 1024)} MiB`);
-    assert.ok(peak < 256 * 1024, `${phase}: ${peak} KiB`);
-    writeFileSync(`${directory}/clear_refs`, '5');
-  };
-  let client = await GrpcClient.connect(port);
-  const value = 'v'.repeat(valueBytes);
-  let next = 0;
-  const fill = async (): Promise<void> => {
-    while (next < keys) {
-      const put = () => ({ requestPut: { key: `k${String(next++).padStart(6, '0')}`, value } });
-      const success = Array.from({ length: 10 }, put) as api.RequestOp[];
-      await client.unary(`${kv}/Txn`, api.txnRequest.encode({ success }));
+deepTest(
+  'a member stays within 256 MiB under huge reads, and still serves small requests',
+  async (t) => {
+    const flags = ['--memory-bytes=256MiB', '--quota-backend-bytes=-1'];
+    const members = await Members.start(1, flags);
+    const [port = 0] = members.ports;
+    const notePeak = (phase: string): void => {
+      const directory = `/proc/${members.pidOf(0)}`;
+      const peak = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`${directory}/status`, 'utf8'))?.[1]);
+      t.diagnostic(`${phase}: ${Math.round(peak / 1024)} MiB`);
+      assert.ok(peak < 256 * 1024, `${phase}: ${peak} KiB`);
+      writeFileSync(`${directory}/clear_refs`, '5');
+    };
+    let client = await GrpcClient.connect(port);
+    const value = 'v'.repeat(valueBytes);
+    let next = 0;
+    const fill = async (): Promise<void> => {
+      while (next < keys) {
+        const put = () => ({ requestPut: { key: `k${String(next++).padStart(6, '0')}`, value } });
+        const success = Array.from({ length: 10 }, put) as api.RequestOp[];
+        await client.unary(`${kv}/Txn`, api.txnRequest.encode({ success }));
+      }
+    };
+    await Promise.all(Array.from({ length: 8 }, fill));
+    notePeak('writing');
+    for (const [name, begin] of Object.entries(phases)) {
+      const sockets = Array.from({ length: clients }, () => connect(port).on('error', () => {}));
+      await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+      for (const socket of sockets) begin(socket);
+      let longestMs = 0;
+      for (const endMs = performance.now() + phaseMs; performance.now() < endMs; ) {
+        const startMs = performance.now();
+        await client.unary(`${kv}/Put`, api.putRequest.encode({ key: 'modest' }));
+        await client.unary(`${kv}/Range`, api.rangeRequest.encode({ key: 'modest' }));
+        longestMs = Math.max(longestMs, performance.now() - startMs);
+        await setTimeout(20);
+      }
+      for (const socket of sockets) socket.destroy();
+      notePeak(`${name} (a put and a get took up to ${Math.round(longestMs)} ms)`);
     }
-  };
-  await Promise.all(Array.from({ length: 8 }, fill));
-  notePeak('writing');
-  for (const [name, begin] of Object.entries(phases)) {
-    const sockets = Array.from({ length: clients }, () => connect(port).on('error', () => {}));
-    await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-    for (const socket of sockets) begin(socket);
-    let longestMs = 0;
-    for (const endMs = performance.now() + phaseMs; performance.now() < endMs; ) {
-      const startMs = performance.now();
-      await client.unary(`${kv}/Put`, api.putRequest.encode({ key: 'modest' }));
-      await client.unary(`${kv}/Range`, api.rangeRequest.encode({ key: 'modest' }));
-      longestMs = Math.max(longestMs, performance.now() - startMs);
-      await setTimeout(20);
-    }
-    for (const socket of sockets) socket.destroy();
-    notePeak(`${name} (a put and a get took up to ${Math.round(longestMs)} ms)`);
-  }
-  client.close();
-  await members.kill(0);
-  await members.restart(0);
-  client = await GrpcClient.connect(port);
-  const counting = api.rangeRequest.encode({ key: 'k', rangeEnd: 'l', countOnly: true });
-  assert.equal(api.rangeResponse.decode(await client.unary(`${kv}/Range`, counting)).count, keys);
-  client.close();
-  notePeak('restart');
-});
+    client.close();
+    await members.kill(0);
+    await members.restart(0);
+    client = await GrpcClient.connect(port);
+    const counting = api.rangeRequest.encode({ key: 'k', rangeEnd: 'l', countOnly: true });
+    assert.equal(api.rangeResponse.decode(await client.unary(`${kv}/Range`, counting)).count, keys);
+    client.close();
+    notePeak('restart');
+  },
+);

@@ -38,7 +38,7 @@ const isWhole = (kvs: readonly { readonly key: string; readonly value: string }[
   kvs.length === count &&
   kvs.every(({ key, value }, at) => key === keyOf(at) && value === contentOf(at));
 
-test('a range that does not fit is answered whole, also of an earlier revision and as JSON', async () => {
+test('a range larger than the memory budget is returned in full, including at an old revision and as JSON', async () => {
   assert.ok(isWhole((await range(all)).kvs));
   const { body } = await post(port, 'kv/range', { key: btoa('k'), range_end: btoa('l') });
   const kvs = body['kvs'] as { key: string; value: string }[];
@@ -57,7 +57,7 @@ test('a sorted range needs memory only for what it returns', async () => {
   assert.equal((await range({ ...sorted, keysOnly: true })).kvs.length, count);
 });
 
-test('a write whose result would not fit is refused, and has no effect', async () => {
+test('a write whose response would exceed the memory budget is rejected, and has no effect', async () => {
   const txn = (...success: object[]): Promise<Buffer> =>
     call('Txn', api.txnRequest.encode({ success: success as api.RequestOp[] }));
   const mark = { requestPut: { key: 'mark' } };
@@ -103,13 +103,13 @@ test('only the watch for which a revision is too large is cancelled', async () =
   client.close();
 });
 
-test('leaked connections leave a member the descriptors for its files', async () => {
+test('leaked client connections do not exhaust the file descriptors that a member needs for storage', async () => {
   const limited = join(members.directory, 'limited');
   writeFileSync(limited, `#!/bin/sh\nulimit -n 200\nexec '${program}' "$@"\n`, { mode: 0o755 });
   const few = await Members.start(1, ['--snapshot-count', '5'], [limited]);
   const [port = 0] = few.ports;
   const writer = await GrpcClient.connect(port);
-  // With an open call, it is never the one that gives way.
+  // An open call protects this connection from eviction.
   await new Promise((onMessage) => {
     const stream = writer.stream('/etcdserverpb.Watch/Watch', {}, { onMessage, onEnd() {} });
     stream.send(watchRequest.encode({ createRequest: { key: 'z' } } as never));

@@ -17,7 +17,10 @@ async function pairsOf(client: StoreClient): Promise<string[]> {
   return (await client.all()).kvs.map(({ key, value }) => `${key}=${value}`);
 }
 
-test('a mirror has all keys, and follows each change', { skip, timeout: hangMs }, async (t) => {
+test('etcdctl make-mirror copies all keys, and follows each change', {
+  skip,
+  timeout: hangMs,
+}, async (t) => {
   const [from, to] = [await Members.start(1), await Members.start(1)];
   const [source, target] = [await StoreClient.of(from), await StoreClient.of(to)];
   await writtenTo(source);

@@ -1,4 +1,4 @@
-/** What an operator asks members, again and again until they answer. */
+/** Operator requests, retried until the member responds. */
 
 import { setTimeout } from 'node:timers/promises';
 import { post } from './members.ts';

@@ -4,7 +4,7 @@ import { realLoop } from '../../../src/replica/event-loop.ts';
 import { type Steps, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import { sharedPauses } from '../../../src/store/server/pauses.ts';
 
-test('many jobs that are each short share the time of a turn', async () => {
+test('many short jobs share one time slice per event loop iteration', async () => {
   let nowMs = 0;
   const loop = { ...realLoop, now: () => nowMs };
   function* job(): Steps<void> {

@@ -1,4 +1,4 @@
-/** What etcd's API says that a store answers, from a store that keeps every state. */
+/** A reference model of etcd's KV API, which keeps a full copy of every revision. */
 
 import {
   type HeaderResponse,
@@ -25,7 +25,7 @@ import {
 } from '../mvcc/plain-keyspace.ts';
 import type { TextPut } from '../mvcc/requests.ts';
 
-/** By the numbers of the API. */
+/** Indexed by the API's enum values. */
 export const compareFields = [
   'version',
   'createRevision',
@@ -68,7 +68,7 @@ export class PlainService {
 
   /** @throws RefusedRequest, and then nothing has changed */
   answer(request: Operation): ResponseOp {
-    // A put that is no part of a transaction looks for its lease first.
+    // A put outside a transaction checks its lease first.
     if (request.requestPut !== undefined) this.#checkLease(request.requestPut);
     const changes: PlainChange[] = [];
     const { responseTxn, ...others } = this.#answer(request, changes);
@@ -93,7 +93,7 @@ export class PlainService {
     refuseIf(lease !== 0n && !this.leases.has(lease), 'leaseNotFound');
   }
 
-  /** @param changes what its transaction has changed so far. Its own are added */
+  /** @param changes the changes made so far by the enclosing transaction, to which this operation adds its own */
   #answer(operation: Operation, changes: PlainChange[]): ResponseOp {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     const [before, state] = [this.keyspace.after([]), this.keyspace.after(changes)];

@@ -62,7 +62,7 @@ export class Restorable {
     return path;
   }
 
-  /** Ends all members, and makes their directories from a backup. Null: they are empty. */
+  /** Stops all members, and restores their directories from a backup, or empties them if it is null. */
   async replace(source: string | null, flags: readonly string[] = []): Promise<void> {
     const { members } = this;
     const replace = async (at: number): Promise<void> => {

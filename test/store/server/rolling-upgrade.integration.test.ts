@@ -45,7 +45,7 @@ function ofEach(members: Members, path: string, field: string): Promise<unknown[
   return Promise.all(members.ports.map(ask));
 }
 
-test('no member diverges, and in the end all count the same size', async () => {
+test('no member diverges during a rolling upgrade, and all report the same database size afterwards', async () => {
   const earlier = await earlierVersion(releases['0.3.0']);
   const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
   const members = await Members.start(3, flags, [earlier, earlier, earlier]);
@@ -73,7 +73,7 @@ test('no member diverges, and in the end all count the same size', async () => {
   assert.deepEqual(await ofEach(members, 'maintenance/status', 'dbSize'), [size, size, size]);
 });
 
-test('beside members of 0.4.0, a TTL answer has a revision, and an address must have no zone', async () => {
+test('in a mixed cluster with 0.4.0, lease TTL responses carry a revision, and IPv6 zone addresses are rejected', async () => {
   const earlier = await earlierVersion(releases['0.4.0']);
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   await members.kill(0);

@@ -22,7 +22,7 @@ export function drawCommand(random: Random, machine: StoreMachine): Uint8Array {
   return batchOf(Array.from({ length }, () => drawWrite(random, machine)));
 }
 
-/** @param machine has some of the keys and leases that are named */
+/** @param machine supplies existing keys and leases for the write to refer to */
 export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
   const draw = (below: number): number => nextInteger(random, 0, below);
   const key = `k${draw(200)}`;

@@ -1,4 +1,4 @@
-/** Everything that members tell each other, between this version and the one before it. */
+/** All peer messages, exchanged between this version and the previous one. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -60,14 +60,14 @@ async function command([port, other]: readonly number[]): Promise<void> {
   const login = { name: 'root', password: 'secret' };
   const token = String((await call(port, 'auth/authenticate', login))['token']);
   await call(port, 'kv/put', put, token);
-  // Members tell each other tokens.
+  // Members replicate auth tokens.
   while ((await post(other, 'kv/put', put, token)).status !== 200);
   await call(port, 'auth/disable', {}, token);
 }
 
 for (const isEarlierLeader of [true, false]) {
   const leader = isEarlierLeader ? 'the earlier version' : 'this version';
-  test(`members of two versions understand each other, led by ${leader}`, async () => {
+  test(`members of two versions interoperate, led by ${leader}`, async () => {
     const earlier = await earlierVersion();
     const [leading, following] = isEarlierLeader ? [earlier, program] : [program, earlier];
     const flags = ['--snapshot-count', '50'];
@@ -96,7 +96,7 @@ for (const isEarlierLeader of [true, false]) {
     const { body } = await post(first, 'maintenance/hashkv', {});
     for (const port of members.ports) {
       const request = { revision: body['hash_revision'] };
-      // The earlier version writes it as a text.
+      // The earlier version writes it as a string.
       const { hash } = await call(port, 'maintenance/hashkv', request);
       assert.equal(String(hash), String(body['hash']));
     }

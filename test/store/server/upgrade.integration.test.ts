@@ -17,7 +17,7 @@ async function haveLevel({ ports }: Members, level: number): Promise<boolean> {
   return (await Promise.all(versions)).every((version) => version === clusterVersion(level));
 }
 
-/** The IDs of the cluster and of each member, as the members tell them. */
+/** The IDs of the cluster and of each member, as the members report them. */
 function idsOf({ ports }: Members): Promise<unknown[]> {
   const idsAt = async (port: number): Promise<unknown> => {
     const { header } = (await post(port, 'maintenance/status', {})).body;
@@ -63,7 +63,7 @@ test('members are upgraded one after the other, and lose no write', async () => 
   await members.kill(2);
   members.program = earlier;
   await members.restart(2, /too old for the cluster|of an earlier version/);
-  // So is a member that has forgotten, even if it starts first.
+  // A member that has lost its data is also rejected, even if it starts first.
   members.program = program;
   for (const at of [0, 1, 2]) await members.kill(at);
   rmSync(members.dataOf(2), { recursive: true });
@@ -72,7 +72,7 @@ test('members are upgraded one after the other, and lose no write', async () => 
   assert.match(await members.untilEnded(2), /n2 has been a member of the cluster/);
 });
 
-test('a new member of an earlier version gets no vote, and is told what it needs', async () => {
+test('a new member that runs an older version does not become a voter, and logs the required version', async () => {
   const members = await Members.start(1);
   while (!(await haveLevel(members, ownLevel)));
   members.program = await earlierVersion();

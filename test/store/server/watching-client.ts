@@ -54,7 +54,7 @@ export class WatchingClient {
     this.to = to;
   }
 
-  /** Watches at another member, from behind the last event that it has seen. */
+  /** Resumes the watch on another member, after the last event received. */
   moveTo(hub: WatchHub): void {
     if (this.watch !== null) this.hub?.delete(this.watch);
     this.hub = hub;

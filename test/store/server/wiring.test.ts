@@ -25,7 +25,7 @@ const assignmentsIn = (text: string): string[] =>
   text.match(/(?<!this|typeof \w+)\.\w+(?= =\s+(async )?(function|\([^()]*\)(: [^=;]+)? =>))/g) ??
   [];
 
-test('the search finds hooks and their assignments, and nothing else', () => {
+test('the source scan for assignable callbacks finds exactly the hook fields and their assignments', () => {
   const text = `export class Part {
   hold: () => void = () => {};
   onCommand: OnCommand | null = null;
@@ -40,8 +40,8 @@ test('the search finds hooks and their assignments, and nothing else', () => {
   assert.deepEqual(assignmentsIn(text), ['.onChanged']);
 });
 
-// A call exists before its handler, and the interfaces of calls and exchanges demand these fields.
-test('only a single call or exchange has assignable callbacks', () => {
+// A call exists before its handler, and the interfaces of calls and exchanges require these fields.
+test('only per-request objects have assignable callbacks', () => {
   assert.deepEqual(findAll(hooksIn), [
     'server/http/json-call.ts: onCancel',
     'server/http/json-call.ts: onOver',
@@ -53,7 +53,7 @@ test('only a single call or exchange has assignable callbacks', () => {
   );
 });
 
-test('only the state, restores and the simulator get the keyspace of a machine', () => {
+test("only the storage layer, restores and the simulator access the state machine's keyspace directly", () => {
   const owners = /^(mvcc|server\/(machine|state|restore|takeover))\//;
   const others = sources.filter(
     ({ file, text }) => !owners.test(file) && /\bStoreMachine\b|machine\.keyspace/.test(text),

@@ -34,7 +34,7 @@ export class Writers {
     return this.#isWriting;
   }
 
-  /** Writes keys of its own through one member, and goes on when that is there again. */
+  /** Writes its own keys through one member, and resumes when that member is back. */
   async #write(port: number, client: number): Promise<void> {
     for (let number = 0; this.#isWriting; number++) {
       const connection = await GrpcClient.connect(port).catch(() => null);

@@ -4,7 +4,7 @@
  */
 
 export interface Call {
-  /** The system call's names, which differ between processors. */
+  /** The system call's names, which differ between CPU architectures. */
   readonly names: readonly string[];
   readonly errors: readonly string[];
   /** Whether the log needs the call for writing. Only then may its failure end a running member. */

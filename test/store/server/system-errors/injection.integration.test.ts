@@ -21,7 +21,7 @@ const writer = `
 
 const fullDisk = { names: ['pwrite64'], error: 'ENOSPC', paths: [] };
 
-test('an injection gives no other error when it ends', { skip }, async (t) => {
+test('stopping strace fault injection causes no spurious errors', { skip }, async (t) => {
   const child = new Child(process.execPath, ['-e', writer]);
   t.after(() => child.process.kill('SIGKILL'));
   await child.until(({ lines }) => lines.length > 0);
@@ -35,7 +35,9 @@ test('an injection gives no other error when it ends', { skip }, async (t) => {
   assert.deepEqual(child.lines, ['writing', 'ENOSPC']);
 });
 
-test('an injection ends while its process exits', { skip }, async (t) => {
+test('strace fault injection can be stopped while its target process exits', {
+  skip,
+}, async (t) => {
   const child = new Child(process.execPath, ['-e', writer]);
   t.after(() => child.process.kill('SIGKILL'));
   await child.until(({ lines }) => lines.length > 0);

@@ -69,7 +69,9 @@ export class Injection {
     return this.#strace.stderr.split('stopped by SIGSTOP').length - 1 >= threads.length;
   }
 
-  /** `ChildProcess.kill` would set `killed`, which tells a test's own kill from a crash. */
+  /**
+   * Avoids `ChildProcess.kill`, which sets `killed`. Tests use that flag to distinguish their own kills from crashes.
+   */
   #signal(signal: NodeJS.Signals): void {
     const { pid, exitCode, signalCode } = this.#target.process;
     if (pid !== undefined && exitCode === null && signalCode === null) process.kill(pid, signal);

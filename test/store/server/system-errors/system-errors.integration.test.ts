@@ -18,7 +18,7 @@ import { Injection, skip } from './injection.ts';
 
 const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
 
-/** How long a fault goes on after its first error, in milliseconds. */
+/** How long a fault lasts after its first error, in milliseconds. */
 const lastingMs = 300;
 
 /** A member with its supervisor. */
@@ -138,7 +138,7 @@ async function tryErrors(call: Call, sites: readonly Site[], signal: AbortSignal
   }
 }
 
-/** Lack of space gets tests of its own, so that no other error excuses an exit. */
+/** Out-of-space errors get separate tests, so that an exit cannot be attributed to another error. */
 const trials = calls.flatMap((call) => {
   const { errors, writes = false, atStart = false } = call;
   return [

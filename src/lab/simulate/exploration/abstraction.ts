@@ -1,24 +1,22 @@
 /**
- * Removes from a core's memory what cannot affect any result in a small world, so that equivalent
- * states become equal.
+ * Removes the parts of a core's state that cannot affect any result in a small model, so that equivalent states become
+ * equal.
  *
- * Time. With a real clock, each reading of each timer would be another state. Here clocks have no
- * speed: a timer runs until the exploration lets it expire. A real cluster can reach every such
- * state, because no tick rate is guaranteed, so there are no false alarms. The drawback is that
- * leases, which rely on clocks, cannot be explored.
+ * Time. With a real clock, each value of each timer would be a separate state. Here, a timer runs until the exploration
+ * expires it. A real cluster can reach every such state, because no tick rate is guaranteed, so there are no false
+ * positives. The drawback is that leases, which rely on clocks, cannot be explored.
  *
- * - `leaderHeardTicks` is always long ago, so no node rejects a vote request because it has just
- *   heard from a leader. Such a node would drop the request, as if it had arrived later, so this
- *   leaves out refusals but no votes.
- * - Counters of ticks stay at 0. An action that stands for the passing of time sets its own
- *   counter to the limit, and ticks once. (node.ts)
- * - Measured round trips are dropped, because nothing depends on them under these settings.
+ * - `leaderHeardTicks` is always long ago, so no node rejects a vote request because it has just heard from a leader.
+ *   Such a node would drop the request, which is equivalent to a delayed request, so this omits rejections but no
+ *   votes.
+ * - Tick counters stay at 0. An action that models a timeout sets the relevant counter to its limit, and ticks once.
+ *   (node.ts)
+ * - Measured round-trip times are dropped, because nothing depends on them under these settings.
  *
- * Random numbers. They determine the length of waits, which have no length here, and the first
- * number of read index questions, for which the count of restarts is used.
+ * Random numbers. They determine the length of timeouts, which is irrelevant here, and the first sequence number of
+ * read index requests, which is derived from the restart count instead.
  *
- * Names. Tokens of writes count from the oldest pending write, because no others are ever
- * reported.
+ * Write tokens. They are renumbered from the oldest pending write, because completed writes are never reported again.
  */
 
 import { asWriteToken, type RaftState, type RaftView, type Settings } from '../../../raft/index.ts';
@@ -102,7 +100,7 @@ function abstractProgress(progress: LeaderView['progress'][number]): unknown {
   };
 }
 
-/** Lets the election timer of a node expire that is not leader. */
+/** Expires the election timer of a node that is not the leader. */
 export function expireElectionTimer(core: AbstractCore): void {
   core.electionElapsedTicks = core.electionTimeoutTicks - 1;
 }

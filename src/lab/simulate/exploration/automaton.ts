@@ -1,6 +1,6 @@
 /**
- * A node as a table. Memories and messages are numbers. Each step runs in the core once, and is
- * then looked up.
+ * A memoized transition table for nodes. Node states and messages are interned as numbers. Each transition runs in the
+ * core once, and is then looked up.
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
@@ -36,7 +36,7 @@ export type LocalStep =
   | {
       readonly kind: 'done';
       readonly node: number;
-      /** The numbers of messages. */
+      /** The interned numbers of the sent messages. */
       readonly sent: readonly number[];
       readonly events: readonly NodeEvent[];
     }
@@ -64,7 +64,7 @@ export class Automaton {
     this.#renamedInputs = renamings.map(() => []);
   }
 
-  /** The number of different memories, and of steps that ran in the core. */
+  /** The number of distinct node states, and of steps that ran in the core. */
   get size(): { readonly memories: number; readonly steps: number } {
     return { memories: this.#memories.size, steps: this.#steps.size };
   }
@@ -89,7 +89,7 @@ export class Automaton {
 
   messageOf(input: number): SmallMessage {
     const arrival = this.inputOf(input);
-    if (arrival.kind !== 'receive') throw new TypeError('only a message is received');
+    if (arrival.kind !== 'receive') throw new TypeError('the input is not a message');
     return arrival.message;
   }
 
@@ -137,11 +137,11 @@ export class Automaton {
       };
     } catch (error) {
       const { message, rule } = error as Error & { readonly rule?: string };
-      return { kind: 'broken', rule: rule ?? 'the core finds no rule broken', detail: message };
+      return { kind: 'broken', rule: rule ?? 'the assertions of the core hold', detail: message };
     }
   }
 
-  /** The same memory with the node names permuted. */
+  /** The same node state with the node names permuted. */
   renamed(node: number, renaming: number): number {
     return renamedNumber(this.#renamedMemories, this.#memories, this.#renamings, node, renaming);
   }

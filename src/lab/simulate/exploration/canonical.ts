@@ -1,5 +1,5 @@
 /**
- * Gives equivalent states the same text.
+ * Normalizes states, so that equivalent states serialize to the same string.
  *
  * Lists that represent sets are sorted. Node names may be permuted, because two states that
  * differ only in the names of nodes are equivalent. (Clarke and others, "Exploiting symmetry in
@@ -54,7 +54,7 @@ function permutations(ids: readonly NodeId[]): readonly (readonly NodeId[])[] {
   );
 }
 
-/** Numbers different texts in order of appearance. */
+/** Interns strings: numbers each distinct string in order of appearance. */
 export class Numbering {
   readonly #numbers = new Map<string, number>();
   readonly #texts: string[] = [];
@@ -74,7 +74,7 @@ export class Numbering {
 
   textOf(number: number): string {
     const text = this.#texts[number];
-    if (text === undefined) throw new RangeError(`nothing has number ${number}`);
+    if (text === undefined) throw new RangeError(`no string is interned as ${number}`);
     return text;
   }
 }

@@ -12,7 +12,7 @@ export interface Disk {
   readonly entries: readonly Entry<number>[];
 }
 
-/** States have no bytes of snapshots. */
+/** A placeholder for snapshot data, which explored states do not store. */
 export const noBytes = [] as unknown as Uint8Array;
 
 /** A disk during one step of its node. */
@@ -30,7 +30,7 @@ export class OpenDisk extends DrivenDisk<number> {
     return { hardState, snapshot: snapshot?.meta ?? null, entries };
   }
 
-  /** A snapshot has two parts of one byte each. */
+  /** Every snapshot has two chunks of one byte each. */
   override readSnapshot(index: LogIndex, offset: number): SnapshotPart | null {
     if (this.snapshot?.meta.index !== index) return null;
     return { data: new Uint8Array(1), isLast: offset >= 1 };

@@ -17,10 +17,7 @@ export function entryKey(entry: Entry<unknown>): EntryKey {
   }
 }
 
-/**
- * A log in the form in which entries are compared: `codes[i]` and `terms[i]` belong to index base
- * + 1 + i.
- */
+/** A log prepared for comparing entries: `keys[i]` and its JSON, `codes[i]`, describe the entry at base + 1 + i. */
 export interface LogFacts {
   readonly base: number;
   readonly codes: readonly string[];
@@ -36,9 +33,7 @@ export function lastOf(log: LogFacts): number {
   return log.base + log.codes.length;
 }
 
-/**
- * The text of the entry at an index, or null when the log does not have it, or no longer has it.
- */
+/** The JSON of the entry at an index, or null if the index is compacted or beyond the end of the log. */
 export function codeAt(log: LogFacts, index: number): string | null {
   return log.codes[index - log.base - 1] ?? null;
 }

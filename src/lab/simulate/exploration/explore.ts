@@ -18,7 +18,7 @@ export interface Figures {
   readonly depth: number;
   /** Steps that were skipped because too many messages would be in flight. */
   readonly cuts: number;
-  /** Distinct memories of a node, and steps that ran in the core; all others were looked up. */
+  /** The number of distinct node states, and of steps that ran in the core instead of being looked up. */
   readonly memories: number;
   readonly coreSteps: number;
 }
@@ -26,7 +26,7 @@ export interface Figures {
 export type Verdict =
   /** Every state within the budgets was visited, and no rule is broken. */
   | { readonly kind: 'complete' }
-  /** The limit of states was reached, and no rule was broken before. */
+  /** The search reached the state limit without finding a violation. */
   | { readonly kind: 'bounded' }
   | { readonly kind: 'violation'; readonly rule: string; readonly tale: Tale };
 
@@ -38,7 +38,7 @@ export interface Exploration {
 
 export interface Limits {
   readonly maxStates: number;
-  /** Called from time to time. */
+  /** Called periodically during the search. */
   readonly onProgress?: (figures: Figures) => void;
 }
 
@@ -117,7 +117,7 @@ class Explorer {
     return null;
   }
 
-  /** The actions that lead to a state, with node names that do not change on the way. */
+  /** The actions that lead to a state, using the same node names along the whole path. */
   #pathTo(index: number): readonly Action[] {
     const rows: Row[] = [];
     for (let at = index; at > 0; at = this.#states.parentOf(at)) {

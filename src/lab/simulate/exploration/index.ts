@@ -1,4 +1,4 @@
-/** Complete exploration of small worlds, for the command line and the tests. */
+/** Model checking: exhaustive exploration of small cluster models ("worlds"), for the CLI and the tests. */
 
 export { type Exploration, explore, type Figures, type Limits, type Verdict } from './explore.ts';
 export type { Tale } from './narrate.ts';

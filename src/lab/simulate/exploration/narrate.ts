@@ -21,7 +21,7 @@ export function narrate(space: Space, path: readonly Action[], rule: string): Ta
   let row = space.initial;
   for (const action of path) {
     const step = space.take(row, action);
-    if (step.kind !== 'to') throw new Error('a path leads through states');
+    if (step.kind !== 'to') throw new Error('the path contains a step that leads to no state');
     row = step.row;
     steps.push(`${describe(space, action)} -> ${describeNode(space.factsOf(row)[action.place])}`);
   }
@@ -47,27 +47,27 @@ function describe(space: Space, { place, input, spends }: Action): string {
 function describeInput(input: Exclude<LocalInput, { readonly kind: 'receive' }>): string {
   switch (input.kind) {
     case 'timeout':
-      return 'hears nobody for too long';
+      return 'times out';
     case 'heartbeat':
-      return 'speaks to its followers';
+      return 'sends heartbeats';
     case 'resend':
-      return 'takes what it sent for lost';
+      return 'retransmits its unacknowledged messages';
     case 'abandon':
-      return 'gives up its transfer';
+      return 'aborts its leadership transfer';
     case 'crash':
-      return 'crashes and starts again';
+      return 'crashes and restarts';
     case 'sync':
       return 'completes its oldest write';
     case 'saveSnapshot':
       return 'completes its snapshot';
     case 'propose':
-      return `is asked for proposal ${input.request}`;
+      return `receives proposal ${input.request}`;
     case 'read':
-      return `is asked for read ${input.request}`;
+      return `receives read request ${input.request}`;
     case 'transfer':
-      return `is asked to hand over to ${input.target}`;
+      return `is asked to transfer leadership to ${input.target}`;
     case 'change':
-      return `is asked for voters ${input.voters.join(' ')}, learners ${input.learners.join(' ')}`;
+      return `receives a membership change to voters ${input.voters.join(' ')}, learners ${input.learners.join(' ')}`;
   }
 }
 
@@ -79,7 +79,7 @@ function describeMessage(message: SmallMessage): string {
     if (name === 'electionTicks' || name === 'priority' || name === 'data') return '';
     return `${name} ${JSON.stringify(value)?.replaceAll('"', '')}`;
   });
-  return [`${kind} of ${from}`, `term ${term}`, ...parts.filter((it) => it !== '')].join(', ');
+  return [`${kind} from ${from}`, `term ${term}`, ...parts.filter((it) => it !== '')].join(', ');
 }
 
 function describeEntries(entries: readonly Entry<number>[]): string {

@@ -83,7 +83,7 @@ function restart(
   });
   const core = {
     ...(abstractCore(raft.view) as AbstractCore),
-    // In a real node this is random, and no two lives have the same number. (raft.ts)
+    // A real node picks this at random, so that each incarnation has a different number. (raft.ts)
     readSequence: 1000 * life,
   };
   return { core, disk, writes: [], promised, life };
@@ -92,7 +92,7 @@ function restart(
 /**
  * One step of a node.
  *
- * @throws BrokenRule when the node sends a message that its disk does not support
+ * @throws BrokenRule if the node sends a message before it has persisted the state that the message reports
  * @throws InvariantViolation when the core finds one of its own invariants broken
  */
 export function stepNode(world: World, memory: NodeMemory, input: LocalInput): Outcome {
@@ -167,7 +167,7 @@ class NodeRun {
 
   #settle(): void {
     for (let round = 0; this.#driver.drainOnce(); round++) {
-      if (round === 10_000) throw new Error(`${this.#raft.view.id} never comes to rest`);
+      if (round === 10_000) throw new Error(`${this.#raft.view.id} keeps producing effects`);
       while (this.#isInstant && this.#disk.pending.length > 0) this.#driver.sync();
     }
   }
@@ -193,7 +193,7 @@ class NodeRun {
         return;
       }
       case 'halt':
-        throw new BrokenRule('a node goes on', effect.reason);
+        throw new BrokenRule('no node halts', effect.reason);
       default:
         return;
     }
@@ -274,7 +274,7 @@ function inputOf(
   }
 }
 
-/** The text that identifies a memory. */
+/** The canonical string that identifies a node state. */
 export function textOf(memory: NodeMemory): string {
   return JSON.stringify(canonical(memory, null));
 }

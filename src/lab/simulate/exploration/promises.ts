@@ -55,7 +55,7 @@ export function checkPromise(
   }
   if (currentTerm < term) {
     throw new BrokenRule(
-      'a term is durable before a request of it is answered',
+      'the term is persisted before the node responds in that term',
       `${from} answers in term ${term}, its disk has term ${currentTerm}`,
     );
   }
@@ -67,13 +67,13 @@ function checkVote(vote: Promised, from: string, disk: Disk, promised: Promised 
   const { currentTerm, votedFor } = disk.hardState;
   if (promised?.term === term && promised.candidate !== candidate) {
     throw new BrokenRule(
-      'one vote a term',
+      'one vote per term',
       `${from} votes for ${promised.candidate} and for ${candidate} in term ${term}`,
     );
   }
   if (currentTerm < term || (currentTerm === term && votedFor !== candidate)) {
     throw new BrokenRule(
-      'a vote is durable before it is told',
+      'a vote is persisted before it is sent',
       `${from} votes for ${candidate} in term ${term}; ${onDisk(disk)}`,
     );
   }
@@ -97,7 +97,7 @@ function checkAcknowledged(
     'entries are durable before they are acknowledged',
     isLacking
       ? `${from} acknowledges ${matchIndex}, its disk ends at ${lastOnDisk(disk)}`
-      : `${from} acknowledges ${matchIndex}, its disk has another entry at ${difference}`,
+      : `${from} acknowledges ${matchIndex}, its disk has a different entry at ${difference}`,
   );
 }
 
@@ -118,16 +118,16 @@ export function checkDisk(view: RaftView, disk: Disk): void {
   const difference = differenceOf(view, disk, durableIndex);
   if (lastOnDisk(disk) < durableIndex || difference !== null) {
     throw new BrokenRule(
-      'what counts as durable is on the disk',
+      'state that the core considers durable is on disk',
       difference === null
-        ? `${view.id} counts on ${durableIndex} entries, its disk ends at ${lastOnDisk(disk)}`
-        : `${view.id} counts on ${durableIndex} entries, its disk has another at ${difference}`,
+        ? `${view.id} has durable index ${durableIndex}, but its disk ends at ${lastOnDisk(disk)}`
+        : `${view.id} has durable index ${durableIndex}, but its disk has a different entry at ${difference}`,
     );
   }
   if (durableHardState.currentTerm !== currentTerm || durableHardState.votedFor !== votedFor) {
     throw new BrokenRule(
-      'what counts as durable is on the disk',
-      `${view.id} counts on ${JSON.stringify(durableHardState)}; ${onDisk(disk)}`,
+      'state that the core considers durable is on disk',
+      `${view.id} considers ${JSON.stringify(durableHardState)} durable; ${onDisk(disk)}`,
     );
   }
 }

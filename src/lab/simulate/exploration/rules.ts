@@ -1,5 +1,5 @@
 /**
- * The rules for a whole world, and the history that they need.
+ * The cluster-wide safety invariants, and the history that is needed to check them.
  *
  * They are written independently of the core. For example, they compute quorums themselves.
  * (Paper, Figure 3; dissertation 6.4 for reads)
@@ -18,7 +18,7 @@ export interface History {
   readonly committed: readonly { readonly entry: EntryKey; readonly inTerm: number }[];
   /** The leader of each term, by term. */
   readonly leaders: readonly { readonly term: number; readonly leader: NodeId }[];
-  /** Open reads, and the number of committed entries when they were requested. */
+  /** Pending reads, each with the number of entries that were committed when it was requested. */
   readonly reads: readonly {
     readonly request: number;
     readonly node: NodeId;
@@ -40,7 +40,7 @@ export interface Change {
   /** The request id of a read that was requested in this step, or null. */
   readonly asked: number | null;
   readonly hasCrashed: boolean;
-  /** The first membership of the cluster. */
+  /** The initial membership of the cluster. */
   readonly firstMembership: Membership;
 }
 
@@ -117,7 +117,7 @@ function noteCommitted({ committed }: History, change: Change): History['committ
     if (codeAt(log, index) === codeOf(committed, index)) continue;
     throw new BrokenRule(
       'state-machine safety',
-      `${id} holds ${codeAt(log, index)} committed at ${index}, not ${codeOf(committed, index)}`,
+      `${id} considers ${codeAt(log, index)} committed at ${index}, not ${codeOf(committed, index)}`,
     );
   }
   if (commitIndex <= committed.length) return committed;
@@ -130,12 +130,12 @@ function noteCommitted({ committed }: History, change: Change): History['committ
         (code !== null && codeAt(node.disk, commitIndex) === code))
     );
   };
-  // Entries that the core appended after this commit, because of it, are not part of the decision.
+  // Ignore membership entries that the core appended as a result of this commit.
   const lastAsOf = Math.max(commitIndex, lastOf(before.log));
   if (!isAgreed(membershipAsOf(committed, change, lastAsOf), has)) {
     throw new BrokenRule(
-      'what is committed is durable at a quorum',
-      `${id} holds ${code} committed at ${commitIndex}`,
+      'committed entries are durable on a quorum',
+      `${id} considers ${code} committed at ${commitIndex}`,
     );
   }
   const news = log.keys.slice(committed.length - log.base, commitIndex - log.base);
@@ -188,7 +188,7 @@ function checkMembership(committed: History['committed'], change: Change): void 
   if (JSON.stringify(membership) === expected) return;
   throw new BrokenRule(
     'the membership in effect is the last in the log',
-    `${id} goes by ${JSON.stringify(membership)}, not by ${expected}`,
+    `${id} uses membership ${JSON.stringify(membership)}, expected ${expected}`,
   );
 }
 
@@ -228,7 +228,10 @@ function checkRefused(committed: History['committed'], refused: readonly number[
   for (const { entry } of committed) {
     const [, payload] = entry;
     if (typeof payload !== 'number' || !refused.includes(payload)) continue;
-    throw new BrokenRule('what was refused never happens', `proposal ${payload} was committed`);
+    throw new BrokenRule(
+      'a rejected proposal is never committed',
+      `proposal ${payload} was committed`,
+    );
   }
 }
 
@@ -257,8 +260,8 @@ function answerReads(
     if (event.index >= read.floor && event.index <= committed.length) continue;
     throw new BrokenRule(
       'reads are linearizable',
-      `${read.node} answers a read at ${event.index}; ${read.floor} was committed ` +
-        `when it was asked, and ${committed.length} is now`,
+      `${read.node} serves a read at index ${event.index}; the commit index was ${read.floor} ` +
+        `when the read was requested, and is now ${committed.length}`,
     );
   }
   return left;

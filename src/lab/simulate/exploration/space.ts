@@ -54,7 +54,7 @@ export class Space {
   readonly #renamings: ReturnType<typeof renamingsOf>;
   /** Permutations of node names that do not change the world, except the identity. */
   readonly symmetries: readonly number[];
-  /** `#placeUnder[renaming][place]`: the position of the node that gets the name of this place. */
+  /** `#positionUnder[renaming][position]` is the position of the node that takes this position's name. */
   readonly #placeUnder: readonly (readonly number[])[];
   readonly #historySteps = new Map<string, number>();
   readonly #firstMembership: Membership;
@@ -78,7 +78,8 @@ export class Space {
     const { world } = this;
     const nodes = world.nodes.map((start) => this.automaton.add(startNode(world, start)));
     const budgets = budgetNames.reduce((sum, name, i) => {
-      if (world.budgets[name] > budgetMask) throw new RangeError(`${name}: at most ${budgetMask}`);
+      if (world.budgets[name] > budgetMask)
+        throw new RangeError(`the budget for ${name} must be at most ${budgetMask}`);
       return sum + (world.budgets[name] << (i * budgetBits));
     }, 0);
     let row: Row = [...nodes, this.#numberOfHistory(emptyHistory), budgets];
@@ -100,7 +101,7 @@ export class Space {
     const step = this.take(row, action);
     if (step.kind === 'to') return step.row;
     if (step.kind === 'broken') throw new BrokenRule(step.rule, step.detail);
-    throw new Error(`the prelude of ${this.world.name} has no room for its messages`);
+    throw new Error(`the prelude of ${this.world.name} exceeds maxInFlight`);
   }
 
   #settle(row: Row, { among, only }: Extract<PreludeStep, { kind: 'settle' }>): Row {
@@ -230,7 +231,7 @@ export class Space {
       if (!(error instanceof BrokenRule)) throw error;
       return { kind: 'broken', rule: error.rule, detail: error.message };
     }
-    // Only now, because a step that is not entered may break a rule, too.
+    // Check the limit last, because a step that is pruned may still violate an invariant.
     if (messages.length > this.world.maxInFlight) return { kind: 'cut' };
     for (const message of messages) next.push(message);
     return { kind: 'to', row: next };
@@ -277,7 +278,7 @@ export class Space {
     return number;
   }
 
-  /** Returns one state for all states that differ only in node names. */
+  /** Symmetry reduction: maps all states that differ only in node names to the same state. */
   representative(row: Row): Row {
     let least = row;
     for (const renaming of this.symmetries) {

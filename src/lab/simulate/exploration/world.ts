@@ -1,5 +1,5 @@
 /**
- * A small world: a few nodes, their initial state, and a budget for each kind of event.
+ * A world is a small model of a cluster: a few nodes, their initial state, and a budget for each kind of event.
  *
  * Messages have no budget: any message in flight may arrive next, and a message that never
  * arrives is lost. Everything else has a budget, so that a world is finite and can be explored
@@ -82,7 +82,7 @@ export interface World {
    * durable at once.
    */
   readonly slowDisks: readonly NodeId[];
-  /** Whether pre-votes are sent as messages or always granted; docs/testing/simulation.md says why. */
+  /** Whether pre-votes are sent as messages or always granted; docs/testing/exploration.md says why. */
   readonly preVotes: 'asked' | 'granted';
   /** The nodes that may time out, crash, and get read requests. */
   readonly mayTimeOut: readonly NodeId[];
@@ -90,7 +90,7 @@ export interface World {
   readonly mayRead: readonly NodeId[];
   readonly transferTargets: readonly NodeId[];
   readonly changes: readonly VotersAndLearners[];
-  /** States with more messages in flight are not entered. */
+  /** States with more messages in flight than this are pruned. */
   readonly maxInFlight: number;
 }
 

@@ -1,4 +1,4 @@
-/** The worlds of `raftwright explore`, each for a certain kind of error. */
+/** The models that `raftwright explore` checks. Each one targets a particular class of bugs. */
 
 import { asNodeId, type MessageKind, type NodeId } from '../../../raft/index.ts';
 import { a, b, c, type PreludeStep, startOf, type World, worldOf } from './world.ts';
@@ -51,7 +51,7 @@ const ofElections: readonly World[] = [
   }),
   worldOf({
     name: 'pre-votes',
-    aim: 'Pre-votes travel as messages: late, or of an earlier round.',
+    aim: 'Pre-votes are real messages, which may arrive late or from an earlier round.',
     ids: abc,
     preVotes: 'asked',
     budgets: { timeouts: 2 },
@@ -66,7 +66,7 @@ const ofElections: readonly World[] = [
   }),
   worldOf({
     name: 'repeated-votes',
-    aim: 'Two of four voters are up, and votes are delivered twice: that makes no majority.',
+    aim: 'Two of four voters are up, and duplicated votes must not add up to a majority.',
     ids: [a, b],
     voters: [a, b, c, asNodeId('d')],
     slowDisks: [a, b],
@@ -74,7 +74,7 @@ const ofElections: readonly World[] = [
   }),
   worldOf({
     name: 'alone',
-    aim: 'A voter that is alone wins by its own vote, once that is on its slow disk.',
+    aim: 'A single voter wins with its own vote, once its slow disk has persisted the vote.',
     ids: [a],
     slowDisks: [a],
     budgets: { timeouts: 3, crashes: 2, proposals: 3 },
@@ -90,7 +90,7 @@ const ofElections: readonly World[] = [
   }),
   worldOf({
     name: 'two-slow-disks',
-    aim: 'Two nodes whose writes take time: elections, proposals and crashes between them.',
+    aim: 'Two nodes with slow disks interleave elections, proposals and crashes.',
     ids: [a, b],
     slowDisks: [a, b],
     budgets: { timeouts: 2, proposals: 1, crashes: 1, heartbeats: 1 },
@@ -115,14 +115,14 @@ const ofLogs: readonly World[] = [
   worldOf({
     ...figure8,
     name: 'figure-8',
-    aim: 'Figure 8 of the paper: an old entry that a majority has is not committed by that.',
+    aim: 'Figure 8 of the paper: replication to a majority does not commit an entry of an earlier term.',
     budgets: { timeouts: 1 },
     maxInFlight: 5,
   }),
   worldOf({
     ...figure8,
     name: 'overwritten',
-    aim: 'A write is completed after another leader has replaced what it writes.',
+    aim: 'A disk write completes after a new leader has overwritten its entries.',
     slowDisks: [b],
     budgets: { timeouts: 1 },
     maxInFlight: 5,
@@ -130,7 +130,7 @@ const ofLogs: readonly World[] = [
   worldOf({
     ...figure8,
     name: 'old-verified',
-    aim: 'What was verified against an earlier leader says nothing of a later one.',
+    aim: "A log prefix that matched an earlier leader's log need not match a later leader's.",
     prelude: [
       ...elected(a, [a, b]),
       { kind: 'settle', among: [a, b], only: ['appendRequest'] },
@@ -144,7 +144,7 @@ const ofLogs: readonly World[] = [
   }),
   worldOf({
     name: 'conflicts',
-    aim: 'A follower with entries of another term; appends are repeated and overtake each other.',
+    aim: 'A follower has conflicting entries, and appends are duplicated and reordered.',
     ids: [a, b],
     starts: [startOf(a, { term: 3, log: [1, 2] }), startOf(b, { term: 3, log: [1, 1, 1] })],
     settings: { maxAppendEntries: 1 },
@@ -154,7 +154,7 @@ const ofLogs: readonly World[] = [
   }),
   worldOf({
     name: 'stale-answers',
-    aim: 'Answers arrive late and twice, also after a crash and in a later leadership.',
+    aim: 'Responses are delayed and duplicated, even across a crash or a change of term.',
     ids: [a, b],
     prelude: settled(a, [a, b]),
     budgets: { timeouts: 1, proposals: 1, heartbeats: 2, crashes: 1, duplicates: 1 },
@@ -172,7 +172,7 @@ const ofLogs: readonly World[] = [
   }),
   worldOf({
     name: 'lagging-voter',
-    aim: 'A voter that was away gets a snapshot, while another leader may be elected.',
+    aim: 'A lagging voter receives a snapshot, while another leader may be elected.',
     ids: abc,
     starts: [
       startOf(a, { term: 1, log: [1] }),
@@ -218,7 +218,7 @@ const ofRequests: readonly World[] = [
   }),
   worldOf({
     name: 'late-questions',
-    aim: 'A question for a read index comes late, or twice, after its asker has elected another.',
+    aim: 'A read index request is delayed or duplicated until its sender has elected another leader.',
     ids: abc,
     prelude: settled(a, abc),
     budgets: { timeouts: 1, proposals: 1, reads: 2, duplicates: 1 },
@@ -228,7 +228,7 @@ const ofRequests: readonly World[] = [
   }),
   worldOf({
     name: 'old-rounds',
-    aim: 'An answer to a round of an earlier leadership does not confirm a read of a later one.',
+    aim: 'A heartbeat response from an earlier term does not confirm a read in a later term.',
     ids: abc,
     prelude: [
       ...settled(a, abc),
@@ -247,7 +247,7 @@ const ofRequests: readonly World[] = [
   }),
   worldOf({
     name: 'transfer',
-    aim: 'A leader hands over while it is asked for a proposal, and may give up.',
+    aim: 'A leader receives a proposal during a leadership transfer, and may abort the transfer.',
     ids: abc,
     prelude: settled(a, abc),
     transferTargets: abc,
@@ -259,7 +259,7 @@ const ofRequests: readonly World[] = [
 const ofMemberships: readonly World[] = [
   worldOf({
     name: 'third-voter',
-    aim: 'From two voters to three, with an election in the middle.',
+    aim: 'The cluster grows from two voters to three, with an election during the change.',
     ids: abc,
     voters: [a, b],
     prelude: settled(a, [a, b]),
@@ -280,7 +280,7 @@ const ofMemberships: readonly World[] = [
   }),
   worldOf({
     name: 'hasty-changes',
-    aim: 'Two leaders in turn are asked for changes before they know what is committed.',
+    aim: 'Two successive leaders receive membership changes before they know the commit index.',
     ids: abc,
     voters: [a, b],
     prelude: settled(a, [a, b]),
@@ -294,7 +294,7 @@ const ofMemberships: readonly World[] = [
   }),
   worldOf({
     name: 'forgotten-change',
-    aim: "A change that only its leader knows of is overwritten by another leader's.",
+    aim: "An unreplicated membership change is overwritten by the next leader's change.",
     ids: abc,
     prelude: [
       ...settled(a, abc),
@@ -312,7 +312,7 @@ const ofMemberships: readonly World[] = [
   }),
   worldOf({
     name: 'membership-snapshots',
-    aim: 'The membership travels in snapshots, to a learner that is made a voter.',
+    aim: 'A learner that is being promoted receives the membership through snapshots.',
     ids: [a, b],
     voters: [a],
     settings: { snapshotEntries: 1, trailingEntries: 0 },

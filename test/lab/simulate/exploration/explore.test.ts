@@ -13,7 +13,7 @@ function smallWorld(): World {
   return worldOf({ name: 'small', aim: '', ids, budgets: { timeouts: 1, crashes: 1 } });
 }
 
-/** Every state, whatever its names, by depth-first search. */
+/** Finds all states by depth-first search, without symmetry reduction. */
 function allStates(space: Space): ReadonlyMap<string, Row> {
   const found = new Map([[space.initial.join(), space.initial]]);
   const waiting = [space.initial];
@@ -29,9 +29,13 @@ function allStates(space: Space): ReadonlyMap<string, Row> {
   return found;
 }
 
-test('one state of each kind is kept, and none is missed, when names are interchangeable', () => {
+test('symmetry reduction keeps exactly one state of each equivalence class', () => {
   const space = new Space(smallWorld());
-  assert.equal(space.symmetries.length, 5, 'three names can be handed out in six ways');
+  assert.equal(
+    space.symmetries.length,
+    5,
+    'three names have five permutations besides the identity',
+  );
   const all = allStates(space);
   const kinds = new Set([...all.values()].map((row) => space.representative(row).join()));
   const { verdict, figures } = explore(smallWorld(), { maxStates: 1_000_000 });
@@ -40,20 +44,20 @@ test('one state of each kind is kept, and none is missed, when names are interch
   assert.ok(all.size > 4 * kinds.size, `${all.size} states of ${kinds.size} kinds`);
 });
 
-test('names are not interchangeable where the world tells them apart', () => {
+test('symmetry reduction does not swap nodes that the model treats differently', () => {
   const [a] = ids;
   assert.ok(a !== undefined);
   const world = { ...smallWorld(), mayTimeOut: [a] };
   assert.equal(new Space(world).symmetries.length, 1, 'only b and c can change names');
 });
 
-test('the exploration stops where it is told to', () => {
+test('exploration stops at maxStates', () => {
   const { verdict, figures } = explore(smallWorld(), { maxStates: 100 });
   assert.equal(verdict.kind, 'bounded');
   assert.ok(figures.states >= 100 && figures.states < 150, `${figures.states}`);
 });
 
-test('a state set tells rows apart by all of their numbers, however many there are', () => {
+test('StateSet stores 300,000 rows of varying length, and detects duplicates', () => {
   const set = new StateSet();
   const rowOf = (i: number): number[] => [i % 7, i, ...new Array<number>(i % 5).fill(3)];
   for (let i = 0; i < 300_000; i++) assert.ok(set.add(rowOf(i), i - 1));
@@ -65,9 +69,8 @@ test('a state set tells rows apart by all of their numbers, however many there a
   assert.equal(set.size, 300_000);
 });
 
-test('a world that starts in a broken state is told with the way to it', () => {
-  // Two leaders to be: their disks say that they voted for different nodes in term 1, and the log
-  // of one has an entry that a later term of the other contradicts below the same entry.
+test('exploration reports a counterexample for a model whose initial logs violate log matching', () => {
+  // The two logs have the same term at index 2, but differ at index 1.
   const [a, b] = ids;
   assert.ok(a !== undefined && b !== undefined);
   const world = worldOf({
@@ -82,11 +85,11 @@ test('a world that starts in a broken state is told with the way to it', () => {
   });
   const { verdict } = explore(world, { maxStates: 1000 });
   assert.ok(verdict.kind === 'violation');
-  // Also by a step that sends more than may be in flight.
+  // The violation is also found in a step that exceeds `maxInFlight`.
   const crowded = explore({ ...world, maxInFlight: 0 }, { maxStates: 1000 });
   assert.deepEqual(crowded.verdict, verdict);
   assert.equal(verdict.rule, 'log matching');
   assert.equal(verdict.tale.beginning.length, 2);
-  assert.match(verdict.tale.steps.at(-1) ?? '', /hears nobody for too long/);
+  assert.match(verdict.tale.steps.at(-1) ?? '', /times out/);
   assert.match(verdict.tale.end, /differ at 1/);
 });

@@ -1,4 +1,4 @@
-/** Each rule of a world reports its violation. */
+/** Each invariant of the explorer detects a state that violates it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -18,7 +18,7 @@ import { membershipOf, message, type VoteResponse } from './vocabulary.ts';
 const [a, b, c] = ['a', 'b', 'c'].map(asNodeId);
 const firstMembership = membershipOf(['a', 'b', 'c']);
 
-/** A node whose disk has what its memory has. */
+/** A node whose in-memory state is fully persisted. */
 function node(id: string, terms: readonly number[], more: Partial<NodeFacts> = {}): NodeFacts {
   const keys = terms.map((term): EntryKey => [term, 0]);
   const log = { base: 0, keys, codes: keys.map((key) => JSON.stringify(key)) };
@@ -61,13 +61,13 @@ function breaks(rule: string, history: Partial<History>, broken: Change): void {
 
 const committedEntry = { entry: [1, 0] as const, inTerm: 1 };
 
-test('a second leader of a term breaks election safety', () => {
+test('the explorer reports two leaders in one term as an election safety violation', () => {
   const leader = node('a', [1], { role: 'leader', diskVote: a ?? null });
   const history = { leaders: [{ term: 1, leader: asNodeId('b') }] };
   breaks('election safety', history, change([leader, node('b', [1])]));
 });
 
-test('a leader without the votes of a majority is none', () => {
+test('the explorer rejects a leader without the votes of a majority', () => {
   const leader = node('a', [1], { role: 'leader', diskVote: a ?? null });
   const voter = node('b', [], { term: 1, diskVote: a ?? null });
   breaks(
@@ -78,18 +78,18 @@ test('a leader without the votes of a majority is none', () => {
   assert.equal(advance(emptyHistory, change([leader, voter, node('c', [])])).leaders.length, 1);
 });
 
-test('logs with the same term at an index, and a difference before it, do not match', () => {
+test('the explorer rejects logs that have the same term at an index but differ before it', () => {
   breaks('log matching', {}, change([node('a', [1, 2, 3]), node('b', [1, 1, 3])]));
 });
 
-test('what is committed must be on the disks of a majority', () => {
+test('the explorer rejects a committed entry that is not on the disks of a majority', () => {
   const leader = node('a', [1], { commitIndex: 1 });
-  breaks('what is committed is durable at a quorum', {}, change([leader, node('b', [])]));
+  breaks('committed entries are durable on a quorum', {}, change([leader, node('b', [])]));
   const { committed } = advance(emptyHistory, change([leader, node('b', [1])]));
   assert.deepEqual(committed, [committedEntry]);
 });
 
-test('two nodes that hold different entries committed break state-machine safety', () => {
+test('the explorer rejects two different committed entries at one index', () => {
   const other = node('a', [2], { commitIndex: 1 });
   breaks('state-machine safety', { committed: [committedEntry] }, change([other]));
 });
@@ -103,12 +103,12 @@ test('a leader of a later term that lacks a committed entry breaks leader comple
   breaks('leader completeness', history, change([leader]));
 });
 
-test('a membership that the log does not show is not in effect', () => {
+test('the explorer rejects an active membership that is not the last one in the log', () => {
   const astray = node('a', [1], { membership: membershipOf(['a']) });
   breaks('the membership in effect is the last in the log', {}, change([astray]));
 });
 
-test('a read that misses what was committed when it was asked is not linearizable', () => {
+test('the explorer rejects a read index that is stale or not committed', () => {
   const reads = [{ request: 101, node: asNodeId('a'), floor: 1 }];
   const history = { committed: [committedEntry], reads };
   const answered = (index: number): Change =>
@@ -118,7 +118,7 @@ test('a read that misses what was committed when it was asked is not linearizabl
   assert.deepEqual(advance({ ...emptyHistory, ...history }, answered(1)).reads, []);
 });
 
-test('a proposal that was refused for good must not be committed', () => {
+test('the explorer reports the commit of a proposal that was definitely rejected', () => {
   const leader = node('a', [1], { commitIndex: 1 });
   const key: EntryKey = [1, 7];
   const log = { base: 0, keys: [key], codes: [JSON.stringify(key)] };
@@ -126,10 +126,10 @@ test('a proposal that was refused for good must not be committed', () => {
     { ...leader, log, disk: log },
     { ...node('b', [1]), log, disk: log },
   ];
-  breaks('what was refused never happens', { refused: [7] }, change(nodes));
+  breaks('a rejected proposal is never committed', { refused: [7] }, change(nodes));
 });
 
-test('a vote that the disk does not show must not be told, nor a second one', () => {
+test('the explorer rejects a vote that is not persisted, and a second vote in one term', () => {
   const granted = message<VoteResponse>({
     kind: 'voteResponse',
     from: 'a',
@@ -142,9 +142,9 @@ test('a vote that the disk does not show must not be told, nor a second one', ()
   const disk = (currentTerm: number, votedFor: string | null): Disk =>
     ({ hardState: { currentTerm, votedFor }, snapshot: null, entries: [] }) as unknown as Disk;
   const view = { currentTerm: 2 } as RaftView;
-  assert.throws(() => checkPromise(granted, view, disk(1, null), null), /is durable before/);
-  assert.throws(() => checkPromise(granted, view, disk(2, 'c'), null), /is durable before/);
+  assert.throws(() => checkPromise(granted, view, disk(1, null), null), /is persisted before/);
+  assert.throws(() => checkPromise(granted, view, disk(2, 'c'), null), /is persisted before/);
   const earlier = { term: 2, candidate: String(c) };
-  assert.throws(() => checkPromise(granted, view, disk(2, 'b'), earlier), /one vote a term/);
+  assert.throws(() => checkPromise(granted, view, disk(2, 'b'), earlier), /one vote per term/);
   assert.deepEqual(checkPromise(granted, view, disk(2, 'b'), null), { term: 2, candidate: b });
 });

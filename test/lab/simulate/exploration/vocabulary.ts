@@ -13,7 +13,7 @@ export function membershipOf(voters: readonly string[]): Membership {
   return membershipOfIds(voters.map(asNodeId));
 }
 
-/** A message from plain data; a brand costs nothing at run time. */
+/** Casts plain data to a message. Branded types do not exist at run time. */
 export function message<M extends Message<number>>(
   fields: { readonly [F in keyof M]: unknown },
 ): M {

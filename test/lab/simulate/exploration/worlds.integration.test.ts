@@ -1,4 +1,4 @@
-/** Every state of the small worlds keeps the rules, and there are as many as worlds.md says. */
+/** No state of any model violates an invariant, and the state counts match worlds.md. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ function documented(): ReadonlyMap<string, { readonly row: string; readonly stat
   return new Map([...found].map((it) => [it[1] ?? '', { row: it[0], states: Number(it[2]) }]));
 }
 
-test('every world is in the table, with its aim', { skip: isUpdate }, () => {
+test('worlds.md lists every exploration model with its description', { skip: isUpdate }, () => {
   const table = documented();
   assert.deepEqual(
     [...table.keys()],
@@ -42,10 +42,10 @@ const newRows: string[] = [];
 
 for (const world of worlds) {
   const expected = documented().get(world.name);
-  // A fault of the core can make a world far larger than it is.
+  // A bug in the core can make the state space far larger than expected.
   const most = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
   const register = deepUnless((expected?.states ?? 0) <= largest);
-  register(`no state of ${world.name} breaks a rule: ${world.aim}`, () => {
+  register(`exploration finds no violation in model ${world.name}: ${world.aim}`, () => {
     const { verdict, figures } = explore(world, { maxStates: most });
     const tale = verdict.kind === 'violation' ? [...verdict.tale.steps, verdict.tale.end] : [];
     assert.equal(verdict.kind, 'complete', tale.join('\n'));
@@ -59,8 +59,8 @@ function writeTable(): void {
     .replaceAll(rows, '')
     .replace(/\n{3,}/g, '\n\n');
   const ruler = '| --- | ---: | ---: | ---: | ---: | --- |\n';
-  assert.ok(text.includes(ruler), 'the table has a head');
+  assert.ok(text.includes(ruler), 'the table has a header');
   writeFileSync(page, text.replace(ruler, `${ruler}${newRows.join('\n')}\n`));
 }
 
-if (isUpdate) test('the table is regenerated', writeTable);
+if (isUpdate) test('the table in worlds.md is regenerated', writeTable);

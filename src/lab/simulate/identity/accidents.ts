@@ -1,8 +1,8 @@
 /**
- * What happens to the machines of a cluster.
+ * Injects faults into the machines of a cluster.
  *
- * In a careful run, a majority keeps its data, and only copies are used that the others can recognise as old.
- * In a reckless run, anything happens to anyone, and writes may be lost.
+ * In a normal run, a majority keeps its data, and a disk is rolled back only to a copy that the other members can
+ * recognise as stale. In a reckless run, any fault can hit any node, and writes may be lost.
  */
 
 import { holdings } from '../../../identity/positions.ts';
@@ -38,11 +38,11 @@ interface Copy {
   readonly generation: number;
 }
 
-/** What a machine has lost, and how that ends. */
+/** A data loss on one machine, and the condition under which the machine has recovered. */
 interface Loss {
-  /** The node's directory, if a person is to put that back. */
+  /** The node's original directory, if an operator will restore it. */
   readonly original: SimulatedDisk | null;
-  /** The loss is over when the machine is a voter of this generation or a later one. */
+  /** The machine has recovered when it is a voter of this generation or a later one. */
   readonly generation: number;
 }
 
@@ -53,7 +53,7 @@ export class Accidents {
   readonly #isReckless: boolean;
   readonly #copies = new Map<Machine, Copy>();
   readonly #losses = new Map<Machine, Loss>();
-  /** What ends each accident that lasts. */
+  /** One function for each active fault, which ends that fault. */
   readonly #endings = new Set<() => void>();
   readonly clones: Set<Machine> = new Set();
   #cloneCount = 0;
@@ -93,7 +93,7 @@ export class Accidents {
     }
   }
 
-  /** Ends all accidents, and starts every machine. */
+  /** Ends all faults, and starts every machine. */
   end(): void {
     for (const end of this.#endings) end();
     for (const machine of this.#site) machine.start();
@@ -126,7 +126,7 @@ export class Accidents {
     });
   }
 
-  /** Keeps copies of all directories for later. */
+  /** Copies all data directories, for later rollbacks. */
   takeCopies(): void {
     for (const machine of this.#site) {
       const core = machine.process?.core;
@@ -137,8 +137,8 @@ export class Accidents {
   }
 
   /**
-   * Half of the time, in the worst order: some members go down, and miss writes. Then the others go down, and
-   * those that have forgotten start again with those that are behind.
+   * Wipes or rolls back the machines' disks. Half of the calls use the worst-case order: some members stop and miss
+   * writes, then the others stop, and the members that lost data restart together with the lagging ones.
    */
   #forget(machines: readonly Machine[], isWiped: boolean): void {
     const copies = machines.map((machine) => (isWiped ? null : this.#copies.get(machine)));
@@ -189,7 +189,7 @@ export class Accidents {
   }
 
   #mayForget(machine: Machine, copy: Copy | null): boolean {
-    // A consent may be on its way.
+    // The approval of a repair request may be in flight.
     const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
     if (machine.hasForgotten || isAnyDamaged) return false;
     const isFounded = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
@@ -207,14 +207,14 @@ export class Accidents {
     return records.length >= majority(this.#site.length) && isOne && records.every(isOutdated);
   }
 
-  /** Even a careful run may damage any number of nodes, because the consent alone must protect a majority of copies. */
+  /** Any run may corrupt any number of nodes, because the approval protocol alone must keep a majority intact. */
   #damage(machine: Machine): void {
     const { tell } = this.#world;
     const { process } = machine;
-    // A clone could consent in place of a member that has lost its data, and then vanish.
+    // A clone could approve the repair in place of a member that has lost its data, and then vanish.
     const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
     if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
-    tell(`${machine.address} finds damage`);
+    tell(`${machine.address} detects corruption`);
     process.guard.noteFiles('a file is damaged', false);
     process.guard.petition(async (consent) => {
       const disk = machine.newDisk();
@@ -226,7 +226,7 @@ export class Accidents {
       if (machine.process !== process) return;
       const generation = generationOf(machine) + 1;
       this.#stopForAWhile(machine);
-      tell(`${machine.address} sets its files aside`);
+      tell(`${machine.address} quarantines its files`);
       this.#losses.set(machine, { original: null, generation });
       Object.assign(machine, { disk, hasForgotten: true, mayRejoin: true });
     });
@@ -246,7 +246,7 @@ export class Accidents {
     }
   }
 
-  /** A copy runs at another address. In a reckless run, the member's address may lead to it. */
+  /** Starts a clone at another address. In a reckless run, the member's address may be redirected to the clone. */
   #clone(machine: Machine): void {
     const { hosts, tell } = this.#world;
     if (machine.hasForgotten || savedCluster(machine) === null) return;
@@ -258,7 +258,7 @@ export class Accidents {
     clone.start();
     this.clones.add(clone);
     if (isReached) {
-      tell(`${machine.address} leads to ${address}`);
+      tell(`${machine.address} is redirected to ${address}`);
       hosts.redirect(machine.address, address);
     }
     this.#later(() => {
@@ -268,21 +268,21 @@ export class Accidents {
     });
   }
 
-  /** The address of a member leads to its namesake in the other cluster, or the other way round. */
+  /** Redirects a member's address to the node with the same name in the other cluster, or vice versa. */
   #confuse(machine: Machine): void {
     const { hosts, tell } = this.#world;
     const namesake = this.#strangers.find(({ node }) => node === machine.node) as Machine;
     const [from, to] = this.#chance(0.5) ? [machine, namesake] : [namesake, machine];
-    tell(`${from.address} leads to ${to.address}`);
+    tell(`${from.address} is redirected to ${to.address}`);
     hosts.redirect(from.address, to.address);
     this.#later(() => {
-      tell(`${from.address} leads to its own machine again`);
+      tell(`${from.address} is no longer redirected`);
       hosts.redirect(from.address, null);
     });
   }
 }
 
-/** The record that a machine has after any crash. */
+/** The cluster record that the machine has synced, and that therefore survives any crash. */
 export function savedCluster({ disk }: Machine): ClusterRecord | null {
   const copy = disk.copy();
   copy.crash(nothingSurvives);

@@ -21,7 +21,7 @@ export interface ProcessOptions {
   readonly random: Random;
   readonly snapshotEntries: number;
   readonly mayRejoin: boolean;
-  /** The machine is about to append a write to these. */
+  /** Called before the state machine appends `write` to the `earlier` writes. */
   readonly onApply: (write: string, earlier: readonly string[]) => void;
   readonly onStanding: (standing: Standing) => void;
   readonly onHalted: (reason: string) => void;
@@ -34,7 +34,7 @@ const text = {
 
 const format = sessionFormat({ command: text, result: text });
 
-/** Keeps all writes in their order. A query returns them, with spaces between. */
+/** Records all writes in order. A query returns them, separated by spaces. */
 class Journal implements StateMachine<string, null, string, Uint8Array> {
   #writes: string[] = [];
   readonly #onApply: ProcessOptions['onApply'];

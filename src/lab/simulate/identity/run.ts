@@ -1,7 +1,8 @@
 /**
- * One run of `raftwright simulate --identity`: a cluster is founded beside another one with the same names,
- * and takes writes while accidents happen. In every run, two histories never mix. In a careful run, also no
- * acknowledged write is lost, no intact directory is taken for lost, and in the end every machine is a voter.
+ * One run of `raftwright simulate --identity`: a cluster bootstraps next to another cluster with the same node names,
+ * and serves writes while faults are injected. In every run, two histories must never mix. Unless the run is reckless
+ * (see fault-injector.ts), no acknowledged write may be lost, no intact member may be treated as having lost data, and
+ * every machine must end up as a voter.
  */
 
 import {
@@ -21,19 +22,19 @@ export interface IdentityResult {
   readonly isReckless: boolean;
   /** The first rule that was broken, or null. */
   readonly violation: { readonly rule: string; readonly detail: string } | null;
-  /** What has happened, a line each. */
+  /** The events of the run, one per line. */
   readonly story: readonly string[];
   readonly acknowledged: number;
 }
 
-/** How long accidents happen, and how long the cluster then has to recover, in milliseconds. */
+/** How long faults are injected, and how long the cluster then has to recover, in milliseconds. */
 const faultyMs = 20_000;
 const recoveryMs = 60_000;
 
-/** The possible times between two copies of directories, in milliseconds. */
+/** The possible intervals at which data directories are copied, in milliseconds. */
 const copyMs = [3000, 7000];
 
-/** The time between two requests, and their time limit, in milliseconds. */
+/** The interval between requests, and their timeout, in milliseconds. */
 const requestMs = 100;
 const timeoutMs = 1000;
 
@@ -79,7 +80,7 @@ class Run {
         const isIntact =
           !machine.hasForgotten && !this.#isReckless && machine.process?.guard.cluster;
         if (reason !== '' && isIntact)
-          this.#break('an intact member is not taken for lost', reason.slice(2));
+          this.#break('an intact member is not treated as having lost data', reason.slice(2));
       },
       onHalted: ({ address }, reason) => {
         // The core may find out by itself that a leader lacks committed entries.
@@ -107,7 +108,7 @@ class Run {
       clock.after(nextInteger(this.#random, 0, spreadMs), () => machine.start());
     }
     await this.#disturb(kinds);
-    this.#tell('the accidents end');
+    this.#tell('the faults end');
     this.#accidents.end();
     if (this.#isReckless) await this.#pass(10_000);
     else await this.#recover(hasStrangers ? [...this.#site, ...this.#strangers] : this.#site);
@@ -124,7 +125,7 @@ class Run {
     const endMs = this.#clock.now() + faultyMs;
     const everyMs = this.#one([500, 1500, 4000]);
     const stopCopying = this.#clock.every(this.#one(copyMs), () => this.#accidents.takeCopies());
-    // Founding takes a moment, so some runs have more accidents at first.
+    // Bootstrap is brief, so some runs inject faults more often at the start.
     let early = this.#one([0, 4]);
     while (kinds.length > 0 && this.#clock.now() < endMs && this.#violation === null) {
       await this.#pass(nextInteger(this.#random, 0, early-- > 0 ? 100 : everyMs));
@@ -138,10 +139,16 @@ class Run {
     this.#helpAfterFounding();
     if (await this.#untilServing(machines, recoveryMs)) return;
     const silent = machines.filter((it) => !this.#serving.has(it)).map(({ address }) => address);
-    this.#break('a refusal ends when its cause ends', `no voter that serves: ${silent.join(', ')}`);
+    this.#break(
+      'every node recovers after the faults end',
+      `not serving as voters: ${silent.join(', ')}`,
+    );
   }
 
-  /** A founder that is wiped may leave the others a cluster without a majority, which has taken no write. */
+  /**
+   * Acts as an operator. Wiping an initial member during bootstrap may leave the others in a cluster that has no quorum
+   * and has accepted no write.
+   */
   #helpAfterFounding(): void {
     if (!this.#story.some((line) => line.endsWith('an empty disk'))) return;
     const [serving] = this.#site.filter((machine) => this.#serving.has(machine));
@@ -152,7 +159,7 @@ class Run {
     );
     for (const machine of stuck) machine.stop();
     for (const machine of stuck) {
-      this.#tell(`a person wipes ${machine.address}`);
+      this.#tell(`an operator wipes ${machine.address}`);
       Object.assign(machine, { disk: machine.newDisk(), hasForgotten: true, mayRejoin: true });
       machine.start();
     }
@@ -172,7 +179,7 @@ class Run {
     if (this.#violation === null) await this.#clock.advance(ms);
   }
 
-  /** Some machine gets a write, and another one a read. */
+  /** Sends a write and a read, each to a random machine. */
   #ask(): void {
     const all = [...this.#site, ...this.#strangers, ...this.#accidents.clones];
     const running = all.filter(({ process }) => process?.replica);

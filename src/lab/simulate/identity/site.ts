@@ -13,7 +13,7 @@ export interface World {
   readonly hosts: Hosts;
   readonly diskMs: number;
   readonly snapshotEntries: number;
-  /** Adds a line to the story of the run. */
+  /** Adds a line to the trace of the run. */
   readonly tell: (line: string) => void;
   readonly onApply: (machine: Machine, write: string, earlier: readonly string[]) => void;
   readonly onStanding: (machine: Machine, standing: Standing) => void;
@@ -23,14 +23,14 @@ export interface World {
 export class Machine {
   readonly node: string;
   readonly address: string;
-  /** Where the members of its cluster are. */
+  /** The addresses of the cluster's members, by node name. */
   addresses: ReadonlyMap<string, string>;
   readonly #world: World;
-  /** The first members of its cluster. */
+  /** The initial members of its cluster. */
   first: readonly string[];
   disk: SimulatedDisk;
   process: Process | null = null;
-  /** Whether its directory may lack what the member has promised. */
+  /** Whether its directory may lack votes or entries that the member has acknowledged. */
   hasForgotten = false;
   mayRejoin = false;
 
@@ -49,7 +49,7 @@ export class Machine {
     return new SimulatedDisk({ clock, random, faults });
   }
 
-  /** What a snapshot of its volume would have. */
+  /** Returns a crash-consistent copy of the disk, like a volume snapshot. */
   copyDisk(): SimulatedDisk {
     const copy = this.disk.copy();
     copy.crash();

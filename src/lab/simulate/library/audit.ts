@@ -4,7 +4,7 @@ import type { State } from './machine.ts';
 import type { World } from './world.ts';
 
 export class Audit {
-  /** The most commands that any machine has applied. All of them are committed. */
+  /** The highest number of commands that any machine has applied. All of them are committed. */
   committedCount = 0;
   /** The log index of each acknowledged command, and its position among all commands. */
   readonly acknowledged: { readonly id: number; readonly index: number; readonly count: number }[] =
@@ -21,7 +21,7 @@ export class Audit {
     this.#world = world;
   }
 
-  /** Whether this cluster has the command that an earlier one applied as number `count`. */
+  /** Whether this cluster contains the command that its predecessor applied at position `count`. */
   includes(id: number, count: number): boolean {
     return count <= this.#restoredCount || this.#applied.has(id);
   }

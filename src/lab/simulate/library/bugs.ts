@@ -1,4 +1,4 @@
-/** Steps in which the user's machine shows an ordinary bug. */
+/** Steps that trigger common bugs in the user's state machine. */
 
 import type { Cluster } from './cluster.ts';
 import type { Defect } from './machine.ts';
@@ -60,7 +60,7 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
   }
   await cluster.start();
   await setDefect(cluster, null);
-  // Later steps need the bug again, but no replay of this defect.
+  // Later steps re-enable the bug, so wait for snapshots that prevent a replay of the `setDefect` command.
   const index = Math.max(...servers.map(({ node }) => node?.status().commitIndex ?? 0));
   await world.until('live', 'all have a new snapshot', () =>
     servers.every(({ node }) => (node?.status().snapshotIndex ?? 0) >= index),

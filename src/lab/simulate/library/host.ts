@@ -8,7 +8,7 @@ import type { World } from './world.ts';
 /** Small enough for a run to reach the limit of the log. */
 const minSnapshotInterval = { snapshotEntries: 100, snapshotBytes: 0 };
 
-/** The time of day runs this much faster, so that a node never reaches its daily limit of healings. */
+/** The wall clock runs this much faster, so that a node never reaches its daily limit of automatic repairs. */
 const timeOfDayRate = 100_000;
 
 /** @param isAlive false when the process has crashed. Its disk operations then never complete */

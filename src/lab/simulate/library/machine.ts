@@ -31,7 +31,7 @@ export interface State {
   defect: Defect | null;
 }
 
-/** Where a machine has its state. */
+/** Holds a machine's state, which may outlive the machine. */
 export interface StateHolder {
   state: State;
 }
@@ -80,7 +80,7 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
     const defect = isFixed ? null : state.defect;
     if (defect === 'undefinedField') {
       if (format === 'json') return { state, note: undefined };
-      // Other formats accept `undefined`, so the machine itself trips over it.
+      // Other formats accept `undefined`, so the machine throws the error itself.
       throw new TypeError('.note is undefined');
     }
     const snapshot = { state, note: defect === 'largeState' ? 'x'.repeat(paddingBytes) : null };

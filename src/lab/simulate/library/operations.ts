@@ -48,7 +48,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
     server.version = version;
     server.start();
     await world.until('live', `all are ready after ${server.id}`, () => {
-      // Follow the advice of nodes that have stopped.
+      // Upgrade any node that has stopped, as its error message advises.
       for (const stopped of servers.filter(({ process }) => process === null)) {
         stopped.version = old + 1;
         stopped.start();
@@ -75,7 +75,7 @@ export async function wipe({ world, servers }: Cluster): Promise<void> {
   server.volume.remove(dataDirectory);
 }
 
-/** A bit flips in the log or a snapshot, so that the node heals itself. */
+/** Flips a bit in the log or a snapshot, so that the node must repair itself. */
 export async function corrupt(cluster: Cluster): Promise<void> {
   const server = cluster.world.rng.one(cluster.servers);
   await stop(cluster, server);

@@ -1,4 +1,4 @@
-/** What a seed draws for one simulation of the library. */
+/** The parameters of one simulation of the library, generated from a seed. */
 
 import type { Dice } from '../store/dice.ts';
 

@@ -1,4 +1,4 @@
-/** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, through drawn steps. */
+/** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, with random steps. */
 
 import { startNodeOn } from '../../../library/assemble-node.ts';
 import { Dice } from '../store/dice.ts';

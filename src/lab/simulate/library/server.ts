@@ -23,7 +23,7 @@ export type SimulatedNode = RaftNode<Command, string, Result>;
 
 export const dataDirectory: string = resolve('/data');
 
-/** What the servers of one cluster share. */
+/** The configuration that all servers of one cluster share. */
 export interface ClusterConfig {
   readonly world: World;
   readonly audit: Audit;

@@ -1,4 +1,4 @@
-/** What all parts of one simulation share: time, randomness, the network, the trace and the violations. */
+/** The shared state of one simulation: time, randomness, the network, the trace and the violations. */
 
 import type { startNodeOn } from '../../../library/assemble-node.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
@@ -11,7 +11,7 @@ export const rules = {
   ready: 'a ready node has caught up',
   running: 'a check never stops a correct node',
   warned: 'a skipped check or snapshot is reported',
-  wrong: 'a wrong node does not serve',
+  wrong: 'a node with a diverged state does not serve',
   once: 'all nodes apply each command once, in the same order',
   recovery: 'a restore keeps the data and excludes the old nodes',
   linearizable: 'the history is linearizable',

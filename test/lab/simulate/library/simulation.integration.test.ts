@@ -10,7 +10,7 @@ import { repositoryFile, run } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
 for (const [seed, step] of stepNames.entries()) {
-  test(`the library keeps all rules in the step ${step}`, async () => {
+  test(`the library simulation finds no violation in the ${step} step`, async () => {
     const snapshotEntries = step === 'largeState' ? 100_000 : 15;
     const { violations, acknowledged } = await simulateLibrary(seed, {
       steps: [step],
@@ -21,7 +21,7 @@ for (const [seed, step] of stepNames.entries()) {
   });
 }
 
-test('raftwright simulate --library finds no violation in drawn plans', async () => {
+test('raftwright simulate --library finds no violation in random plans', async () => {
   const count = isDeep ? 200 : 15;
   const args = ['simulate', '--library', '--seeds', `${count}`, '--json'];
   const { stdout, status } = await run(process.execPath, [
@@ -39,13 +39,13 @@ test('a seed of the library simulation repeats exactly', async () => {
 const broken: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
   [
     'version',
-    'ignores its version',
+    'ignores its machine version',
     { version: 2, steps: [] },
     (host, { machineVersion: _, ...options }) => startNodeOn(host, options),
   ],
   [
     'ready',
-    'is ready at once',
+    'reports ready before it has caught up',
     { steps: ['restart'] },
     async (...args) =>
       Object.defineProperty(await startNodeOn(...args), 'ready', { value: Promise.resolve() }),
@@ -62,20 +62,20 @@ const broken: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
   ],
   [
     'wrong',
-    'compares nothing',
+    'does not compare states',
     { steps: ['wrongState'] },
     (host, options) => startNodeOn(host, { ...options, compareStates: false }),
   ],
   [
     'recovery',
-    'ignores the survivor',
+    "ignores the surviving node's data after quorum loss",
     { steps: ['loseQuorum'] },
     (host, { backup: _, ...options }) => startNodeOn(host, options),
   ],
 ];
 
 for (const [rule, defect, plan, startNode] of broken) {
-  test(`the simulation notices a node that ${defect}`, async () => {
+  test(`the library simulation detects a node that ${defect}`, async () => {
     const { violations } = await simulateLibrary(1, { keepsState: false, ...plan }, startNode);
     assert.ok(
       violations.some((violation) => violation.rule === rules[rule]),

@@ -1,8 +1,8 @@
 /**
- * Finds the commands of a log that take effect, with a simple model of sessions that shares no
- * code with the real one. A command takes effect if it is the first with its number in its
- * session, the session exists, and the number is not below the session's floor. The floor is the
- * oldest number that the client still waits for, or higher once results were dropped.
+ * Finds the commands of a log that take effect after deduplication, using a simple model of client sessions that shares
+ * no code with the real one. A command takes effect if its session exists, it is the first with its sequence number in
+ * that session, and the number is not below the session's floor. The floor is the oldest sequence number that the
+ * client still waits for, or higher once results were evicted.
  */
 
 import type { SessionCommand } from '../../../machine/session-command.ts';
@@ -24,7 +24,7 @@ interface NaiveSession {
   readonly node: string;
   usedAt: number;
   floor: number;
-  /** The numbers whose results are remembered, oldest first, each with its index in the log. */
+  /** The sequence numbers whose results are cached, oldest first, each with its log index. */
   results: readonly { readonly sequence: number; readonly index: number }[];
 }
 
@@ -60,7 +60,7 @@ export function effectiveCommands<Command>(
   return effective;
 }
 
-/** Keeps the last used session of each node, and the last few of all sessions. */
+/** Evicts sessions so that `node` can open one: its own older sessions, or else the least recently used. */
 function withRoomFor(
   node: string,
   sessions: readonly NaiveSession[],

@@ -10,7 +10,7 @@ import type { Faults } from './faults.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { Controlled } from './system.ts';
 
-/** A fault as it happened. */
+/** A fault that was injected. */
 export interface FaultEvent {
   readonly fault:
     | 'partition'
@@ -91,7 +91,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     node.start(1 + faults.clockSpread * (2 * nextFraction(random) - 1));
   }
 
-  /** Whether the other nodes can continue without this one. */
+  /** Whether a disk may be corrupted now: the other nodes must be able to continue without its node. */
   #mayRot(): boolean {
     const { clock, faults, nodes } = this.#options;
     const isRestart = clock.now() > 0 && !this.#isOver;
@@ -106,7 +106,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     else clock.after(2 * faults.downMs * nextFraction(random), () => this.startNode(node));
   }
 
-  /** At random times, `everyMs` apart on average. */
+  /** Runs `action` at random times, `everyMs` apart on average. */
   #repeat(everyMs: number, action: () => void): void {
     if (everyMs === 0) return;
     const { clock, random } = this.#options;
@@ -121,7 +121,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     this.#cancels.push(() => cancel());
   }
 
-  /** Overloads and normal periods take turns, counted back from the end of the faults. */
+  /** Alternates overloads and normal periods, aligned so that the last overload ends with the fault phase. */
   #alternateOverloads(faultyMs: number): void {
     const { clock, network, faults } = this.#options;
     const { capacity = 0, overloadMs = 0 } = faults;

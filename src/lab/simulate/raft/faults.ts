@@ -1,13 +1,13 @@
 /**
- * The faults of a simulation and their strength, one number each, so that a run can be described,
- * repeated and shrunk by its numbers. 0 turns a fault off.
+ * The faults of a simulation. Each fault's intensity is one number, so that a run is easy to describe, reproduce and
+ * shrink. 0 disables a fault.
  */
 
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Disturbance } from '../../ground/network/maelstrom-network.ts';
 import type { FileFaults } from './node-log-store.ts';
 
-/** Chances are from 0 to 1. Names with `EveryMs` are the mean time between two such events. */
+/** The faults to inject. Probabilities are from 0 to 1. Fields that end in `EveryMs` are mean intervals. */
 export interface Faults extends FileFaults {
   /** The mean latency of messages between servers. */
   readonly latencyMs: number;
@@ -23,11 +23,11 @@ export interface Faults extends FileFaults {
   readonly spikes: number;
   /** See `spikes`. */
   readonly spikeMs: number;
-  /** The mean time between the start and the end of a partition; half of the time there is one. */
+  /** The mean interval at which a partition starts, changes or heals. */
   readonly partitionEveryMs: number;
   /** A random node crashes, possibly in the middle of a step. */
   readonly crashEveryMs: number;
-  /** The chance that all nodes crash with it. */
+  /** The probability that a crash affects all nodes at once. */
   readonly massCrash: number;
   /** The mean time for which a crashed node stays down. */
   readonly downMs: number;
@@ -36,10 +36,9 @@ export interface Faults extends FileFaults {
   /** See `pauseEveryMs`. */
   readonly pauseMs: number;
   /**
-   * The chance that a starting node finds its disk corrupted, and is lost for good. This happens
-   * to one node at most, in clusters of at least three, and only while the membership does not
-   * change. With file stores, one bit of a file is flipped, and the node is lost only if that
-   * matters.
+   * Bit rot: the probability that a starting node finds its disk corrupted, and is lost permanently. This happens to at
+   * most one node, in clusters of at least three, and only in runs without membership changes. With file stores, one
+   * bit of a file is flipped, and the node is lost only if that prevents it from loading its data.
    */
   readonly rot: number;
   /** At each start, a node's clock gets a rate between 1 - this and 1 + this. */
@@ -53,11 +52,11 @@ export interface Faults extends FileFaults {
   /** 1: messages are serialized to text, as between real processes. */
   readonly textWire: 0 | 1;
   /**
-   * The messages between servers that the network carries in a second; the others wait. The limit
-   * stays when the faults end. 0 or absent: no limit, and no overloads.
+   * The throughput of the network between servers, in messages per second. Excess messages are queued. The limit
+   * remains after the fault phase. 0 or absent: no limit, and no overloads.
    */
   readonly capacity?: number;
-  /** The length of each overload, and of the time between two. The last one ends with the faults. */
+  /** The duration of each overload, and of the gap between overloads. The last one ends with the fault phase. */
   readonly overloadMs?: number;
   /** The capacity during an overload. */
   readonly overloadCapacity?: number;
@@ -66,7 +65,7 @@ export interface Faults extends FileFaults {
    * queues all messages. 0 or absent: no stall.
    */
   readonly stallMs?: number;
-  /** The capacity from the end of the stall on. 0 or absent: `capacity`. */
+  /** The capacity after the stall. 0 or absent: same as `capacity`. */
   readonly capacityAfterStall?: number;
 }
 
@@ -117,11 +116,11 @@ export const noFaults: Required<Faults> = {
 export function drawFaults(random: Random, electionMs: number): Omit<Faults, keyof OwnFileFaults> {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   /**
-   * From 0 to 1, more often small. A product, because the result of a power differs between
+   * A random number from 0 to 1, biased towards 0. Uses a product, because the result of a power differs between
    * JavaScript engines.
    */
   const small = (): number => nextFraction(random) * nextFraction(random);
-  /** A number up to `most`, more often small, and 0 for half of the runs. */
+  /** A random number up to `max`, biased towards 0, and exactly 0 in half of the runs. */
   const upTo = (most: number, isOn = chance(0.5)): number =>
     isOn ? round(most * (chance(0.2) ? 1 : small())) : 0;
   /** A mean time between events, from several election timeouts down to a fraction of one. */

@@ -24,7 +24,7 @@ export const linKvSystem: System<LoggedCommand, Operation, Completion, Body> = {
   start: (context) => new LinKvProcess(context),
   commandFormat: loggedCommandFormat,
   createClients,
-  // Clients often ask for the same.
+  // Commands have no unique ID, because clients often send identical ones.
   nameOf: () => null,
   copy: (body) => parseJson(stringifyJson(body)) as unknown as Body,
   // See Transport: one copy could be refused while the other takes effect.

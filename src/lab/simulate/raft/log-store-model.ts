@@ -1,6 +1,6 @@
 /**
- * A model of what a store must contain: the parts of the writes in order, up to some point that
- * is not before the last acknowledged write.
+ * A model of the required contents of a log store after a crash: a prefix of its writes that includes every
+ * acknowledged write. The last write of the prefix may be partial.
  */
 
 import type { StoredState, StoreWrite } from '../../../persistence/log-store.ts';
@@ -15,7 +15,7 @@ interface Save {
   isAcknowledged: boolean;
 }
 
-/** The unacknowledged writes that a store has loaded, or the error in what it has loaded. */
+/** The result of checking a loaded store: the unacknowledged writes that survived, or the mismatch. */
 export type Finding<Command> =
   | {
       readonly kind: 'held';
@@ -25,7 +25,7 @@ export type Finding<Command> =
   | { readonly kind: 'wrong'; readonly problem: string };
 
 export class LogStoreModel<Command> {
-  /** The result of all acknowledged writes. Of the snapshots, the one received last. */
+  /** The state after all acknowledged writes, including the last snapshot received from a leader. */
   readonly #acknowledged: StoredContents<Command>;
   /** Writes that are not acknowledged yet. */
   readonly #pending: StoreWrite<Command>[] = [];
@@ -47,7 +47,7 @@ export class LogStoreModel<Command> {
     this.#pending.push(write);
   }
 
-  /** Acknowledges the oldest open write, and returns it. */
+  /** Acknowledges the oldest pending write, and returns it. */
   acknowledge(): StoreWrite<Command> | undefined {
     const write = this.#pending.shift();
     if (write !== undefined) this.#acknowledged.write(write);
@@ -72,7 +72,7 @@ export class LogStoreModel<Command> {
   find(loaded: StoredState<Command>): Finding<Command> {
     const state = this.#acknowledged.copy();
     const parts: StoreWrite<Command>[] = [];
-    // The problem of the shortest possible content is the most useful one to report.
+    // If no prefix matches, the mismatch with the shortest one is the most useful to report.
     const first = this.#problemWith(state, loaded);
     let problem = first;
     for (const part of this.#pending.flatMap(partsOf)) {
@@ -101,7 +101,7 @@ export class LogStoreModel<Command> {
     }
     const known = [installed, ...this.#saves.map(({ snapshot }) => snapshot)];
     if (!known.some((it) => isSameSnapshot(it, loaded.snapshot)) && loaded.snapshot !== null) {
-      return `nobody has given it the snapshot at ${loaded.snapshot.meta.index}`;
+      return `it loaded a snapshot at index ${loaded.snapshot.meta.index} that was never written`;
     }
     const saved = this.#saves.filter(({ isAcknowledged }) => isAcknowledged);
     const needed = Math.max(
@@ -128,7 +128,7 @@ function problemOfEntries<Command>(
   const firstWanted = wanted[0]?.index ?? covered + 1;
   for (const [position, entry] of loaded.entries()) {
     const index = first + position;
-    if (entry.index !== index) return `entry ${entry.index} stands where ${index} should`;
+    if (entry.index !== index) return `found entry ${entry.index}, expected entry ${index}`;
     // Compacted entries do not matter.
     if (index < firstWanted) continue;
     if (!isSameValue(entry, wanted[index - firstWanted])) {

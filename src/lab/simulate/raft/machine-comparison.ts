@@ -1,4 +1,4 @@
-/** Whether the machines of all nodes carry out the same commands, each once, with the same results. */
+/** Checks that the state machines of all nodes apply the same commands, exactly once, with the same results. */
 
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import { showValue } from './show-value.ts';
@@ -12,12 +12,12 @@ interface Applied {
 export class MachineComparison {
   readonly #onBroken: (rule: string, node: string, detail: string) => void;
   readonly #nameOf: (command: unknown) => unknown;
-  /** The names of the commands that were carried out. */
+  /** The IDs of the commands that were applied. */
   readonly #names = new Set<unknown>();
   /** The outcome of each command at the first machine that applied it. The n-th command is at n - 1. */
   readonly #applied: Applied[] = [];
 
-  /** @param nameOf tells a command from all others; null when that cannot be said */
+  /** @param nameOf returns a unique ID of a command, or null if commands have none */
   constructor(
     onBroken: (rule: string, node: string, detail: string) => void,
     nameOf: (command: unknown) => unknown,
@@ -37,17 +37,19 @@ export class MachineComparison {
       return;
     }
     if (!isSameValue(known.command, command)) {
-      const detail = `command ${ordinal} is ${showValue(command)} here, and before, at ${known.node}, ${showValue(known.command)}`;
+      const detail =
+        `command ${ordinal} is ${showValue(command)} on this node, ` +
+        `but was ${showValue(known.command)} on ${known.node}`;
       this.#onBroken('machines carry out the same commands', node, detail);
     } else if (!isSameValue(known.result, result)) {
       const detail =
-        `command ${ordinal}, ${showValue(command)}, has led to ${showValue(result)} here, ` +
-        `and before, at ${known.node}, to ${showValue(known.result)}`;
+        `command ${ordinal}, ${showValue(command)}, returned ${showValue(result)} on this node, ` +
+        `but ${showValue(known.result)} on ${known.node}`;
       this.#onBroken('the same commands have the same results', node, detail);
     }
   }
 
-  /** All machines carry out the same, so it is enough to look at the first that comes so far. */
+  /** All machines apply the same commands, so only the first to reach a command is checked for duplicates. */
   #expectNew(node: string, ordinal: number, command: unknown): void {
     const name = this.#nameOf(command);
     if (name === null) return;

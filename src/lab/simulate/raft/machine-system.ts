@@ -1,7 +1,4 @@
-/**
- * Somebody's own state machine, replicated: each node is a replica of it, and clients ask the
- * replica of their node.
- */
+/** Simulates a user-supplied state machine. Each node runs a replica, and clients send requests to their node. */
 
 import { deserialize, serialize } from 'node:v8';
 import { isUint8Array } from '../../../common/realm.ts';
@@ -30,11 +27,11 @@ import type { Clients, NodeContext, NodeProcess, System } from './system.ts';
 import { WitnessedMachine } from './witness.ts';
 
 export interface MachineSystemOptions<Command, Query, Result, Snapshot> {
-  /** A machine in its first state. */
+  /** Creates a state machine in its initial state. */
   readonly createMachine: () => StateMachine<Command, Query, Result, Snapshot>;
   /**
-   * What a client asks next. `random` gives numbers from 0 to 1; whatever else it draws from makes
-   * runs unrepeatable. What it returns is frozen, since on real nodes each has a copy of its own.
+   * Returns a client's next operation. `random` returns numbers from 0 to 1; any other source of randomness makes runs
+   * irreproducible. The result is frozen, because simulated nodes share it, whereas real nodes each have a copy.
    */
   readonly nextOperation: (random: () => number, client: number) => Operation<Command, Query>;
   readonly snapshotFormat?: SnapshotFormat<Snapshot>;
@@ -205,12 +202,12 @@ function deepFreeze<T>(value: T): T {
   return Object.freeze(value);
 }
 
-/** The meaning of the first byte. */
+/** Tags in the first byte of an encoded value. */
 const asJson = 0;
 const asClone = 1;
 const asBytes = 2;
 
-/** Results of any machine as bytes: JSON where it can carry them, and otherwise as V8 clones them. */
+/** Encodes a result as JSON if that is lossless, and otherwise with V8's serializer. */
 function defaultResultFormat<Result>(): SnapshotFormat<Result> {
   return {
     encode(result) {
@@ -227,7 +224,7 @@ function defaultResultFormat<Result>(): SnapshotFormat<Result> {
   };
 }
 
-/** Snapshots that are bytes stay what they are; others have to be what JSON can carry. */
+/** Stores byte snapshots unchanged. Any other snapshot must be representable as JSON. */
 function defaultSnapshotFormat<Snapshot>(): SnapshotFormat<Snapshot> {
   return {
     encode(snapshot) {
@@ -235,7 +232,7 @@ function defaultSnapshotFormat<Snapshot>(): SnapshotFormat<Snapshot> {
       const text = JSON.stringify(snapshot);
       if (text === undefined || !isSameValue(JSON.parse(text), snapshot)) {
         throw new TypeError(
-          'a snapshot is neither bytes nor what JSON can carry: give a snapshotFormat',
+          'snapshotFormat is required for a snapshot that is neither bytes nor a JSON value',
         );
       }
       return Uint8Array.of(asJson, ...new TextEncoder().encode(text));

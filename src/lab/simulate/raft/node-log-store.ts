@@ -8,8 +8,7 @@ export interface FileFaults extends SimulatedDiskFaults {
   /** 1: nodes use file stores. */
   readonly files: 0 | 1;
   /**
-   * The chance that a crash kills only the process, so that unsynced data in the system's memory
-   * survives.
+   * The probability that a crash kills only the process, so that unsynced data in the page cache survives.
    */
   readonly kills: number;
   /** The size of log segments; 0 means 64 KiB. */
@@ -22,13 +21,13 @@ export interface FileFaults extends SimulatedDiskFaults {
 }
 
 export interface NodeLogStore<Command> extends Omit<LogStore<Command>, 'load'> {
-  /** Sets its faults from now on. */
+  /** Replaces the fault settings. */
   setFaults(faults: FileFaults): void;
   /**
-   * Starts a life of the node.
+   * Loads the stored state for a new incarnation of the node.
    *
-   * @param acts asked before each action on a disk with files, and between a write and its sync:
-   *   whether the node is still alive. It may crash at exactly that point.
+   * @param mayAct returns whether the node is still alive. A file store calls it before each disk operation, and
+   * between a write and its sync, so that the node can crash at exactly that point.
    */
   load(acts: () => boolean): Promise<StoredState<Command>>;
   /** Corrupts the disk. */
@@ -36,6 +35,6 @@ export interface NodeLogStore<Command> extends Omit<LogStore<Command>, 'load'> {
   readonly isRotten: boolean;
   /** The node has detected that its disk is corrupted, and will not start again. */
   readonly isLost: boolean;
-  /** The node crashes and loses what was not durable. */
+  /** Simulates a crash, which loses data that was not durable. */
   crash(): void;
 }

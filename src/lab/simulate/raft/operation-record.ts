@@ -1,15 +1,15 @@
 /**
- * Checks the results that clients of any state machine got, by the order of the log.
+ * Checks the client history of an arbitrary state machine against the order of the log.
  *
- * Linearizability demands *some* order of all operations that explains every result and respects
+ * Linearizability requires *some* order of all operations that explains every result and respects
  * real time (Herlihy & Wing 1990). Searching for one is expensive. But a replicated log claims to
  * be such an order, so it is enough to check this claim:
  *
- * - Each command takes effect at one place, even if the log has it several times.
- * - Each result is that of the state machine at this place.
+ * - Each command takes effect at exactly one index, even if the log contains it several times.
+ * - Each result equals the state machine's result at that index.
  * - An operation that ended before another one was invoked comes before it.
  *
- * Queries are placed between commands, each at the first place that explains its result.
+ * Each query is linearized at the earliest index whose state explains its result.
  */
 
 import type { StateMachine } from '../../../machine/machine.ts';
@@ -41,7 +41,7 @@ interface Recorded<C, Q, R> {
 type Query<C, Q, R> = Recorded<C, Q, R> & {
   readonly query: Q;
   readonly result: R;
-  /** The places between commands where the result is right; ascending. */
+  /** The log indexes at which the state machine returns this result, in ascending order. */
   readonly places: number[];
 };
 
@@ -121,7 +121,9 @@ export class OperationRecord<C, Q, R>
       if (ending.outcome?.kind !== 'done') continue;
       // A client that retried may have got the index of the repeated entry.
       if (place === undefined || ending.outcome.index < place) {
-        const detail = `operation ${number} was said to be at ${ending.outcome.index}, and is at ${place}`;
+        const detail =
+          `operation ${number} was acknowledged at index ${ending.outcome.index}, ` +
+          `but takes effect at ${place}`;
         throw new Contradiction('what was answered is committed', detail);
       }
     }
@@ -177,7 +179,7 @@ export class OperationRecord<C, Q, R>
   }
 
   /**
-   * The places that real time allows for each query: after all operations that ended before its
+   * The log indexes that real time allows for each query: after all operations that ended before its
    * invocation, and before all that were invoked after its end.
    */
   #bounds(
@@ -236,7 +238,9 @@ export class OperationRecord<C, Q, R>
       if (query !== undefined) {
         const place = query.places.find((candidate) => candidate >= floor);
         if (place === undefined) {
-          const detail = `query ${showValue(query.query)} of operation ${query.number} was answered ${showValue(query.result)}; no state from ${floor} on explains it`;
+          const detail =
+            `query ${showValue(query.query)} of operation ${query.number} returned ${showValue(query.result)}, ` +
+            `which matches no state at index ${floor} or later`;
           throw new Contradiction('what clients saw is linearizable', detail);
         }
         chosen.set(recorded.number, place);
@@ -244,7 +248,9 @@ export class OperationRecord<C, Q, R>
       }
       const place = places.get(recorded.number);
       if (place === undefined || place > floor) continue;
-      const detail = `operation ${recorded.number} stands at ${place}, and was asked for when ${floor} was known`;
+      const detail =
+        `operation ${recorded.number} takes effect at index ${place}, ` +
+        `but was invoked after an operation at index ${floor} had completed`;
       throw new Contradiction('what clients saw is linearizable', detail);
     }
   }

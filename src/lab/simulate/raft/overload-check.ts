@@ -1,6 +1,6 @@
 /**
- * Checks a cluster on a network of limited capacity. There, delay must not cause messages, because
- * messages cause delay: such a cluster stays overloaded when the cause of the overload is gone.
+ * Checks for congestion collapse on a network of limited capacity. If delays trigger extra messages, those add further
+ * delay, and the cluster stays overloaded after the original cause has gone.
  */
 
 import type { RaftView } from '../../../raft/index.ts';
@@ -23,30 +23,30 @@ interface Recovering {
 
 const lookEveryMs = 100;
 
-/** The largest backlog at any time, as the time that the normal capacity needs for it. */
+/** The maximum backlog, expressed as the time needed to drain it at normal capacity. */
 const maxBacklogMs = 5000;
 
-/** A cluster is calm when it has sent no more than heartbeats and their answers for this long. */
+/** A cluster is calm (idle) when it has sent only heartbeats and their responses for this long. */
 const calmMs = 2000;
 
-/** Time for the answers to a backlog, and for a failed and a successful election by the slowest clock. */
+/** Allows time for the responses to a backlog, and for one failed and one successful election on the slowest clock. */
 export function recoveryLimitMs({ settings, tickMs, faults }: Plan): number {
   return 3000 + (2 * settings.electionTimeoutTicks.max * tickMs) / (1 - faults.clockSpread);
 }
 
 export class OverloadCheck {
-  /** The run must end, also if liveness is not checked: a storm would take all memory. */
+  /** Ends the run even if liveness is not checked, because a message storm would exhaust memory. */
   hasFailed = false;
   isCalm = false;
   readonly #plan: Plan;
   readonly #parts: Parts;
   readonly #onBroken: OnBroken;
-  /** The time to recover, and then the time to become calm. */
+  /** The time limit for recovering, and then again for becoming calm. */
   readonly #limitMs: number;
   #recovery: Recovering | null = null;
   #recoveringMs = 0;
   #hasRecovered = false;
-  /** The count of messages at each look since the cluster came to rest. */
+  /** The total message count at each poll since the cluster converged. */
   readonly #sent: number[] = [];
 
   constructor(plan: Plan, parts: Parts, onBroken: OnBroken) {
@@ -58,7 +58,7 @@ export class OverloadCheck {
     if (capacity) parts.clock.every(lookEveryMs, () => this.#look(capacity));
   }
 
-  /** The faults have ended. */
+  /** Starts the recovery deadline. Called when the faults end. */
   expect(recovery: Recovering): void {
     this.#recovery = recovery;
     // No cluster can recover before the network has carried the backlog.
@@ -73,7 +73,7 @@ export class OverloadCheck {
     const { congestion } = this.#parts.network;
     const backlogMs = this.#backlogMs;
     if (backlogMs > maxBacklogMs) {
-      const detail = `${congestion} messages wait, and the network carries ${capacity} a second`;
+      const detail = `${congestion} messages are queued, and the network delivers ${capacity} per second`;
       return this.#fail('delay causes no storm of messages', detail);
     }
     if (this.#recovery === null || this.isCalm) return;
@@ -87,7 +87,7 @@ export class OverloadCheck {
     if (this.#hasRecovered || this.#isSendingSnapshot()) return;
     this.#recoveringMs += lookEveryMs;
     if (this.#recoveringMs <= this.#limitMs) return;
-    const waiting = `${this.#parts.network.congestion} messages wait`;
+    const waiting = `${this.#parts.network.congestion} messages are queued`;
     const serving = `${recovery.isServing ? 'every' : 'not every'} node has served a client`;
     const detail = `${waiting}, and ${serving}\n${recovery.describeNodes()}`;
     this.#fail('a cluster recovers from an overload within seconds', detail);

@@ -1,4 +1,4 @@
-/** Changes of a plan as text: `nodes=3`, `settings.heartbeatTicks=2`, `faults.loss=0.1`. */
+/** Parses and formats plan overrides: `nodes=3`, `settings.heartbeatTicks=2`, `faults.loss=0.1`. */
 
 import { defaultSettings, type Settings } from '../../../raft/index.ts';
 import { scenarioSettings } from '../scenario/world.ts';
@@ -74,7 +74,7 @@ const faultRanges: { readonly [name in keyof Faults]-?: Range } = {
   looseSectors: chance,
   diskRoomBytes: whole(0),
   capacity: whole(0, 1_000_000),
-  // After a much longer one, heartbeats alone would be too large a backlog.
+  // In a much longer overload, heartbeats alone would exceed the backlog limit.
   overloadMs: whole(0, 10_000),
   overloadCapacity: whole(0, 1_000_000),
   stallMs: whole(0, 60_000),
@@ -88,12 +88,12 @@ const mayBeZero: readonly string[] = ['priority', 'trailingEntries'];
 const bases: { readonly [text: string]: PlanChanges } = {
   'faults=none': { faults: noFaults },
   'settings=default': { settings: defaultSettings },
-  // The settings of scenarios, so that a failure can be retold as a short scenario.
+  // The settings of scenarios, so that a failure can be replayed as a short scenario.
   'settings=short': { settings: scenarioSettings },
 };
 
 /**
- * `NAME=VALUE`, where NAME is a number of the plan, `settings.NAME` or `faults.NAME`; or
+ * `NAME=VALUE`, where NAME is a numeric field of the plan, `settings.NAME` or `faults.NAME`; or
  * `faults=none`, `settings=default`, `settings=short`.
  *
  * @throws BadChange
@@ -102,7 +102,10 @@ export function parseChange(text: string): PlanChanges {
   const base = bases[text];
   if (base !== undefined) return base;
   const [, group, name = '', value = ''] = /^(?:(settings|faults)\.)?(\w+)=(.*)$/.exec(text) ?? [];
-  if (name === '') throw new BadChange(`"${text}" is not a change like nodes=3 or faults.loss=0.1`);
+  if (name === '')
+    throw new BadChange(
+      `invalid override "${text}": expected NAME=VALUE, such as nodes=3 or faults.loss=0.1`,
+    );
   if (group === 'settings') return { settings: parseSetting(name, value) };
   const ranges: { readonly [name: string]: Range } = group === 'faults' ? faultRanges : planRanges;
   const range = Object.hasOwn(ranges, name) ? ranges[name] : undefined;
@@ -111,12 +114,12 @@ export function parseChange(text: string): PlanChanges {
   return group === 'faults' ? { faults: change } : change;
 }
 
-/** Several changes, one after the other. @throws BadChange */
+/** Parses several changes and merges them in order. @throws BadChange */
 export function parseChanges(texts: readonly string[]): PlanChanges {
   return texts.map(parseChange).reduce(mergeChanges, {});
 }
 
-/** Both changes together; the later one wins. */
+/** Merges two sets of changes. The later one takes precedence. */
 export function mergeChanges(first: PlanChanges, later: PlanChanges): PlanChanges {
   return {
     ...first,
@@ -132,17 +135,18 @@ function parseSetting(name: string, value: string): Partial<Settings> {
   }
   const text = `settings.${name}=${value}`;
   if (name === 'leaseReads') {
-    if (value !== 'true' && value !== 'false') throw new BadChange(`${text}: true or false`);
+    if (value !== 'true' && value !== 'false')
+      throw new BadChange(`${text}: must be true or false`);
     return { leaseReads: value === 'true' };
   }
   if (name !== 'electionTimeoutTicks') {
     return { [name]: parseNumber(text, value, whole(mayBeZero.includes(name) ? 0 : 1)) };
   }
   const [, min = '', max = ''] = /^(\d+)\.\.(\d+)$/.exec(value) ?? [];
-  if (min === '') throw new BadChange(`${text}: say MIN..MAX, like 10..20`);
+  if (min === '') throw new BadChange(`${text}: must be MIN..MAX, such as 10..20`);
   const ticks = { min: Number(min), max: Number(max) };
   if (ticks.min < 2 || ticks.max < 2 * ticks.min) {
-    throw new BadChange(`${text}: MIN must be at least 2, MAX at least twice as much`);
+    throw new BadChange(`${text}: MIN must be at least 2, and MAX at least twice MIN`);
   }
   return { electionTimeoutTicks: ticks };
 }
@@ -150,7 +154,9 @@ function parseSetting(name: string, value: string): Partial<Settings> {
 function unknown(group: string | undefined, name: string, known: readonly string[]): BadChange {
   const prefix = group === undefined ? '' : `${group}.`;
   const rest = group === undefined ? ' settings.NAME faults.NAME' : '';
-  return new BadChange(`no "${prefix}${name}"; known: ${prefix}${known.join(` ${prefix}`)}${rest}`);
+  return new BadChange(
+    `unknown parameter "${prefix}${name}"; known: ${prefix}${known.join(` ${prefix}`)}${rest}`,
+  );
 }
 
 function parseNumber(text: string, value: string, { atLeast, atMost, isWhole }: Range): number {
@@ -162,8 +168,8 @@ function parseNumber(text: string, value: string, { atLeast, atMost, isWhole }: 
 }
 
 /**
- * Refuses numbers with which a run would never end, or would be valid because nothing happens in it.
- * There are no upper limits here, except for chances.
+ * Rejects values with which a run would never end, or would pass trivially because nothing happens. Only probabilities
+ * have an upper limit here.
  *
  * @throws TypeError
  */

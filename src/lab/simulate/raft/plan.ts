@@ -17,11 +17,11 @@ import type { Latency } from '../../ground/network/latency.ts';
 import { drawFaults, drawFileFaults, drawOverloads, type Faults } from './faults.ts';
 
 /**
- * A simulated run as numbers: the same plan gives the same run. Names with `Ms` are milliseconds
+ * The parameters of a simulated run. The same plan always gives the same run. Fields that end in `Ms` are milliseconds
  * of virtual time.
  */
 export interface Plan extends SessionLimits {
-  /** Determines everything that the other fields leave open. */
+  /** Seeds every random choice that the other fields do not determine. */
   readonly seed: number;
   /** The number of servers. */
   readonly nodes: number;
@@ -29,19 +29,19 @@ export interface Plan extends SessionLimits {
   readonly clientsPerNode: number;
   /** Operations per second, all clients together. */
   readonly rate: number;
-  /** The duration of the faults. After it, the cluster must come to rest. */
+  /** The duration of the fault phase. Afterwards, the cluster must recover. */
   readonly faultyMs: number;
   /** The length of a tick by a node's clock. */
   readonly tickMs: number;
-  /** A node answers each request within this time. Clients give up some time before or after it. */
+  /** A node responds to each request within this time. */
   readonly requestTimeoutMs: number;
-  /** See `requestTimeoutMs`. */
+  /** How long a client waits for a response. May be shorter or longer than `requestTimeoutMs`. */
   readonly clientTimeoutMs: number;
   /** The number of nodes with a priority. The first node has the highest. */
   readonly preferredNodes: number;
   /**
-   * 0 when nodes of lin-kv do not send messages around broken links, so that their cores meet every
-   * partition as it is. Half of the seeds draw 0. Other simulated nodes never relay.
+   * 0 disables relaying around broken links in lin-kv nodes, so that their cores are exposed to every partition. Half
+   * of the seeds choose 0. Other simulated nodes never relay.
    */
   readonly relaying?: number;
   /** The settings of the cores. Each core has its own priority: `settingsOf`. */
@@ -69,37 +69,38 @@ export function latencyOf({ faults }: Plan): Latency {
 /** Roughly how many deferred steps a request needs when there are no faults. */
 const stepsOfRequest = 20;
 
-/** How many more for each entry before it, if a follower gets one at a time. */
+/** The additional steps for each earlier entry, if a follower receives one entry at a time. */
 const stepsOfEntry = 7;
 
 /**
- * The least timeout on a limited network or in a large cluster. Clients that ask again sooner would
- * overload it by themselves.
+ * The minimum request timeout on a limited network or in a large cluster. With a shorter one, client retries alone
+ * would overload the network.
  */
 const patientMs = 500;
 
-/** The most nodes that a seed draws, and that a command line can ask for. */
+/** The maximum cluster size, both for generated plans and on the command line. */
 export const maxNodes = 25;
 
-/** The share of seeds with a limited capacity, and the part of it that has a large cluster. */
+/** The fraction of all seeds with a limited network capacity, and the fraction that also has a large cluster. */
 const limitedShare = 0.15;
 const largeShare = 0.025;
 
-/** Parts of a plan that are fixed instead of drawn. */
+/** Overrides for the parts of a plan that would otherwise be generated from the seed. */
 export interface PlanChanges extends Partial<Omit<Plan, 'seed' | 'settings' | 'faults'>> {
   readonly settings?: Partial<Settings>;
   readonly faults?: Partial<Faults>;
 }
 
 /**
- * Draws a plan from a seed. The draws do not depend on the changes, so that a run can be varied
- * one number at a time. Only a large cluster, drawn or given, changes other numbers: it gets longer
- * times, fewer requests and a limited capacity. And the capacity after a stall suits the heartbeats.
+ * Generates a plan from a seed. The random values do not depend on `changes`, so that a run can be varied one parameter
+ * at a time. There are two exceptions. A large cluster, whether generated or requested, gets longer timeouts, a lower
+ * request rate and a limited network capacity. The capacity after a stall scales with the heartbeat rate.
  *
- * @throws TypeError when the seed is no number, or a change is unknown
+ * @throws TypeError if the seed is not a number, or `changes` has an unknown field
  */
 export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
-  if (typeof seed !== 'number') throw new TypeError('drawPlan(seed, changes) needs a number first');
+  if (typeof seed !== 'number')
+    throw new TypeError('drawPlan(seed, changes): seed must be a number');
   if (Object.keys(changes).length > 0) checkChanges(changes, drawPlan(seed));
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
   const chance = (probability: number): boolean => nextFraction(random) < probability;
@@ -125,8 +126,8 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   const allFaults = Object.assign(faults, fileFaults, overloads, stall, givenFaults);
   const limits = drawLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
   const leaseReads = wantsLeases && mayTrustClocks(allFaults);
-  // Nodes still defer their work after the faults have ended, so a shorter timeout could never be
-  // met. Then all nodes are asked at once.
+  // Nodes still defer their work after the faults have ended, so a shorter timeout could never be met. In that phase,
+  // all nodes receive a request at the same time.
   const isOneByOne = settings.maxInflightAppends === 1 || settings.maxInflightBytes === 1;
   const steps = stepsOfRequest + (isOneByOne ? nodes * stepsOfEntry : 0);
   const isCrowded = size !== null || Boolean(allFaults.capacity);
@@ -156,7 +157,7 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   };
 }
 
-/** Draws the size of a large cluster (null: it is small) and overloads, from a separate stream. */
+/** Draws the overloads, and the size of a large cluster (null for a small one), from a separate random stream. */
 function drawCrowd(
   seed: number,
   givenNodes: number | undefined,
@@ -168,15 +169,15 @@ function drawCrowd(
   const size = givenNodes ?? (lot < largeShare ? drawn : 0);
   const isLarge = size > smallClusterSize;
   const overloads = drawOverloads(random);
-  // Without batching, an entry costs 48 messages among 25 nodes. They need Maelstrom's capacity.
+  // Without batching, an entry costs 48 messages among 25 nodes, which needs the capacity of Maelstrom's network.
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
   const capacity = lot < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
   return { size: null, overloads: { ...overloads, capacity } };
 }
 
 /**
- * Draws the stall of a limited network, from a separate stream. The capacity after it is 1.5 to 3
- * times what a heartbeat and its answer need, for each follower and every `heartbeatTicks`.
+ * Draws the stall of a limited network, from a separate random stream. The capacity after the stall is 1.5 to 3 times
+ * the heartbeat traffic: one request and one response per follower every `heartbeatTicks`.
  */
 function drawStall(
   seed: number,
@@ -193,8 +194,8 @@ function drawStall(
 }
 
 /**
- * A large cluster sends only a dozen waves a second. With one or two entries in each, it could not
- * serve a client of each node in time, even without faults. So it keeps the usual batches.
+ * A large cluster sends only about a dozen batches per second. With one or two entries in each, it could not serve a
+ * client of each node in time, even without faults. So it keeps the default batch limits.
  */
 function forSize(settings: Settings, nodes: number): Settings {
   if (nodes <= smallClusterSize) return settings;

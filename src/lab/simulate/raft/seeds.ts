@@ -1,4 +1,4 @@
-/** Runs many seeds of a simulation on all cores. */
+/** Runs many seeds of a simulation in parallel, on all CPU cores. */
 
 import { parentPort, Worker } from 'node:worker_threads';
 
@@ -76,7 +76,7 @@ function work<Task, Result>(
 /** Makes this worker thread run the tasks of `runSeeds`. */
 export function serveSeeds<Task, Result>(run: (task: Task) => Promise<Result>): void {
   const port = parentPort;
-  if (port === null) throw new Error('this program is for a worker thread');
+  if (port === null) throw new Error('this script must run in a worker thread');
   port.on('message', (task: Task) => {
     void run(task).then((result) => port.postMessage(result));
   });

@@ -1,4 +1,4 @@
-/** Formats a value for people, with limited length. */
+/** Formats a value for an error message, truncated to 200 characters. */
 export function showValue(value: unknown): string {
   return (JSON.stringify(value) ?? String(value)).slice(0, 200);
 }

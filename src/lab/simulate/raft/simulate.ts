@@ -25,16 +25,13 @@ export interface SimulateOptions<Command, Query, Result, Snapshot> extends Simul
    * `bin/lin-kv`, with the load of Maelstrom's workload.
    */
   readonly machine?: () => StateMachine<Command, Query, Result, Snapshot>;
-  /**
-   * The next operation of a client. Required with your own machine. `random` gives numbers in [0,
-   * 1).
-   */
+  /** Returns a client's next operation. Required if `machine` is set. `random` returns numbers in [0, 1). */
   readonly workload?: (random: () => number, client: number) => Operation<Command, Query>;
   /** Converts snapshots to bytes. Not needed for bytes, or for values that JSON can represent. */
   readonly snapshotFormat?: SnapshotFormat<Snapshot>;
   /**
-   * The faults. Default: drawn from the seed. `'none'`: no faults. Or some faults by name; the
-   * others are drawn from the seed.
+   * The faults to inject. By default, they are generated from the seed. `'none'` disables all faults. An object
+   * overrides the named faults, and leaves the others to the seed.
    */
   readonly faults?: 'none' | Partial<Faults>;
   /** Other parts of the plan that would be drawn from the seed: size, time, load, settings. */
@@ -58,10 +55,10 @@ const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
 };
 
 /**
- * Simulates one run. It needs only the time of the computation, and has no effect outside.
+ * Simulates one run on virtual time. It never waits for real time, and has no side effects.
  *
- * @throws TypeError when an option is unknown, the seed or a number of the plan is invalid, or a
- *   machine comes without a workload
+ * @throws TypeError if an option is unknown, the seed or a plan parameter is invalid, or only one of `machine` and
+ * `workload` is set
  */
 export async function simulate<Command, Query, Result, Snapshot>(
   options: SimulateOptions<Command, Query, Result, Snapshot>,
@@ -76,7 +73,8 @@ export async function simulate<Command, Query, Result, Snapshot>(
   if (machine === undefined && workload !== undefined)
     throw new TypeError('a workload needs a machine');
   if (machine === undefined) return await runPlan(plan, options);
-  if (workload === undefined) throw new TypeError('a machine needs a workload: what clients ask');
+  if (workload === undefined)
+    throw new TypeError('a machine needs a workload that generates client requests');
   const system = machineSystem({
     createMachine: machine,
     nextOperation: workload,
@@ -88,7 +86,7 @@ export async function simulate<Command, Query, Result, Snapshot>(
 /** Random generators are seeded with 32 bits. */
 export const maxSeed: number = 2 ** 32 - 1;
 
-/** A run of `bin/lin-kv` with an explicit plan. */
+/** Simulates a cluster of `bin/lin-kv` nodes with an explicit plan. */
 export async function runPlan(
   plan: Plan,
   options: SimulationOptions = {},
@@ -108,7 +106,7 @@ function planOf({
   checkOptionalsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
   if (faults !== 'none') checkOptionsOf('faults', faults, kindsLike(noFaults));
   const given = faults === 'none' ? noFaults : faults;
-  // The faults of a whole plan are complete, also if it was saved before newer ones existed.
+  // A complete plan may have been saved before newer faults existed. Those faults must stay disabled.
   const isWhole = 'faults' in plan && plan.faults === faults;
   const drawn = drawPlan(seed, { ...plan, faults: isWhole ? { ...noFaults, ...given } : given });
   checkNumbers(drawn);

@@ -1,7 +1,6 @@
 /**
- * A node's file store on a simulated disk: the store of real nodes, created again in each life,
- * on a disk that survives them. A model follows what the store has acknowledged, and what it
- * loads after a crash. Both must agree with what was written.
+ * Runs the production file store on a simulated disk. Each incarnation of a node creates a new store on the same disk.
+ * A model tracks the writes and their acknowledgements, and checks the data that is loaded after a crash.
  */
 
 import { isError } from '../../../common/realm.ts';
@@ -16,7 +15,7 @@ import { LogStoreModel } from './log-store-model.ts';
 import type { FileFaults, NodeLogStore } from './node-log-store.ts';
 import { type DiskWitness, writeFailure } from './simulated-log-store.ts';
 
-/** Avoids an endless loop of failed starts without any passing time. */
+/** Delays the report of a failed start, so that a restart loop still advances virtual time. */
 const failedStartMs = 10;
 
 const defaultSegmentBytes = 64 * 1024;
@@ -43,7 +42,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   readonly #disk: SimulatedDisk;
   readonly #model = new LogStoreModel<Command>();
   #faults: FileFaults;
-  /** The store of the current life. */
+  /** The store of the current incarnation. */
   #store: FileStore<Command> | null = null;
   #isRotten = false;
   #isLost = false;
@@ -75,7 +74,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     const { crashes } = disk;
     const loaded = await store.load().catch((error) => error as Error);
     onTurn();
-    // Callbacks of an earlier life are never resolved.
+    // If the node has crashed meanwhile, its load never completes.
     if (crashes !== disk.crashes) return await new Promise(() => {});
     if (isError(loaded)) return await this.#refuse(loaded);
     this.#judge(loaded);
@@ -176,7 +175,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     return this.#store;
   }
 
-  /** Drops callbacks that arrive after a crash, so that the next life does not get them. */
+  /** Drops callbacks that arrive after a crash, so that the next incarnation does not get them. */
   #inThisLife<Argument>(action: (argument: Argument) => void): (argument: Argument) => void {
     const store = this.#store;
     return (argument) => {
@@ -186,7 +185,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     };
   }
 
-  /** An injected disk failure explains an error; without one, the store is wrong. */
+  /** Reports a violation unless an injected disk fault explains the error. */
   #explain(failure: Error): Error {
     if (this.#disk.hasFailed || this.#isRotten) return new Error(writeFailure);
     this.#options.onBroken('a store fails only with its disk', failure.message);

@@ -1,8 +1,8 @@
 /**
- * A simulated disk between a node and its medium. Writes take time and may fail. A crash loses
- * unsynced writes, all of them or only the last ones.
+ * A fast model of a log store on a disk. Writes take time and may fail. A crash loses all unsynced writes, or a suffix
+ * of them.
  *
- * The medium is the store for the data that survives; lost writes never reach it.
+ * Durable data is kept in a `MemoryStore`, called the medium. Lost writes never reach it.
  */
 
 import type {
@@ -16,7 +16,7 @@ import { partsOf } from '../../../persistence/stored-contents.ts';
 import { nextFraction, nextInteger, type Random, type SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 
-/** How a disk behaves; times by the simulation's clock, chances from 0 to 1. */
+/** The faults of a disk. Times are virtual, and probabilities are from 0 to 1. */
 export interface DiskFaults {
   /** The mean duration of a sync; 0 means none. */
   readonly diskMs: number;
@@ -26,7 +26,7 @@ export interface DiskFaults {
   readonly lostWrites: number;
 }
 
-/** Called for data that has reached the medium. */
+/** Observes the data that becomes durable. */
 export interface DiskWitness<Command> {
   onDurable(write: StoreWrite<Command>): void;
   /** A snapshot was taken, and is being written. */
@@ -34,7 +34,7 @@ export interface DiskWitness<Command> {
 }
 
 /** The error of a failed write. A node that halts because of it behaves correctly. */
-export const writeFailure = 'the disk does not write';
+export const writeFailure = 'simulated disk write failure';
 
 interface Pending<Command> {
   readonly write: StoreWrite<Command>;
@@ -51,7 +51,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   #isSyncing = false;
   #hasFailed = false;
   #isRotten = false;
-  /** Incremented at each crash, so that operations of earlier lives are dropped. */
+  /** Incremented at each crash, so that operations of earlier incarnations are dropped. */
   #life = 0;
 
   constructor(clock: Clock, random: Random, faults: DiskFaults, witness: DiskWitness<Command>) {
@@ -61,13 +61,13 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     this.#witness = witness;
   }
 
-  /** Sets its faults from now on. */
+  /** Replaces the fault settings. */
   setFaults(faults: DiskFaults): void {
     this.#faults = faults;
   }
 
   async load(): Promise<StoredState<Command>> {
-    if (this.#isRotten) throw new Error('the disk does not hold what was written');
+    if (this.#isRotten) throw new Error('the simulated disk is corrupted');
     this.#hasFailed = false;
     return await this.#medium.load();
   }

@@ -1,7 +1,6 @@
 /**
- * A node of a simulation: a sequence of lives on one disk. It can be started, paused, resumed and
- * crashed. A life may end between any two of its actions. An action is what others can observe: a
- * message, a write, an applied command.
+ * A simulated node: a sequence of incarnations on one disk. It can be started, paused, resumed and crashed. A crash may
+ * happen between any two externally visible actions: sending a message, writing to disk, or applying a command.
  */
 
 import type { LogStore } from '../../../persistence/log-store.ts';
@@ -67,12 +66,12 @@ export class SimulatedNode<Command, B extends AnyBody> {
     return this.#life?.process ?? null;
   }
 
-  /** The memory of the core, or null while there is none. */
+  /** The state of the core, or null while the node is down or starting. */
   get view(): RaftView | null {
     return this.#life?.view ?? null;
   }
 
-  /** Sets the faults of its disk from now on. */
+  /** Replaces the fault settings of the node's disk. */
   set disk(faults: FileFaults) {
     this.#options.store.setFaults(faults);
   }
@@ -91,7 +90,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
     return this.#options.store.isLost;
   }
 
-  /** @param rate the rate of its clock in this life */
+  /** @param rate the rate of its clock in this incarnation */
   start(rate: number): void {
     if (this.#life !== null) return;
     const { name, nodes, plan, clock, start } = this.#options;
@@ -106,7 +105,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
       name,
       nodes,
       plan,
-      // The same as in a scenario, so that the run can be retold as one.
+      // Uses the same seed as a scenario, so that the run can be converted to a script.
       seed: 100 * plan.seed + 1 + 1000 * this.#lives++,
       clock: life.clock,
       store: this.#storeOf(life),
@@ -137,7 +136,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
     this.#life?.clock.resume();
   }
 
-  /** Lets the node crash after this many more actions, in the middle of its work. */
+  /** Schedules a crash after this many more actions, possibly in the middle of a step. */
   doom(actions: number): void {
     if (this.#life !== null) this.#life.actionsLeft = actions;
   }
@@ -153,7 +152,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
     this.#options.listener.onCrashed(this.name);
   }
 
-  /** Whether a life may take one more action. */
+  /** Returns whether the incarnation may perform another action. Crashes the node if a scheduled crash is due. */
   #acts(life: Life<B>): boolean {
     if (this.#life !== life) return false;
     if (life.actionsLeft-- > 0) return true;
@@ -181,7 +180,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
   }
 
   /**
-   * Forwards events to the listener, except those of earlier lives. (A halted replica takes no
+   * Forwards events to the listener, except those of earlier incarnations. (A halted replica takes no
    * steps.)
    */
   #observerOf(life: Life<B>): Observer {
@@ -203,7 +202,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
   }
 }
 
-/** The requests of clients that a node has received and not answered in its present life. */
+/** The client requests that a node's current incarnation has received but not yet answered. */
 class OpenRequests {
   readonly #open: NetworkMessage<AnyBody>[] = [];
 
@@ -223,7 +222,7 @@ class OpenRequests {
     return at !== -1;
   }
 
-  /** A node that has crashed answers nothing. */
+  /** Discards all open requests, after a crash. */
   forget(): void {
     this.#open.length = 0;
   }

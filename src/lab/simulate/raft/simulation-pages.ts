@@ -1,4 +1,4 @@
-/** Collects the data for the pages of a simulated run while it is running. */
+/** Collects the data for the HTML reports of a simulated run while it is running. */
 
 import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { checkHistory } from '../../check/checker/index.ts';
@@ -16,7 +16,7 @@ import { simulationHeader } from './trace.ts';
 /** The diagram gets only the last events, because a run ends where a rule breaks. */
 const maxEvents = 400_000;
 
-/** Listens to a run. */
+/** Accumulates the trace events of a run. */
 export class SimulationListener {
   readonly #plan: Plan;
   readonly #reading: TraceReading;
@@ -90,7 +90,8 @@ export class SimulationListener {
     if (this.#dropped === 0 || first === undefined) return [];
     const fromS = (first.timeMs / 1000).toFixed(1);
     return [
-      `The diagram begins at ${fromS} s: it shows the last ${this.#events.length} events, and ${this.#dropped} were before. raftwright simulate --trace writes all of them down.`,
+      `The diagram begins at ${fromS} s: it shows the last ${this.#events.length} events, ` +
+        `and omits ${this.#dropped} earlier ones. Use raftwright simulate --trace to record all events.`,
     ];
   }
 }
@@ -102,7 +103,7 @@ function reasonsOf({ violation, verdict }: SimulationResult): string[] {
     return [`${net}: ${rule} (${where})\n${detail}`.trimEnd()];
   }
   if (verdict !== 'unknown') return [];
-  return ['The history could not be decided in reasonable time; nothing else is wrong.'];
+  return ['The linearizability check did not finish in time. All other checks passed.'];
 }
 
 function factsOf(plan: Plan, result: SimulationResult): (readonly [string, string])[] {
@@ -110,7 +111,7 @@ function factsOf(plan: Plan, result: SimulationResult): (readonly [string, strin
   return [
     ['seed', String(plan.seed)],
     ['nodes', nodesOf(plan).join(' ')],
-    ['faults go on for', `${(plan.faultyMs / 1000).toFixed(1)} s`],
+    ['fault phase', `${(plan.faultyMs / 1000).toFixed(1)} s`],
     ['simulated', `${(simulatedMs / 1000).toFixed(1)} s`],
     ['steps', String(counts.steps)],
     ['elections won', String(counts.elections)],

@@ -18,11 +18,11 @@ export interface SimulationOptions {
 export interface SimulationResult {
   /** The plan of the run. */
   readonly plan: Plan;
-  /** `unknown` when no rule was broken, but the history could not be decided within the limits. */
+  /** `unknown` if no rule was violated, but the linearizability check reached its limits. */
   readonly verdict: 'valid' | 'invalid' | 'unknown';
   /** The first violation; null when there was none. */
   readonly violation: Violation | null;
-  /** The same for every run of the same plan. */
+  /** A hash of the run's events. It is the same for every run of the same plan. */
   readonly traceHash: string;
   /** The duration in virtual time. */
   readonly simulatedMs: number;
@@ -30,8 +30,8 @@ export interface SimulationResult {
 }
 
 /**
- * Counts of a run: inputs of cores, messages (also those of clients), leaders, crashes, committed
- * entries, and the ends of clients' operations.
+ * Counters of a run: core inputs, messages (including client messages), elections won, crashes, committed entries, and
+ * client operations by outcome.
  */
 export interface SimulationCounts {
   readonly steps: number;

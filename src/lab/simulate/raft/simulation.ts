@@ -1,6 +1,6 @@
 /**
  * One run: a cluster and its clients, on virtual time, in this process. Everything is checked
- * after every step. After a while the faults end, and the cluster must come to rest: a leader is
+ * after every step. After a while the faults end, and the cluster must recover: a leader is
  * elected, every node serves its clients, every request ends, and all state machines are equal.
  */
 
@@ -36,24 +36,23 @@ import { allNets, type Net, type Violation } from './violation.ts';
 export type { SimulationCounts, SimulationOptions, SimulationResult };
 
 /**
- * The turns of the microtask queue that run before the next event. No chain of promise reactions
- * is longer.
+ * The number of microtask turns to run before the next event. No promise chain in the simulation is longer.
  */
 const reactionTurns = 8;
 
 const resolved = Promise.resolve();
 
-/** A node with more drains than this at one moment is in an endless loop. */
+/** A node that drains its effects more often than this at one virtual instant is in an infinite loop. */
 const maxDrainsAtOnce = 10_000;
 
-/** The time limit for coming to rest, in units of the longest election timeout. */
+/** The time limit for recovery, in units of the longest election timeout. */
 const restTimeouts = 20;
 
 export class Simulation<Command, Operation, Completion extends Ending, B extends AnyBody> {
   readonly #plan: Plan;
   readonly #system: System<Command, Operation, Completion, B>;
   readonly #clock = new VirtualClock();
-  /** For clients and operators, whose code uses promises. */
+  /** The clock of clients and operators, whose code uses promises. */
   readonly #peopleClock = new PromiseClock(this.#clock, () => {
     this.#isTurnDue = true;
   });
@@ -227,7 +226,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     return this.#result();
   }
 
-  /** Ends the faults and waits for the cluster to come to rest. */
+  /** Ends the faults and waits for the cluster to recover. */
   async #rest(): Promise<void> {
     const { settings, tickMs } = this.#plan;
     this.#trace?.faultsEnd();
@@ -247,7 +246,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     const limitMs = this.#clock.now() + restTimeouts * settings.electionTimeoutTicks.max * tickMs;
     await this.#runUntil(limitMs, () => recovery.isOver);
     if (this.#violation !== null) return;
-    // The last answers may be about to leave.
+    // The last responses may still be waiting in promise callbacks.
     await this.#react();
     for (const { net, rule, detail } of recovery.complaints()) this.#broken(net, rule, '', detail);
     if (!this.#plan.faults.capacity || !recovery.isOver) return;
@@ -255,7 +254,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     if (this.#overload.isCalm && this.#violation === null) await this.#stall(recovery);
   }
 
-  /** Stalls the network of a cluster at rest, and waits for the cluster to recover again. */
+  /** Stalls the network of an idle cluster, and waits for the cluster to recover again. */
   async #stall(recovery: Recovery<Command, Operation, Completion, B>): Promise<void> {
     const { stallMs, capacityAfterStall, capacity = 0 } = this.#plan.faults;
     if (!stallMs) return;
@@ -283,7 +282,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     }
   }
 
-  /** Runs events until promises need a turn. False when the run is to go no further. */
+  /** Runs events until promise callbacks are due. Returns false if the current phase must end. */
   #runEvents(untilMs: number, isDone: () => boolean): boolean {
     do {
       if (!this.#clock.runNext(untilMs) || isDone() || this.#overload.hasFailed) return false;
@@ -340,7 +339,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         if (drains > maxDrainsAtOnce) {
           this.#broken('liveness', 'a node comes to an end of what it does', name, '');
           // Throwing halts the replica, which ends the loop.
-          throw new Error(`${name} has handed over effects ${drains} times at once`);
+          throw new Error(`${name} drained its effects ${drains} times without time advancing`);
         }
         trace?.emit({ kind: 'drain', node: name, effects });
         invariants.drained(name, effects, core);

@@ -1,6 +1,6 @@
 /**
- * Checks recovery from a stall of the network. The network has kept all messages, and then carries
- * little more than a healthy cluster needs. So the backlog ends only if the nodes' retries back off.
+ * Checks recovery from a network stall. The network queues all messages during the stall, and afterwards has little
+ * more capacity than a healthy cluster needs. So the backlog drains only if the nodes' retries back off.
  */
 
 import type { RaftView } from '../../../raft/index.ts';
@@ -22,7 +22,7 @@ const lookEveryMs = 100;
 const steadyMs = 2000;
 
 export class StallCheck {
-  /** Whether the cluster has recovered, or its time is over. */
+  /** Whether the cluster has recovered, or the deadline has passed. */
   isOver = false;
   readonly #parts: Parts;
 
@@ -31,14 +31,14 @@ export class StallCheck {
     this.#parts = parts;
     const { clock, network, describeNodes } = parts;
     // Nodes may use the whole capacity during the stall, and each of these messages has an answer.
-    // The limit ignores the actual backlog, because a flood must not earn more time.
+    // The deadline ignores the actual backlog, so that flooding the network does not extend it.
     const deadlineMs = clock.now() + 2 * (plan.faults.stallMs ?? 0) + recoveryLimitMs(plan);
     let troubleMs = clock.now();
     clock.every(lookEveryMs, () => {
       if (!this.#isHealthy()) troubleMs = clock.now();
       this.isOver = troubleMs > deadlineMs || clock.now() - troubleMs >= steadyMs;
       if (troubleMs <= deadlineMs) return;
-      const detail = `${network.congestion} messages wait\n${describeNodes()}`;
+      const detail = `${network.congestion} messages are queued\n${describeNodes()}`;
       onBroken('retries back off until a stalled network has drained', '', detail);
     });
   }

@@ -14,12 +14,12 @@ import type { Ending, Protocol, Workload } from '../../ground/workload/workload.
 import type { Plan } from './plan.ts';
 import type { OnApplied } from './witness.ts';
 
-/** The arguments for one life of a node. */
+/** The arguments for one incarnation of a node. */
 export interface NodeContext<Command, B extends AnyBody> {
   readonly name: string;
   readonly nodes: readonly string[];
   readonly plan: Plan;
-  /** The seed of the node's random generator, different in each life. */
+  /** The seed of the node's random generator, different in each incarnation. */
   readonly seed: number;
   readonly clock: Clock;
   readonly store: LogStore<Command>;
@@ -51,7 +51,7 @@ export interface NodeProcess<B extends AnyBody> {
   receive(message: NetworkMessage<B>): void;
 }
 
-/** The verdict on the results of clients after the run. */
+/** The result of checking the client history after the run. */
 export type Opinion =
   | { readonly verdict: 'valid' }
   | { readonly verdict: 'invalid' | 'unknown'; readonly rule: string; readonly detail: string };

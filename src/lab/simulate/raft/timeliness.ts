@@ -22,12 +22,12 @@ interface Sight {
 
 export class Timeliness {
   readonly #limitTicks: number;
-  /** A leader probes a node that was silent for the quiet time, and then waits for twice T. */
+  /** A leader probes a peer that was silent for `quietTicks`, and then waits for two election timeouts. */
   readonly #silenceTicks: number;
   readonly #onBroken: OnBroken;
   readonly #sights = new Map<string, Sight>();
 
-  /** @param settings of the cores; no wait is longer than the longest election timeout */
+  /** @param settings the cores' settings. No timer runs longer than the maximum election timeout */
   constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnBroken) {
     const { min, max } = electionTimeoutTicks;
     this.#limitTicks = max + 1;
@@ -58,7 +58,7 @@ export class Timeliness {
   }
 
   #noteMessage(sight: Sight, { kind, from, term }: Message<unknown>, view: RaftView): void {
-    // A node may leave its first campaign to another one, whose pre-vote it grants.
+    // A node may skip its first campaign in favour of another node, whose pre-vote it grants.
     const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !sight.hasCampaigned;
     if (isYielded) sight.waitingSince = view.ticks;
     if (term !== view.currentTerm) return;

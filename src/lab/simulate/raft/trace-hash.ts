@@ -43,7 +43,7 @@ function mix(lane: number, value: number, factor: number): number {
   return (Math.imul(bits, 5) + 0xe6546b64) | 0;
 }
 
-/** Hashes a step of a node; `core` is its memory after the step. */
+/** Hashes a step of a node; `core` is its state after the step. */
 export function hashStep(
   hash: TraceHash,
   timeMs: number,

@@ -68,7 +68,7 @@ export class RunTrace {
     this.emit(this.#idle.delete(node) ? { ...step, afterIdle: true } : step);
   }
 
-  /** The core had no effects to hand over. */
+  /** Records that a drain of the core returned no effects. */
   idle(node: string): void {
     this.#idle.add(node);
   }

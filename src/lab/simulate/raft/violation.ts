@@ -1,6 +1,6 @@
 /** The violation that a simulated run ends with. */
 
-/** The check that has found it. */
+/** The kind of checker ("safety net") that detected a violation. */
 export type Net =
   /** An invariant of the whole cluster, checked after each step. */
   | 'invariants'
@@ -12,7 +12,7 @@ export type Net =
   | 'machine'
   /** A node has halted itself, as when its machine throws, or sent a message that no node may send. */
   | 'node'
-  /** The cluster did not come to rest after the faults. */
+  /** The cluster did not recover after the faults. */
   | 'liveness';
 
 export const allNets: readonly Net[] = [
@@ -26,14 +26,14 @@ export const allNets: readonly Net[] = [
 
 /** The first violation of a run, which ends it. */
 export interface Violation {
-  /** The check that has found it. */
+  /** The checker that detected the violation. */
   readonly net: Net;
-  /** The rule, in the same words for every run that breaks it. */
+  /** The name of the violated rule. It is identical in every run that violates that rule. */
   readonly rule: string;
   /** The nodes and values involved. */
   readonly detail: string;
   /** The node that broke the rule, if there is a single one. */
   readonly node: string | null;
-  /** In simulation time. */
+  /** The virtual time of the violation. */
   readonly timeMs: number;
 }

@@ -17,14 +17,14 @@ type System = typeof linKvSystem;
 type LinKvStore = LogStore<LoggedCommand>;
 type Write = StoreWrite<LoggedCommand>;
 
-/** The first violation that a few seeds show. */
+/** Returns the first violation in up to 20 seeds. */
 async function findFault(system: System, changes: PlanChanges = {}): Promise<Violation> {
   for (let seed = 1; seed <= 20; seed++) {
     const plan = drawPlan(seed, { faultyMs: 3000, ...changes });
     const { violation } = await new Simulation(plan, system).run();
     if (violation !== null) return violation;
   }
-  throw new assert.AssertionError({ message: 'nobody has noticed' });
+  throw new assert.AssertionError({ message: 'no violation was detected' });
 }
 
 function withStore(wrap: (store: LinKvStore) => LinKvStore): System {
@@ -34,7 +34,7 @@ function withStore(wrap: (store: LinKvStore) => LinKvStore): System {
   };
 }
 
-/** What each write becomes on its way to the disk. */
+/** A system that transforms each write before it reaches the disk. */
 function withWrites(change: (write: Write) => Write): System {
   return withStore((store) => ({
     ...store,
@@ -42,7 +42,7 @@ function withWrites(change: (write: Write) => Write): System {
   }));
 }
 
-/** What each message becomes on its way. */
+/** A system that transforms each message that it sends. */
 function withMessages(change: (body: Body, src: string) => Body): System {
   return {
     ...linKvSystem,
@@ -54,11 +54,11 @@ function withMessages(change: (body: Body, src: string) => Body): System {
   };
 }
 
-deepTest('with no broken part, no check fails', async () => {
-  await assert.rejects(findFault(withWrites((write) => write)), /nobody has noticed/);
+deepTest('the simulator reports no violation when no component is broken', async () => {
+  await assert.rejects(findFault(withWrites((write) => write)), /no violation was detected/);
 });
 
-test('a disk that says too early that it has written', async () => {
+test('the simulator detects a disk that acknowledges writes before they are durable', async () => {
   const eager = withStore((store) => ({
     ...store,
     write(write, done) {
@@ -73,7 +73,7 @@ test('a disk that says too early that it has written', async () => {
   }
 });
 
-test('a format of files that changes a command', async () => {
+test('the simulator detects a file format that alters commands', async () => {
   const { encode } = linKvSystem.commandFormat;
   const decode = (): LoggedCommand => ({ kind: 'openSession', owner: { node: 'n9', life: 9 } });
   const system = { ...linKvSystem, commandFormat: { encode, decode } };
@@ -81,7 +81,7 @@ test('a format of files that changes a command', async () => {
   assert.equal(rule, 'a store comes back with what it has acknowledged');
 });
 
-test('a disk that forgets the vote', async () => {
+test('the simulator detects a disk that loses the vote', async () => {
   const { rule } = await findFault(
     withWrites((write) => ({
       ...write,
@@ -91,12 +91,12 @@ test('a disk that forgets the vote', async () => {
   assert.match(rule, /a vote is durable|remembers its term and vote/);
 });
 
-test('a disk that forgets the term', async () => {
+test('the simulator detects a disk that loses the term', async () => {
   const { rule } = await findFault(withWrites((write) => ({ ...write, hardState: null })));
   assert.match(rule, /durable before/);
 });
 
-deepTest('a disk that does not truncate', async () => {
+deepTest('the simulator detects a disk that ignores log truncation', async () => {
   const { net } = await findFault(
     withWrites((write) => ({ ...write, truncateFrom: null })),
     // Without deposed leaders nothing is truncated.
@@ -105,7 +105,7 @@ deepTest('a disk that does not truncate', async () => {
   assert.ok(['invariants', 'node'].includes(net), net);
 });
 
-test('a disk that gives back less than it was given', async () => {
+test('the simulator detects a disk that loses its last entry on restart', async () => {
   const forgetful = withStore((store) => ({
     ...store,
     async load() {
@@ -117,14 +117,14 @@ test('a disk that gives back less than it was given', async () => {
   assert.equal(rule, 'a node remembers its log');
 });
 
-test('a network that changes terms', async () => {
+test('the simulator detects a network that alters terms', async () => {
   const raise = withMessages((body) =>
     body.type === 'appendResponse' ? { ...body, term: Number(body['term']) + 1 } : body,
   );
   await findFault(raise);
 });
 
-test('a network that changes commands', async () => {
+test('the simulator detects a network that alters commands', async () => {
   const { rule } = await findFault(
     withMessages((body, src) =>
       body.type === 'appendRequest' && src === 'n1'
@@ -135,7 +135,7 @@ test('a network that changes commands', async () => {
   assert.equal(rule, 'logs that agree at an index agree before it');
 });
 
-test('a node that lies to its clients', async () => {
+test('the simulator detects a node that returns wrong values to reads', async () => {
   let reads = 0;
   const { net } = await findFault(
     withMessages((body) =>
@@ -145,7 +145,7 @@ test('a node that lies to its clients', async () => {
   assert.equal(net, 'linearizability');
 });
 
-test('a node that calls what it has done a failure', async () => {
+test('the simulator detects a node that reports a successful write as failed', async () => {
   let writes = 0;
   const { net } = await findFault(
     withMessages((body) =>
@@ -157,14 +157,14 @@ test('a node that calls what it has done a failure', async () => {
   assert.equal(net, 'linearizability');
 });
 
-test('a node that answers what was not asked', async () => {
+test('the simulator detects a response of the wrong type', async () => {
   const { net, rule } = await findFault(
     withMessages((body) => (body.type === 'write_ok' ? { ...body, type: 'cas_ok' } : body)),
   );
   assert.deepEqual([net, rule], ['node', 'nodes answer what was asked']);
 });
 
-test('a node that leaves a request without an answer, or answers it again', async () => {
+test('the simulator detects a missing or duplicate response', async () => {
   for (const [copies, wanted] of [
     [0, 'every request is answered'],
     [2, 'a node answers each request once'],
@@ -181,7 +181,7 @@ test('a node that leaves a request without an answer, or answers it again', asyn
   }
 });
 
-test('a node that nobody hears', async () => {
+test("the simulator reports a liveness violation if one node's messages are all unusable", async () => {
   const { net } = await findFault(
     withMessages((body, src) => (src === 'n1' ? { type: 'nothing' } : body)),
     { nodes: 3 },
@@ -189,7 +189,7 @@ test('a node that nobody hears', async () => {
   assert.equal(net, 'liveness');
 });
 
-test('a node that stops for no reason', async () => {
+test('the simulator detects a node that halts without a cause', async () => {
   const stopping: System = {
     ...linKvSystem,
     start(context: Context) {
@@ -202,7 +202,7 @@ test('a node that stops for no reason', async () => {
 });
 
 deepTest(
-  'a disk that takes no snapshot is no fault: it is asked again later, and not at once',
+  'failing snapshot saves cause no violation, because they are retried after a delay',
   async () => {
     const full = withStore((store) => ({
       ...store,
@@ -210,17 +210,17 @@ deepTest(
     }));
     await assert.rejects(
       findFault(full, { settings: { snapshotEntries: 3 }, faultyMs: 1000 }),
-      /nobody has noticed/,
+      /no violation was detected/,
     );
   },
 );
 
-test('a node that never comes to an end of what it does', async () => {
+test('the simulator detects a node in an infinite loop', async () => {
   const restless: System = {
     ...linKvSystem,
     start(context: Context) {
       const { observer } = context;
-      // Each time that effects are handed over, the same is said so often that no time is left.
+      // Report each drain many times, without virtual time advancing.
       const onDrain: typeof observer.onDrain = (effects, core) => {
         for (let again = 0; again < 20_000; again++) observer.onDrain?.(effects, core);
       };
@@ -231,7 +231,7 @@ test('a node that never comes to an end of what it does', async () => {
   assert.equal(rule, 'a node comes to an end of what it does');
 });
 
-test('a machine that is told something twice', async () => {
+test('the simulator detects a state machine that applies two commands at one position', async () => {
   let commands = 0;
   const stuttering: System = {
     ...linKvSystem,

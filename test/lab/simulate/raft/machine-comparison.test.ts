@@ -13,7 +13,7 @@ function compare(): { readonly machines: MachineComparison; readonly broken: str
   return { machines, broken };
 }
 
-test('a command that is carried out twice is noticed, if it can be told from all others', () => {
+test('MachineComparison detects a command with a unique ID that is applied twice', () => {
   const { machines, broken } = compare();
   for (const [at, command] of [7, 8, 'set', 'set'].entries()) {
     for (const node of ['n1', 'n2']) machines.note(node, at + 1, command, 'done');
@@ -23,7 +23,7 @@ test('a command that is carried out twice is noticed, if it can be told from all
   assert.deepEqual(broken, ['a command is carried out once']);
 });
 
-test('other commands, other results and gaps are noticed', () => {
+test('MachineComparison detects different commands, different results and gaps', () => {
   const { machines, broken } = compare();
   machines.note('n1', 1, 1, 'a');
   machines.note('n2', 1, 2, 'a');

@@ -20,7 +20,7 @@ interface Deposit {
 
 type Accounts = { readonly [account: string]: number };
 
-/** Balances, and how many deposits there were. */
+/** A state machine of account balances. */
 class Bank implements StateMachine<Deposit, string, number, Accounts> {
   protected balances: Record<string, number> = {};
 
@@ -61,21 +61,21 @@ async function findFault(machine: () => Bank, seeds: number): Promise<Violation 
   return null;
 }
 
-test('a machine without a fault keeps its promises', async () => {
+test('simulate finds no violation in a correct state machine', async () => {
   assert.equal(await findFault(() => new Bank(), isDeep ? 12 : 3), null);
 });
 
-test('the same seed gives the same run of a machine', async () => {
+test('simulate gives the same run for the same seed and custom state machine', async () => {
   const run = () =>
     simulate({ seed: 9, machine: () => new Bank(), workload: askBank, plan: { faultyMs: 1000 } });
   assert.equal((await run()).traceHash, (await run()).traceHash);
 });
 
-test('a machine that draws lots is found', async () => {
+test('simulate detects a nondeterministic state machine', async () => {
   let calls = 0;
   class Gambler extends Bank {
     override apply(deposit: Deposit): number {
-      // Every node comes to another number.
+      // The counter is shared, so nodes compute different results.
       return super.apply(deposit) + (++calls % 7 === 0 ? 1 : 0);
     }
   }
@@ -83,7 +83,7 @@ test('a machine that draws lots is found', async () => {
   assert.equal(fault?.rule, 'the same commands have the same results');
 });
 
-test('a machine whose results depend on the time is found', async () => {
+test('simulate detects a state machine whose results depend on the time', async () => {
   let calls = 0;
   const { violation } = await simulate({
     seed: 1,
@@ -99,7 +99,7 @@ test('a machine whose results depend on the time is found', async () => {
   assert.equal(violation?.rule, 'the same commands have the same results');
 });
 
-test('a machine that forgets something in its snapshots is found', async () => {
+test('simulate detects a snapshot that omits part of the state', async () => {
   class Forgetful extends Bank {
     override snapshot(): Accounts {
       const { anna = 0 } = this.balances;
@@ -110,10 +110,10 @@ test('a machine that forgets something in its snapshots is found', async () => {
   assert.ok(fault !== null);
 });
 
-test('a machine that shares memory with its snapshots is found', async () => {
+test('simulate detects a restore that keeps old state', async () => {
   class Sharing extends Bank {
     override restore(snapshot: Accounts): void {
-      // Adds to what was there, instead of taking its place.
+      // Adds to the existing state instead of replacing it.
       for (const [account, balance] of Object.entries(snapshot)) {
         this.balances[account] = (this.balances[account] ?? 0) + balance;
       }
@@ -123,7 +123,7 @@ test('a machine that shares memory with its snapshots is found', async () => {
   assert.equal(fault?.net, 'machine');
 });
 
-test('a query that changes something is found', async () => {
+test('simulate detects a query that modifies the state', async () => {
   class Nosy extends Bank {
     override query(account: string): number {
       this.balances[account] = super.query(account) + 1;
@@ -134,7 +134,7 @@ test('a query that changes something is found', async () => {
   assert.ok(fault !== null);
 });
 
-test('a machine that throws is found, and named', async () => {
+test('simulate detects a state machine that throws, and reports its error', async () => {
   class Fragile extends Bank {
     override apply(deposit: Deposit): number {
       const balance = super.apply(deposit);
@@ -152,7 +152,7 @@ test('a machine that throws is found, and named', async () => {
   assert.equal(result.violation, null);
 });
 
-test('a machine that changes the command that it was given is found', async () => {
+test('simulate detects a state machine that mutates its command', async () => {
   class Careless extends Bank {
     override apply(deposit: Deposit): number {
       Object.assign(deposit, { amount: 0 });
@@ -163,7 +163,7 @@ test('a machine that changes the command that it was given is found', async () =
   assert.match(fault?.detail ?? '', /read only property 'amount'/);
 });
 
-deepTest('a failing run of a machine is shrunk', async () => {
+deepTest('explainFailure shrinks a failing run of a custom state machine', async () => {
   class Forgetful extends Bank {
     override snapshot(): Accounts {
       return {};
@@ -191,7 +191,7 @@ deepTest('a failing run of a machine is shrunk', async () => {
   assert.deepEqual((await run(plan)).violation, result.violation, 'and can be repeated');
 });
 
-test('a machine needs a workload, and snapshots that can be written down', async () => {
+test('simulate requires a workload and serializable snapshots for a custom state machine', async () => {
   await assert.rejects(
     simulate({ seed: 1, machine: () => new Bank() }),
     /a machine needs a workload/,
@@ -202,5 +202,5 @@ test('a machine needs a workload, and snapshots that can be written down', async
     }
   }
   const fault = await findFault(() => new WithMap(), 3);
-  assert.match(fault?.detail ?? '', /give a snapshotFormat/);
+  assert.match(fault?.detail ?? '', /snapshotFormat is required/);
 });

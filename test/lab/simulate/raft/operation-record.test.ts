@@ -1,4 +1,4 @@
-/** Results of clients are checked by the order of the log, for any state machine. */
+/** `OperationRecord` checks the client history of any state machine against the order of the log. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -50,8 +50,7 @@ function addition(
 type Entry = number | SessionCommand<NumberedCommand<number>>;
 
 /**
- * @param log the numbers of the operations in the log, each a command of its own that adds its
- *   number, or commands as they stand in a log
+ * @param log the log entries. A number n is shorthand for operation n, a command that adds n
  */
 function judge(log: readonly Entry[], words: readonly Word[]): string {
   const record = new OperationRecord<number, null, number>(() => new Sum(), {
@@ -79,7 +78,7 @@ function judge(log: readonly Entry[], words: readonly Word[]): string {
         : { kind: 'refused', reason: 'noLeader' };
     record.complete(0, 0, numbered, { type: 'answer' in word ? 'ok' : 'fail', outcome });
   }
-  // The session is opened before the first index, as it were.
+  // Open the session at index 0, so that the commands start at index 1.
   const opening: LogEntry = {
     kind: 'command',
     index: asLogIndex(0),
@@ -97,7 +96,7 @@ function judge(log: readonly Entry[], words: readonly Word[]): string {
 
 const linearizable = 'what clients saw is linearizable';
 
-test('each answer is the machine’s at its place', () => {
+test('the history check compares each result with the state machine at that log index', () => {
   const words = [
     { ask: 1, add: 1 },
     { ask: 2, add: 2 },
@@ -110,11 +109,11 @@ test('each answer is the machine’s at its place', () => {
   assert.equal(judge([1, 2], wrong), 'answers are those of the machine');
 });
 
-test('a command takes effect once', () => {
+test('the history check rejects a command that takes effect twice', () => {
   assert.equal(judge([1, 1], [{ ask: 1, add: 1 }]), 'a command takes effect once');
 });
 
-test('a repetition in the log is none in effect, and may be what is answered', () => {
+test('the history check ignores a deduplicated retry, but accepts its index in the response', () => {
   const log = [addition(1, 1), addition(2, 2), addition(1, 1)];
   const ask = [
     { ask: 1, add: 1 },
@@ -128,13 +127,13 @@ test('a repetition in the log is none in effect, and may be what is answered', (
   );
 });
 
-test('a command of a session that is gone, or below its floor, has no effect', () => {
+test('the history check ignores a command with an unknown session or an outdated sequence number', () => {
   const gone = [{ ask: 1, add: 1 }, { refuse: 1 }];
   assert.equal(judge([addition(1, 1, 1, 9)], gone), 'valid');
   assert.equal(judge([addition(2, 2, 2), addition(1, 1)], [...gone, { ask: 2, add: 2 }]), 'valid');
 });
 
-test('what was answered is in the log, and what was refused is not', () => {
+test('the history check requires acknowledged commands in the log, and rejected ones not in it', () => {
   const ask = { ask: 1, add: 1 };
   assert.equal(
     judge([], [ask, { answer: 1, result: 1, index: 1 }]),
@@ -144,12 +143,12 @@ test('what was answered is in the log, and what was refused is not', () => {
   assert.equal(judge([], [ask, { refuse: 1 }]), 'valid');
 });
 
-test('an unanswered command may take effect at any time, or never', () => {
+test('the history check accepts an unanswered command whether or not it takes effect', () => {
   assert.equal(judge([1], [{ ask: 1, add: 1 }]), 'valid');
   assert.equal(judge([], [{ ask: 1, add: 1 }]), 'valid');
 });
 
-test('an operation that ended before another began is listed first', () => {
+test('the history check rejects a log order that contradicts real-time order', () => {
   const words = [
     { ask: 1, add: 1 },
     { answer: 1, result: 3, index: 2 },
@@ -159,7 +158,7 @@ test('an operation that ended before another began is listed first', () => {
   assert.equal(judge([2, 1], words), linearizable);
 });
 
-test('a query sees all that was answered before it was asked', () => {
+test('the history check requires a query to see all commands acknowledged before it', () => {
   const words = (seen: number) => [
     { ask: 1, add: 1 },
     { answer: 1, result: 1, index: 1 },
@@ -170,14 +169,14 @@ test('a query sees all that was answered before it was asked', () => {
   assert.equal(judge([1], words(0)), linearizable);
 });
 
-test('a query may see what runs beside it, and nothing that was asked for later', () => {
+test('the history check lets a query see concurrent commands, but not later ones', () => {
   const beside = [{ ask: 7 }, { ask: 1, add: 1 }, { answer: 7, result: 1, index: 1 }];
   assert.equal(judge([1], beside), 'valid');
   const later = [{ ask: 7 }, { answer: 7, result: 1, index: 1 }, { ask: 1, add: 1 }];
   assert.equal(judge([1], later), linearizable);
 });
 
-test('a query sees no less than the one before it', () => {
+test('the history check requires monotonic reads', () => {
   const words = (first: number, second: number) => [
     { ask: 1, add: 1 },
     { ask: 7 },
@@ -189,8 +188,8 @@ test('a query sees no less than the one before it', () => {
   assert.equal(judge([1], words(1, 0)), linearizable);
 });
 
-test('a command that a query did not see stands behind it', () => {
-  // The query was answered from after the first command; the second was answered before, at 2.
+test('the history check rejects a query that sees a pending command but misses an acknowledged one', () => {
+  // The query sees only the first command, although the second was already acknowledged at index 2.
   const words = [
     { ask: 1, add: 1 },
     { ask: 2, add: 2 },

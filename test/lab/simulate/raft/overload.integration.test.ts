@@ -1,4 +1,4 @@
-/** Overloads and large clusters: the product recovers, and nodes that do not are noticed. */
+/** Overloads and large clusters: real nodes recover, and the simulator detects nodes that do not. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,7 +30,7 @@ const run = (system: System, plan: Plan, options?: SimulationOptions) =>
 
 const sentAtMs = new WeakMap<Body, number>();
 
-/** Nodes that repeat their last message to a peer when `times` says so. */
+/** Nodes that resend their last peer message as many times as `times` returns. */
 function repeating(times: (event: { readonly delayMs: number } | 'tick') => number): System {
   return {
     ...linKvSystem,
@@ -80,7 +80,7 @@ test('25 nodes recover from an overload, with lin-kv and with another machine', 
   assert.equal((await simulate({ ...options, machine, workload })).violation?.rule, undefined);
 });
 
-test('overloads take turns with normal periods, and the last ends with the faults', async () => {
+test('overloads alternate with normal periods, and the last one ends with the fault phase', async () => {
   const seen: string[] = [];
   await runPlan(planWith({ ...overloads, overloadMs: 1200 }), {
     onEvent(event) {
@@ -91,25 +91,25 @@ test('overloads take turns with normal periods, and the last ends with the fault
   assert.deepEqual(seen, [...expected, '3000 overload end']);
 });
 
-test('nodes that answer delay with messages pass without an overload, and fail with one', async () => {
+test('nodes that send extra messages when delayed fail the simulation only under overload', async () => {
   assert.equal((await run(impatient, planWith({ ...overloads, overloadMs: 0 }))).violation, null);
   const { violation } = await run(impatient, planWith(overloads));
   assert.equal(violation?.rule, 'delay causes no storm of messages');
 });
 
-test('a storm ends its run also when liveness is not checked', async () => {
+test('a message storm ends the simulation even if liveness is not checked', async () => {
   const { violation, counts } = await run(impatient, planWith(overloads), { nets: ['machine'] });
   assert.equal(violation, null);
   assert.ok(counts.messages < 20_000, `${counts.messages}`);
 });
 
-test('a storm is shrunk to a plan that keeps its overload', async () => {
+test('shrinking a message storm keeps the overload in the plan', async () => {
   const failure = await run(impatient, planWith({ ...overloads, loss: 0.01 }));
   const { plan } = await shrinkPlan(failure, (smaller) => run(impatient, smaller), { maxRuns: 15 });
   assert.deepEqual(plan.faults, overloads);
 });
 
-test('a cluster that needs more than some seconds to recover is noticed', async () => {
+test('the simulator detects a cluster that recovers too slowly from an overload', async () => {
   const late: System = {
     ...linKvSystem,
     start: (context) =>
@@ -125,7 +125,7 @@ test('a cluster that needs more than some seconds to recover is noticed', async 
   assert.equal(violation?.rule, 'a cluster recovers from an overload within seconds');
 });
 
-test('a cluster that does not become calm is noticed', async () => {
+test('the simulator detects an idle cluster that sends more than heartbeats', async () => {
   const restless = repeating((event) => (event === 'tick' ? 1 : 0));
   const { violation } = await run(restless, planWith(overloads));
   assert.equal(violation?.rule, 'a cluster at rest sends only heartbeats and their answers');
@@ -138,7 +138,7 @@ test('25 nodes recover from a stall of 8 s on a network of 250 messages a second
   assert.equal((await simulate({ seed: 1, faults, plan })).violation?.rule, undefined);
 });
 
-test('nodes that react only to long delays pass an overload, and fail after a stall', async () => {
+test('nodes that resend only after long delays survive an overload, but not a network stall', async () => {
   const stubborn = repeating((event) => (event !== 'tick' && event.delayMs > 2000 ? 2 : 0));
   const stall = { ...overloads, stallMs: 8000, capacityAfterStall: 120 };
   assert.equal((await run(linKvSystem, planWith(stall))).violation, null);
@@ -147,7 +147,7 @@ test('nodes that react only to long delays pass an overload, and fail after a st
   assert.equal(violation?.rule, 'retries back off until a stalled network has drained');
 });
 
-test('a plan that was saved without the fields of overloads runs without them', async () => {
+test('a saved plan that lacks the overload fields runs without overloads', async () => {
   const seed = 35;
   const plan = drawPlan(seed, { faultyMs: 500 });
   const { capacity, overloadMs: _ms, overloadCapacity: _capacity, ...faults } = plan.faults;

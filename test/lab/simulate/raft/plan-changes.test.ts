@@ -13,7 +13,7 @@ import {
 } from '../../../../src/lab/simulate/raft/plan-changes.ts';
 import { defaultSettings } from '../../../../src/raft/index.ts';
 
-test('every number of a plan has a name', () => {
+test('parseChange parses overrides of plan fields, faults and settings', () => {
   assert.deepEqual(parseChange('nodes=3'), { nodes: 3 });
   assert.deepEqual(parseChange('rate=2.5'), { rate: 2.5 });
   assert.deepEqual(parseChange('faults.loss=0.25'), { faults: { loss: 0.25 } });
@@ -25,17 +25,17 @@ test('every number of a plan has a name', () => {
   assert.deepEqual(parseChange('faults=none'), { faults: noFaults });
 });
 
-test('what cannot be understood is refused, with what is known instead', () => {
+test('parseChange rejects invalid overrides, and lists the valid names or range', () => {
   const refused: readonly (readonly [string, RegExp])[] = [
-    ['nodes', /"nodes" is not a change like nodes=3/],
-    ['', /is not a change like/],
-    ['nodse=3', /no "nodse"; known: nodes .* settings.NAME faults.NAME/],
-    ['faults.los=3', /no "faults.los"; known: .*faults.loss/],
-    ['settings.x=3', /no "settings.x"; known: .*settings.priority/],
-    ['constructor=3', /no "constructor"/],
-    ['faults.toString=3', /no "faults.toString"/],
-    ['settings.valueOf=3', /no "settings.valueOf"/],
-    ['seed=3', /no "seed"/],
+    ['nodes', /invalid override "nodes": expected NAME=VALUE, such as nodes=3/],
+    ['', /invalid override/],
+    ['nodse=3', /unknown parameter "nodse"; known: nodes .* settings.NAME faults.NAME/],
+    ['faults.los=3', /unknown parameter "faults.los"; known: .*faults.loss/],
+    ['settings.x=3', /unknown parameter "settings.x"; known: .*settings.priority/],
+    ['constructor=3', /unknown parameter "constructor"/],
+    ['faults.toString=3', /unknown parameter "faults.toString"/],
+    ['settings.valueOf=3', /unknown parameter "settings.valueOf"/],
+    ['seed=3', /unknown parameter "seed"/],
     ['nodes=', /nodes=: must be a whole number from 1 to 25/],
     ['nodes=0', /must be a whole number/],
     ['nodes=2.5', /must be a whole number/],
@@ -52,7 +52,7 @@ test('what cannot be understood is refused, with what is known instead', () => {
     ['settings.leaseReads=1', /true or false/],
     ['settings.electionTimeoutTicks=10', /MIN\.\.MAX/],
     ['settings.electionTimeoutTicks=10..19', /at least twice/],
-    ['faults=all', /no "faults"/],
+    ['faults=all', /unknown parameter "faults"/],
   ];
   for (const [text, reason] of refused) {
     assert.throws(
@@ -63,13 +63,13 @@ test('what cannot be understood is refused, with what is known instead', () => {
   }
 });
 
-test('of several changes the later one counts', () => {
+test('a later plan override takes precedence over an earlier one', () => {
   const changes = parseChanges(['faults.loss=0.1', 'faults=none', 'faults.loss=0.2', 'nodes=5']);
   assert.deepEqual(changes.faults, { ...noFaults, loss: 0.2 });
   assert.equal(changes.nodes, 5);
 });
 
-test('a plan is told by its differences from what its seed draws', () => {
+test('describePlan lists only the differences from the plan that the seed generates', () => {
   assert.equal(describePlan(drawPlan(17)), 'raftwright simulate --seed 17');
   const { loss } = drawPlan(17).faults;
   const other = drawPlan(17, { nodes: 4, faults: { loss: loss / 2 + 0.01 } });
@@ -77,7 +77,7 @@ test('a plan is told by its differences from what its seed draws', () => {
   assert.equal(describePlan(other), command);
 });
 
-test('the changes that are listed give the plan again', () => {
+test('the overrides from listChanges reproduce the plan', () => {
   const variations = [
     [],
     ['nodes=25'],
@@ -93,5 +93,5 @@ test('the changes that are listed give the plan again', () => {
     }
   }
   const plan = drawPlan(1, { faults: noFaults, settings: defaultSettings });
-  assert.ok(listChanges(plan).length <= 2, 'all at once is said at once');
+  assert.ok(listChanges(plan).length <= 2, 'presets replace lists of single overrides');
 });

@@ -7,7 +7,7 @@ import { drawnMachines } from '../../../machine/drawn-operations.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
 for (const { name, kit, draw } of drawnMachines) {
-  test(`${name}: keeps its promises through faults, on every node`, async () => {
+  test(`the ${name} state machine passes simulations with faults`, async () => {
     let ok = 0;
     for (let seed = 1; seed <= (isDeep ? 6 : 2); seed++) {
       const { violation, counts } = await simulate({
@@ -15,7 +15,7 @@ for (const { name, kit, draw } of drawnMachines) {
         machine: () => kit.create(),
         workload: draw,
         snapshotFormat: kit.snapshots,
-        // Nodes that were away get snapshots, not only entries.
+        // Lagging nodes get snapshots, not only entries.
         plan: { faultyMs: 2500, settings: { snapshotEntries: 6, trailingEntries: 2 } },
       });
       assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);

@@ -11,7 +11,7 @@ const [from = 1, to = from] = (process.env['SIMULATION_SEEDS'] ?? (isDeep ? '1..
   .split('..')
   .map(Number);
 
-test(`seeds ${from} to ${to} keep every promise`, async () => {
+test(`simulation seeds ${from} to ${to} find no violation`, async () => {
   const results: SeedResult[] = [];
   await soak({
     from,
@@ -26,7 +26,7 @@ test(`seeds ${from} to ${to} keep every promise`, async () => {
     assert.equal(verdict, 'valid', `raftwright simulate --seed ${seed} cannot be decided`);
   }
   assert.equal(results.length, to - from + 1);
-  // The seeds were worth running.
+  // The runs must exercise enough elections, crashes and operations to be meaningful.
   const sum = (count: keyof SeedResult['counts']): number =>
     results.reduce((total, { counts }) => total + counts[count], 0);
   assert.ok(sum('elections') > 2 * results.length, `${sum('elections')} elections`);

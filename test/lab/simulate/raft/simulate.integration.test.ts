@@ -30,13 +30,13 @@ test('the same seed gives the same run, event by event', async () => {
   }
 });
 
-test('looking at a run does not change it', async () => {
+test('an onEvent listener does not change the simulated run', async () => {
   const { traceHash } = await simulate({ seed: 4, plan: short });
   const watched = await simulate({ seed: 4, plan: short, onEvent: () => {} });
   assert.equal(watched.traceHash, traceHash);
 });
 
-test('other seeds give other runs', async () => {
+test('different seeds give different simulated runs', async () => {
   const hashes = new Set<string>();
   for (let seed = 1; seed <= 10; seed++) {
     hashes.add((await simulate({ seed, plan: { faultyMs: 300 } })).traceHash);
@@ -44,7 +44,7 @@ test('other seeds give other runs', async () => {
   assert.equal(hashes.size, 10);
 });
 
-test('without faults everything is answered, and nobody is elected twice', async () => {
+test('a simulation without faults answers every request, and has one election', async () => {
   const plan = {
     nodes: 5,
     rate: 100,
@@ -60,7 +60,7 @@ test('without faults everything is answered, and nobody is elected twice', async
   assert.ok(result.counts.ok > 150, `${result.counts.ok} ok`);
 });
 
-test('a part of a plan can be given, and leaves the rest as the seed draws it', () => {
+test('drawPlan applies overrides without changing the other generated values', () => {
   const drawn = drawPlan(8);
   const changed = drawPlan(8, {
     nodes: 4,
@@ -75,7 +75,7 @@ test('a part of a plan can be given, and leaves the rest as the seed draws it', 
   });
 });
 
-test('every fault happens in some of the first hundred seeds, and in some it is brutal', () => {
+test('the first 100 seeds enable every fault, some at maximum intensity', () => {
   const plans = Array.from({ length: 100 }, (_, at) => drawPlan(at + 1));
   const most = (strength: (plan: (typeof plans)[number]) => number): number =>
     Math.max(...plans.map(strength));
@@ -119,7 +119,7 @@ test('every fault happens in some of the first hundred seeds, and in some it is 
   );
 });
 
-deepTest('every kind of event occurs in some run', async () => {
+deepTest('the first 20 seeds produce every kind of trace event', async () => {
   const kinds = new Set<string>();
   for (let seed = 1; seed <= 20; seed++) {
     const onEvent = (event: TraceEvent): void => {
@@ -127,7 +127,7 @@ deepTest('every kind of event occurs in some run', async () => {
       if (event.kind === 'step') kinds.add(`input ${event.input.kind}`);
       if (event.kind === 'drain') for (const { kind } of event.effects) kinds.add(`effect ${kind}`);
     };
-    // All at once is rare: few seeds draw it, and not at each crash.
+    // Force crashes of all nodes at once, which few seeds generate.
     const faults = seed === 1 ? { crashEveryMs: 300, massCrash: 0.5 } : {};
     assertValid(await simulate({ seed, faults, plan: { faultyMs: 2500 }, onEvent }));
   }
@@ -149,19 +149,19 @@ deepTest('every kind of event occurs in some run', async () => {
   );
 });
 
-test('clusters of one and of seven nodes come to rest', async () => {
+test('simulated clusters of 1, 2 and 7 nodes recover after the faults', async () => {
   for (const nodes of [1, 2, 7]) {
     assertValid(await simulate({ seed: 21, plan: { ...short, nodes } }));
   }
 });
 
-test('a plan can be run again as it was drawn', async () => {
+test('a plan gives the same run after a JSON round trip', async () => {
   const plan = drawPlan(6, short);
   const copy = JSON.parse(JSON.stringify(plan));
   assert.equal((await runPlan(copy)).traceHash, (await runPlan(plan)).traceHash);
 });
 
-test('messages may travel as text: nothing depends on sharing memory', async () => {
+test('serializing messages to text does not change a simulated run', async () => {
   for (const seed of [5, 6]) {
     const asText = await simulate({ seed, plan: short, faults: { textWire: 1 } });
     const asObjects = await simulate({ seed, plan: short, faults: { textWire: 0 } });
@@ -170,14 +170,14 @@ test('messages may travel as text: nothing depends on sharing memory', async () 
   }
 });
 
-test('a seed is a whole number', async () => {
+test('simulate rejects a seed that is not an integer', async () => {
   await assert.rejects(
     simulate({ seed: 0.5 }),
     /seed must be a whole number from 0 to 4294967295: 0.5/,
   );
 });
 
-test('a plan in which nothing could happen, or no end, is refused', async () => {
+test('simulate rejects plan and fault values that are out of range', async () => {
   await assert.rejects(
     simulate({ seed: 1, plan: { nodes: 0 } }),
     /^TypeError: nodes=0: must be at least 1/,

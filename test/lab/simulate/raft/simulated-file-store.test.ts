@@ -62,7 +62,7 @@ function create(faults: Partial<FileFaults> = {}, seed = 1) {
   return { clock, store, load, save, durable, events };
 }
 
-test('what is acknowledged is durable, and comes back', async () => {
+test('SimulatedFileStore recovers acknowledged writes after a crash', async () => {
   const { clock, store, load, save, durable, events } = create();
   assert.deepEqual(await load(), []);
   save(1, 2);
@@ -74,7 +74,7 @@ test('what is acknowledged is durable, and comes back', async () => {
   assert.deepEqual(durable, [1, 2]);
 });
 
-test('what was not acknowledged and is there all the same is found out at the next start', async () => {
+test('SimulatedFileStore reports unacknowledged writes that survive a crash as durable', async () => {
   const kept = new Set<number>();
   for (let seed = 1; seed <= 60; seed++) {
     const { store, clock, load, save, durable, events } = create({ diskMs: 10 }, seed);
@@ -84,13 +84,13 @@ test('what was not acknowledged and is there all the same is found out at the ne
     store.crash();
     const found = await load();
     assert.deepEqual(durable, found);
-    assert.deepEqual(events, [], 'a life that is over hears nothing');
+    assert.deepEqual(events, [], 'a crashed incarnation gets no callbacks');
     kept.add(durable.length);
   }
   assert.ok(kept.has(0) && kept.has(3) && kept.size > 2, `${[...kept]}`);
 });
 
-test('a disk that fails while the store is loaded keeps the node from starting, once', async () => {
+test('a simulated disk failure during loading fails that start, but not the next', async () => {
   const { store, load, events } = create({ diskFailure: 1 });
   assert.equal(await load(), null);
   assert.deepEqual(events, ['did not start']);
@@ -99,7 +99,7 @@ test('a disk that fails while the store is loaded keeps the node from starting, 
   assert.deepEqual(await load(), []);
 });
 
-test('a disk that is full says so, and has what was acknowledged', async () => {
+test('a full simulated disk fails the write, and keeps all acknowledged entries', async () => {
   const { clock, store, load, save, durable, events } = create({
     segmentBytes: 700,
     diskRoomBytes: 3000,
@@ -109,14 +109,14 @@ test('a disk that is full says so, and has what was acknowledged', async () => {
     save(index);
     await clock.advance(1);
   }
-  assert.match(events.at(-1) ?? '', /the disk does not write/);
+  assert.match(events.at(-1) ?? '', /simulated disk write failure/);
   const acknowledged = [...durable];
   store.crash();
   store.setFaults(usual);
   assert.deepEqual(((await load()) ?? []).slice(0, acknowledged.length), acknowledged);
 });
 
-test('a node may crash between any two things that are done with its disk', async () => {
+test('SimulatedFileStore recovers from a crash between any two disk operations', async () => {
   let isSafe = false;
   for (let actions = 0; !isSafe; actions++) {
     const { clock, store, load, save, durable, events } = create();
@@ -136,7 +136,7 @@ test('a node may crash between any two things that are done with its disk', asyn
   }
 });
 
-test('a rotten disk is refused, or it has lost nothing', async () => {
+test('after a bit flip, SimulatedFileStore either fails to load or loses no data', async () => {
   let refusals = 0;
   for (let seed = 1; seed <= 100; seed++) {
     const { clock, store, load, save, events } = create({ segmentBytes: 700 }, seed);
@@ -160,7 +160,7 @@ const empty: StoredState<string> = {
   entries: [],
 };
 
-test('a store that forgets, invents or brings back is found out', () => {
+test('LogStoreModel detects lost entries, extra entries, and truncated entries that reappear', () => {
   const model = new LogStoreModel<string>();
   model.write(write(1, 2, 3));
   model.acknowledge();
@@ -175,7 +175,7 @@ test('a store that forgets, invents or brings back is found out', () => {
   assert.equal(holding(2, 3), 'wrong');
   model.acknowledge();
   assert.equal(holding(1, 2), 'held');
-  assert.equal(holding(1, 2, 3), 'wrong', 'what was truncated does not come back');
+  assert.equal(holding(1, 2, 3), 'wrong', 'truncated entries must not reappear');
   assert.equal(holding(1), 'wrong');
   const voted = { currentTerm: asTerm(1), votedFor: null };
   const entries = [entry(1), entry(2)];

@@ -50,7 +50,7 @@ function open(faults: Partial<DiskFaults> = {}, seed = 1) {
   return { clock, store, save, kept, said, durable };
 }
 
-test('an instant disk has written when it is told', async () => {
+test('SimulatedLogStore acknowledges writes synchronously if diskMs is 0', async () => {
   const { save, kept, said, durable } = open();
   save(1, 2);
   assert.deepEqual(said, ['1 2: durable']);
@@ -58,7 +58,7 @@ test('an instant disk has written when it is told', async () => {
   assert.deepEqual(await kept(), [1, 2]);
 });
 
-test('a slow disk says so when it has, in order, and syncs together what came meanwhile', async () => {
+test('a slow SimulatedLogStore acknowledges writes in order, with group commit', async () => {
   const { clock, save, said, durable } = open({ diskMs: 10 });
   save(1);
   save(2);
@@ -72,7 +72,7 @@ test('a slow disk says so when it has, in order, and syncs together what came me
   assert.deepEqual(durable, [1, 2, 3]);
 });
 
-test('a crash loses what was not synced, and nobody is told of it', async () => {
+test('a crash of SimulatedLogStore loses unsynced writes, and never calls their callbacks', async () => {
   const { clock, store, save, kept, said } = open({ diskMs: 10 });
   save(1);
   while (said.length === 0) assert.ok(clock.runNext(100));
@@ -83,7 +83,7 @@ test('a crash loses what was not synced, and nobody is told of it', async () => 
   assert.deepEqual(await kept(), [1]);
 });
 
-test('or keeps a beginning of it: whole entries, in their order', async () => {
+test('a crash of SimulatedLogStore may keep any prefix of the unsynced entries', async () => {
   const lengths = new Set<number>();
   for (let seed = 1; seed <= 60; seed++) {
     const { store, save, kept } = open({ diskMs: 10, lostWrites: 0 }, seed);
@@ -97,12 +97,14 @@ test('or keeps a beginning of it: whole entries, in their order', async () => {
   assert.deepEqual([...lengths].sort(), [0, 1, 2, 3, 4]);
 });
 
-test('after a failed write none succeeds, until the node starts again', async () => {
+test('after a write failure, SimulatedLogStore fails all writes until the restart', async () => {
   const { clock, store, save, kept, said } = open({ diskFailure: 1 });
   save(1);
   save(2);
   await clock.advance(100);
-  assert.ok(said.length >= 2 && said.every((line) => line.endsWith('the disk does not write')));
+  assert.ok(
+    said.length >= 2 && said.every((line) => line.endsWith('simulated disk write failure')),
+  );
   store.crash();
   store.setFaults(instant);
   assert.deepEqual(await kept(), []);
@@ -110,15 +112,15 @@ test('after a failed write none succeeds, until the node starts again', async ()
   assert.equal(said.at(-1), '1: durable');
 });
 
-test('a rotten disk is not read', async () => {
+test('a corrupted SimulatedLogStore fails to load', async () => {
   const { store, save } = open();
   save(1);
   store.rot();
   assert.equal(store.isRotten, true);
-  await assert.rejects(store.load(), /the disk does not hold what was written/);
+  await assert.rejects(store.load(), /the simulated disk is corrupted/);
 });
 
-test('a snapshot that is being saved is lost in a crash', async () => {
+test('a crash of SimulatedLogStore loses the snapshot that is being saved', async () => {
   const { clock, store } = open({ diskMs: 10 });
   const voters = [asNodeId('n1')];
   const membership = { index: asLogIndex(0), membership: { voters, outgoing: [], learners: [] } };

@@ -1,4 +1,4 @@
-/** The pages of simulated runs: made from what a run tells while it goes on. */
+/** The HTML reports of simulated runs, which are built from the runs' trace events. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -14,7 +14,7 @@ import type { TraceEvent } from '../../../../src/observe/trace/format.ts';
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-simulation-pages-'));
 after(() => rmSync(directory, { recursive: true }));
 
-/** A short run, and what it told; `change` may have it tell something else. */
+/** Runs a short simulation, and records its events. `change` may alter each event first. */
 async function listenTo(seed: number, change: (event: TraceEvent) => TraceEvent = (it) => it) {
   const plan = drawPlan(seed, { faultyMs: 2000 });
   const listener = new SimulationListener(plan);
@@ -22,7 +22,7 @@ async function listenTo(seed: number, change: (event: TraceEvent) => TraceEvent 
   return { result, run: listener.record(result) };
 }
 
-test('a run is the same when it is listened to, and what is counted is what it counts', async () => {
+test("collecting report data does not change a simulation, and the report's counts match the result", async () => {
   const { result, run } = await listenTo(17);
   const alone = await runPlan(drawPlan(17, { faultyMs: 2000 }));
   assert.equal(result.traceHash, alone.traceHash);
@@ -42,7 +42,7 @@ test('a run is the same when it is listened to, and what is counted is what it c
   }
 });
 
-test('a run that is valid leaves a report and a diagram; operations lead into it', async () => {
+test('a valid simulation writes a report whose operations link to its diagram', async () => {
   const { run } = await listenTo(5);
   assert.deepEqual(writeRunPages(directory, run), ['report.html', 'diagram.html']);
   const html = readFileSync(join(directory, 'report.html'), 'utf8');
@@ -51,7 +51,7 @@ test('a run that is valid leaves a report and a diagram; operations lead into it
   assert.match(html, /href="diagram\.html#ms=[\d.]+&amp;operation=\d+"/);
 });
 
-test('a run whose clients were told lies leaves a counterexample, and a later one removes it', async () => {
+test('a non-linearizable history writes a counterexample page, which a later valid run removes', async () => {
   let isTold = false;
   const reads = new Set<number>();
   const { run } = await listenTo(5, (event) => {
@@ -73,7 +73,7 @@ test('a run whose clients were told lies leaves a counterexample, and a later on
   assert.deepEqual(readdirSync(directory).sort(), ['diagram.html', 'report.html']);
 });
 
-test('a broken rule is in the reasons, with its net, node and moment', async () => {
+test('the simulation report names the checker, node and time of a violation', async () => {
   const plan = drawPlan(5, { faultyMs: 500 });
   const listener = new SimulationListener(plan);
   const result = await runPlan(plan, { onEvent: (event) => listener.note(event) });

@@ -5,12 +5,12 @@ import { dirname, join } from 'node:path';
 import { parseScenario, type Scenario } from '../../src/lab/simulate/scenario/script.ts';
 import { repositoryFile } from '../support/process.ts';
 
-/** Where a scenario's file is. */
+/** The absolute path of a scenario's file. */
 export function scenarioFile(path: string): string {
   return repositoryFile(join('test/scenarios', path));
 }
 
-/** The paths of all scenarios, seen from their folder, in the order of their names. Each is in the folder of its topic. */
+/** The sorted paths of all scenarios, relative to `directory`. Each is in the folder of its topic. */
 export function scenarioPaths(
   directory: string = repositoryFile('test/scenarios'),
 ): readonly string[] {
@@ -19,12 +19,12 @@ export function scenarioPaths(
     .sort();
 }
 
-/** @throws ScriptFault when it is not in the form of a scenario. */
+/** @throws ScriptError if the file is not a valid scenario */
 export function readScenario(path: string): Scenario {
   return parseScenario(path, readFileSync(scenarioFile(path), 'utf8'));
 }
 
-/** All of them, each with its rule, sources, code and topic. */
+/** Reads all scenarios, each with its rule, sources, code references and topic. */
 export function readScenarios(): readonly Scenario[] {
   return scenarioPaths().map(readScenario);
 }

@@ -1,4 +1,4 @@
-/** The lines in which two texts differ, with some context. */
+/** A line diff of two strings, with context. */
 
 interface Row {
   readonly mark: ' ' | '-' | '+';
@@ -6,7 +6,7 @@ interface Row {
   readonly text: string;
 }
 
-/** Lengths of the longest common subsequences of what follows each pair of lines. */
+/** For each pair of positions, the length of the longest common subsequence of the remaining lines. */
 function commonLengths(before: readonly string[], after: readonly string[]): number[][] {
   const lengths = Array.from({ length: before.length + 1 }, () =>
     new Array<number>(after.length + 1).fill(0),
@@ -45,7 +45,7 @@ function rowsOf(before: readonly string[], after: readonly string[]): Row[] {
   return rows;
 }
 
-/** Lines as `mark number text`: `-` stands in `before` only, `+` in `after` only. */
+/** Formats each line as `mark number text`. `-` marks lines only in `before`, and `+` lines only in `after`. */
 export function diffLines(before: string, after: string, around = 2): string {
   const rows = rowsOf(before.split('\n'), after.split('\n'));
   const isNear = (at: number): boolean =>

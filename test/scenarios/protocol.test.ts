@@ -10,13 +10,13 @@ const page = readdirSync(repositoryFile('docs/internals/protocol'))
   .join('\n');
 const messages = readFileSync(repositoryFile('src/raft/messages.ts'), 'utf8');
 
-/** The interfaces of messages, each up to its end. */
+/** The source text of each message interface. */
 const interfaces = messages.split(/^export interface /m).slice(1);
 
 for (const text of interfaces) {
   const [, kind] = /readonly kind: '(\w+)'/.exec(text) ?? [];
   if (kind === undefined) continue;
-  test(`the protocol's pages have a section about ${kind}, with all fields`, () => {
+  test(`the protocol docs describe the ${kind} message and all its fields`, () => {
     const section = new RegExp(`^###? ${kind}\\n([\\s\\S]*?)^#`, 'm').exec(`${page}#`)?.[1];
     assert.ok(section !== undefined, `no section "${kind}"`);
     const [body = ''] = text.split(/^}/m);

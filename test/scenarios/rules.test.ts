@@ -1,5 +1,5 @@
 /**
- * The index of the rules is complete and true. `UPDATE=1`, or `make rules`, writes test/scenarios/rules.md.
+ * The index of the rules is complete and correct. `UPDATE=1`, or `make rules`, writes test/scenarios/rules.md.
  */
 
 import assert from 'node:assert/strict';
@@ -15,7 +15,7 @@ const rules = groups.flatMap((group) => group.rules);
 const scenarios = readScenarios();
 const page = repositoryFile('test/scenarios/rules.md');
 
-test('test/scenarios/rules.md is what test/scenarios/rules.txt and the scenarios say', () => {
+test('test/scenarios/rules.md is up to date with rules.txt and the scenarios', () => {
   const text = renderRules(groups, scenarios);
   if (process.env['UPDATE'] === '1') writeFileSync(page, text);
   assert.equal(
@@ -25,26 +25,26 @@ test('test/scenarios/rules.md is what test/scenarios/rules.txt and the scenarios
   );
 });
 
-test('each rule is listed once in its group', () => {
+test('rules.txt lists each rule once per group', () => {
   for (const group of groups) {
     const sentences = group.rules.map(({ rule }) => rule);
     assert.deepEqual(sentences, [...new Set(sentences)], group.title);
   }
 });
 
-test('each rule is followed by functions that exist', () => {
+test('each rule in rules.txt refers to functions that exist', () => {
   for (const { rule, code } of rules) {
-    assert.notEqual(code.length, 0, `no function follows this rule: ${rule}`);
+    assert.notEqual(code.length, 0, `no function implements this rule: ${rule}`);
     const missing = code.filter((reference) => !isDefined(reference));
     assert.deepEqual(missing, [], `not defined, but named for: ${rule}`);
   }
 });
 
-test('the scenarios that a rule names exist', () => {
+test('each scenario that rules.txt refers to exists', () => {
   for (const rule of rules) assert.deepEqual(brokenLinks(rule), [], rule.rule);
 });
 
-test('each rule is shown by a scenario', () => {
+test('each rule in rules.txt has a scenario', () => {
   const dark = rules.filter((rule) => scenariosOf(rule, scenarios).length === 0);
   assert.deepEqual(
     dark.map(({ rule }) => rule),

@@ -15,10 +15,10 @@ import { isDefined } from './index/definitions.ts';
 
 const isUpdate = process.env['UPDATE'] === '1';
 
-/** One screen or two: what is longer is not read in a diff. */
+/** About two screens. The diffs of longer files are too hard to review. */
 const lineCountMax = 150;
 
-/** Fails without a stack: what went wrong is in the script, not here. */
+/** Fails without a stack trace, because the error is in the script. */
 function failWith(message: string): never {
   const error = new Error(message);
   error.stack = message;
@@ -36,12 +36,12 @@ function check(scenario: Scenario): string[] {
 
   const { text, failures, expectations } = runScenario(scenario);
   faults.push(...failures);
-  if (expectations === 0) faults.push(`${path}: say the point of the rule with "expect"`);
+  if (expectations === 0) faults.push(`${path}: a scenario needs at least one "expect"`);
   const lineCount = text.split('\n').length;
   if (lineCount > lineCountMax) {
     faults.push(
-      `${path}: ${lineCount} lines are too many to read, ${lineCountMax} are allowed. Leave out ` +
-        'what the rule is not about: quiet, hide, elect, settle NODE...',
+      `${path}: ${lineCount} lines exceed the limit of ${lineCountMax}. Hide the ` +
+        'unrelated details with quiet, hide, elect or settle NODE...',
     );
   }
   if (text === scenario.text) return faults;
@@ -51,12 +51,12 @@ function check(scenario: Scenario): string[] {
   }
   return [
     ...faults,
-    `${path}: the trace has changed (-: in the file, +: now). See why; then make scenarios.`,
+    `${path}: the trace has changed (-: in the file, +: now). If that is intended, run make scenarios.`,
     diffLines(scenario.text, text),
   ];
 }
 
-/** The path that has shown each rule so far. */
+/** The scenario that states each rule, to detect duplicates. */
 const rules = new Map<string, string>();
 
 for (const path of scenarioPaths()) {

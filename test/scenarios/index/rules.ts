@@ -14,9 +14,9 @@ export interface Rule {
   readonly rule: string;
   readonly sources: readonly string[];
   readonly code: readonly CodeReference[];
-  /** What a scenario that shows the rule says in its own rule or name, or null. */
+  /** A pattern that the rule or name of a matching scenario must contain, or null. */
   readonly words: RegExp | null;
-  /** The paths of the scenarios, when they were given, or null. */
+  /** The explicitly listed scenarios of this rule, or null. */
   readonly shown: readonly string[] | null;
 }
 
@@ -29,7 +29,7 @@ const fieldNames = ['rule', 'source', 'code', 'words', 'shown'] as const;
 type FieldName = (typeof fieldNames)[number];
 type Fields = Partial<Record<FieldName, string>>;
 
-/** @throws Error naming what is not in the form that the head of the file describes. */
+/** @throws Error if rules.txt does not have the format that its header describes */
 export function readRules(): readonly RuleGroup[] {
   const text = readFileSync(repositoryFile('test/scenarios/rules.txt'), 'utf8');
   const [, ...groups] = text.split(/^## /m);
@@ -45,14 +45,14 @@ function parseRule(paragraph: string): Rule {
     const [, name, value] = /^(\w+): (.+)$/.exec(line) ?? [];
     const known = fieldNames.find((it) => it === name);
     if (known === undefined || value === undefined || fields[known] !== undefined) {
-      throw new Error(`test/scenarios/rules.txt: not a line of a rule: ${line}`);
+      throw new Error(`test/scenarios/rules.txt: unknown or duplicate field: ${line}`);
     }
     fields[known] = value;
   }
   const { rule, source, code, words, shown } = fields;
   if (rule === undefined || !rule.endsWith('.')) {
     throw new Error(
-      `test/scenarios/rules.txt: a rule is a sentence, and comes first:\n${paragraph}`,
+      `test/scenarios/rules.txt: each entry needs a "rule:" that ends with a full stop:\n${paragraph}`,
     );
   }
   if (source === undefined) throw new Error(`test/scenarios/rules.txt: no source for: ${rule}`);
@@ -77,7 +77,7 @@ function split(text: string, separator: string): string[] {
     .filter((part) => part !== '');
 }
 
-/** The paths of the scenarios that show a rule. Given ones are not checked; see rules.test.ts. */
+/** The paths of the scenarios that show a rule. Explicitly listed paths are not checked; see rules.test.ts. */
 export function scenariosOf(rule: Rule, scenarios: readonly Scenario[]): readonly string[] {
   if (rule.shown !== null) return rule.shown;
   return scenarios.filter((scenario) => shows(scenario, rule)).map(({ path }) => path);

@@ -5,7 +5,7 @@ import type { ScenarioNode } from './node.ts';
 import type { Words } from './words.ts';
 import type { World } from './world.ts';
 
-/** The state of a running scenario: the world, and the topics hidden from traces. */
+/** The state of a running scenario: the cluster, and the topics hidden from traces. */
 export interface ScenarioState {
   readonly world: World;
   readonly hidden: Set<string>;
@@ -17,16 +17,16 @@ export interface Command {
   /** One sentence for the documentation. */
   readonly does: string;
   /**
-   * Parses its words and runs. May return lines to print; events are traced automatically.
+   * Parses the arguments and runs the command. May return lines to print; events are traced automatically.
    *
-   * @throws ScriptFault when the command is impossible
+   * @throws ScriptError if the command is invalid, or cannot run in the current state
    */
   run(state: ScenarioState, words: Words): readonly string[] | undefined;
 }
 
 export type Commands = { readonly [name: string]: Command };
 
-/** Takes all nodes that follow; without any, all running nodes. */
+/** Consumes the node names that follow. If there are none, returns all running nodes. */
 export function takeNodes(world: World, words: Words): readonly ScenarioNode[] {
   const nodes: ScenarioNode[] = [];
   while (world.isNode(words.peek())) nodes.push(world.node(words.next('NODE')));
@@ -37,7 +37,7 @@ export function takeNode(world: World, words: Words): ScenarioNode {
   return world.node(words.next('NODE'));
 }
 
-/** Takes the remaining words as nodes, at least one. */
+/** Consumes the remaining arguments as node names. At least one is required. */
 export function takeRestAsNodes(world: World, words: Words): readonly ScenarioNode[] {
   const ids = words.rest();
   demand(ids.length > 0, 'NODE is missing');

@@ -1,9 +1,9 @@
 /**
  * A disk that can be slow, fail, and lose pending writes.
  *
- * A write has parts, in the order of the contract: term and vote, a part of a snapshot, the
- * truncation, then each entry. After a crash, any number of the first parts of the pending writes
- * may be on disk. Parts of an incomplete snapshot are useless after a crash.
+ * A write consists of parts, in the order that the storage contract defines: term and vote, a snapshot chunk, the
+ * truncation, then each entry. After a crash, any prefix of the pending parts may be on disk. The chunks of an
+ * incomplete snapshot are useless after a crash.
  */
 
 import type { StoreWrite } from '../../../persistence/log-store.ts';
@@ -57,7 +57,7 @@ export class Disk extends DrivenDisk<Command> {
     const { snapshotChunk, entries } = part;
     if (snapshotChunk !== null && snapshotChunk.offset > 0) {
       const isNext = this.receivedBytes === snapshotChunk.offset;
-      demand(isNext, 'the core mixes up the parts of a snapshot');
+      demand(isNext, 'the core writes snapshot chunks out of order');
     }
     for (const { index } of entries) {
       const next = this.lastIndex + 1;

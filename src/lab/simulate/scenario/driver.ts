@@ -11,7 +11,7 @@ export interface StoredSnapshot {
   readonly data: Uint8Array;
 }
 
-/** What a disk holds, and the work that it has not finished, oldest first. */
+/** The contents of a disk, and its pending operations, oldest first. */
 export class DrivenDisk<Command> extends StoredContents<Command> {
   readonly pending: PersistEffect<Command>[] = [];
   readonly saving: StoredSnapshot[] = [];
@@ -28,15 +28,15 @@ export class DrivenDisk<Command> extends StoredContents<Command> {
 
 export type DiskWork = 'persist' | 'takeSnapshot' | 'readSnapshot';
 
-/** The core's `step` and `drain`, and what surrounds the core. */
+/** The core's `step` and `drain`, and its disk, network and state machine. */
 export interface DriverOptions<Command> extends Pick<Raft<Command>, 'step' | 'drain'> {
   readonly disk: DrivenDisk<Command>;
   /** Whether the disk does this work at once. Otherwise it waits for `sync`, `save` or `read`. */
   isInstant(work: DiskWork): boolean;
   send(message: Message<Command>): void;
-  /** Gets every other effect before the driver acts on it. The machine applies and restores here. */
+  /** Called with every effect except `send`, before the driver executes it. Apply and restore state here. */
   onEffect(effect: Effect<Command>): void;
-  /** The state of the machine. */
+  /** Returns a snapshot of the state machine. */
   snapshot(): Uint8Array;
 }
 
@@ -47,7 +47,7 @@ export class Driver<Command> {
     this.#options = options;
   }
 
-  /** Carries out the effects that are due. False when there are none. */
+  /** Executes the pending effects. Returns false if there are none. */
   drainOnce(): boolean {
     const effects = this.#options.drain();
     for (const effect of effects) this.#carryOut(effect);
@@ -106,7 +106,7 @@ export class Driver<Command> {
     step({ kind: isFailing ? 'snapshotFailed' : 'snapshotTaken', index: taken.meta.index });
   }
 
-  /** Reads the part at this position of `reading`, or reports that its snapshot is gone. */
+  /** Reads the chunk at this position of `reading`, or reports that its snapshot is gone. */
   read(position = 0, isLost = false): void {
     const { disk, step } = this.#options;
     const [wanted] = disk.reading.splice(position, 1);

@@ -1,4 +1,4 @@
-/** The events of a world in order, from which traces are printed. */
+/** The ordered events of a scenario, from which traces are printed. */
 
 import type { Effect, Message, NodeId, PersistEffect } from '../../../raft/index.ts';
 import type { Command } from './notation.ts';
@@ -27,7 +27,7 @@ export type Happening =
   | { readonly kind: 'effect'; readonly node: NodeId; readonly effect: Effect<Command> }
   /** One of several ticks of a command; its events are nested inside. */
   | { readonly kind: 'tick'; readonly number: number }
-  /** A change that the script made to the world, as text. */
+  /** A change that the script made to the cluster, as text. */
   | { readonly kind: 'note'; readonly topic: string; readonly text: string };
 
 export interface Event {

@@ -12,7 +12,7 @@ import type { Outcome } from './requests.ts';
 import { Words } from './words.ts';
 import type { World } from './world.ts';
 
-/** The actual and the expected value, in the words of the script. */
+/** The actual and the expected value, in the notation of scripts. */
 interface Comparison {
   readonly wanted: string;
   readonly actual: string;
@@ -73,7 +73,7 @@ function findAboutNode(node: ScenarioNode, words: Words): Comparison {
   const name = words.next('FACT');
   if (name === 'peer') return findAboutPeer(node, words);
   if (name === 'no') {
-    demand(words.skip('peer'), 'say "no peer"');
+    demand(words.skip('peer'), 'expected "no peer"');
     const id = words.next('NODE');
     const isPeer = node.status.peers.some(({ peer }) => peer === id);
     return { wanted: `no peer ${id}`, actual: `${isPeer ? '' : 'no '}peer ${id}` };
@@ -84,17 +84,17 @@ function findAboutNode(node: ScenarioNode, words: Words): Comparison {
   }
   const fact = entryOf(facts, name);
   const known = [...roles, ...Object.keys(facts), 'peer'].join(' ');
-  demand(fact !== undefined, `no fact "${name}"; known: ${known}`);
+  demand(fact !== undefined, `unknown property "${name}"; known: ${known}`);
   const wanted = words.rest().join(' ');
-  demand(wanted !== '', 'say what is expected');
+  demand(wanted !== '', 'the expected value is missing');
   return { wanted, actual: fact(node) };
 }
 
-/** A leader's knowledge of a follower, limited to the words in the script. */
+/** Compares a leader's progress for one follower, using only the fields that the script names. */
 function findAboutPeer(node: ScenarioNode, words: Words): Comparison {
   const id = words.next('NODE');
   const peer = node.status.peers.find((candidate) => candidate.peer === id);
-  demand(peer !== undefined, `${node.id} does not lead ${id}`);
+  demand(peer !== undefined, `${node.id} is not the leader of ${id}`);
   const { mode, matchIndex, nextIndex, inflightAppends } = peer;
   const all = [mode, `match=${matchIndex}`, `next=${nextIndex}`, `inflight=${inflightAppends}`];
   const { role } = node.raft.save();
@@ -103,7 +103,7 @@ function findAboutPeer(node: ScenarioNode, words: Words): Comparison {
     all.push(`snapshot=${formatSnapshot(sending.snapshot)}`, `offset=${sending.offset}`);
   }
   const wanted = words.rest();
-  demand(wanted.length > 0, `say what is expected, such as ${all.join(' ')}`);
+  demand(wanted.length > 0, `the expected value is missing; for example: ${all.join(' ')}`);
   return {
     wanted: wanted.join(' '),
     actual: wanted.every((word) => all.includes(word)) ? wanted.join(' ') : all.join(' '),
@@ -149,7 +149,7 @@ export const expectations: { readonly [name: string]: Expectation } = {
       const name = words.next('FACT');
       const fact = entryOf(diskFacts, name);
       const known = Object.keys(diskFacts).join(' ');
-      demand(fact !== undefined, `no fact "${name}" of a disk; known: ${known}`);
+      demand(fact !== undefined, `unknown disk property "${name}"; known: ${known}`);
       return { wanted: words.rest().join(' '), actual: fact(node) };
     },
   },
@@ -171,15 +171,15 @@ export const expectations: { readonly [name: string]: Expectation } = {
     usage: 'message [KIND] [from NODE] [to NODE] [FIELD...]',
     find(world, words) {
       const found = world.network.find(parsePattern(words)).length;
-      return { wanted: 'on the way', actual: found > 0 ? 'on the way' : 'not on the way' };
+      return { wanted: 'in flight', actual: found > 0 ? 'in flight' : 'not in flight' };
     },
   },
   no: {
     usage: 'no message [KIND] [from NODE] [to NODE] [FIELD...]',
     find(world, words) {
-      demand(words.skip('message'), 'say "no message"');
+      demand(words.skip('message'), 'expected "no message"');
       const found = world.network.find(parsePattern(words)).length;
-      return { wanted: '0 on the way', actual: `${found} on the way` };
+      return { wanted: '0 in flight', actual: `${found} in flight` };
     },
   },
   count: {
@@ -207,7 +207,7 @@ export const nodeExpectations: readonly string[] = [
 /**
  * One finding for each named node, or one about the cluster.
  *
- * @throws ScriptFault when the script asks about something unknown
+ * @throws ScriptError when the script asks about something unknown
  */
 export function findExpected(world: World, text: readonly string[]): readonly Finding[] {
   const words = new Words(text);
@@ -222,7 +222,7 @@ export function findExpected(world: World, text: readonly string[]): readonly Fi
   const first = words.next('NODE or WORD');
   const expectation = entryOf(expectations, first);
   const known = [...world.ids, ...Object.keys(expectations)].join(' ');
-  demand(expectation !== undefined, `cannot expect "${first}"; known: ${known}`);
+  demand(expectation !== undefined, `unknown expectation "${first}"; known: ${known}`);
   const found = expectation.find(world, words);
   words.end();
   return [{ subject: 'it', ...found }];

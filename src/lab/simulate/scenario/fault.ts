@@ -1,6 +1,6 @@
 /** An error in a script. The message says what is wrong, and which words are known. */
 export class ScriptFault extends Error {
-  override readonly name: string = 'ScriptFault';
+  override readonly name: string = 'ScriptError';
 }
 
 /** Looks up a word of a script in a table. Ignores inherited properties such as `toString`. */

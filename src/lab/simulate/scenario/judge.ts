@@ -1,5 +1,5 @@
 /**
- * Checks a scenario's cluster like a simulation's: every memory and every disk after every step.
+ * Applies the simulator's checks to a scenario: the state and disk of every node, after every step.
  * It is off when the script forges messages, or starts with logs that no run could produce.
  */
 
@@ -20,8 +20,8 @@ import type { ScenarioRecorder } from './recorder.ts';
 /** A rule that the cluster has broken. */
 export interface Breach {
   /**
-   * The check that has found it: the invariants of the cluster, the specification, the core's own
-   * assertions, or `safety`, which is also on where the others are off.
+   * The checker that detected the violation: the cluster invariants, the specification, the core's own assertions, or
+   * `safety`, which stays enabled in scripts that preset logs or terms.
    */
   readonly by: 'invariants' | 'specification' | 'core' | 'safety';
   readonly rule: string;
@@ -83,17 +83,17 @@ export class Judge {
     this.#recorder?.broken(breach.rule, breach.node, breach.detail);
   }
 
-  /** Two nodes contradict each other, in a cluster that may begin as no run could. */
+  /** Reports a safety violation between two nodes, which counts even if the initial state was preset. */
   contradicted(how: string): void {
     this.#break({ by: 'safety', rule: how, node: '', detail: '' });
   }
 
-  /** Runs a core. If it throws, it has broken one of its own invariants, or is wrong otherwise. */
+  /** Runs code of a core, and records an exception as a violation: a failed invariant, or another bug. */
   watch<T>(node: string, act: () => T): T {
     try {
       return act();
     } catch (error) {
-      // The script has asked for the impossible.
+      // The script is at fault, not the core.
       if (error instanceof ScriptFault) throw error;
       const rule = error instanceof InvariantViolation ? error.message : String(error);
       this.#break({ by: 'core', rule, node, detail: '' });

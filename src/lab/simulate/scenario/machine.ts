@@ -1,6 +1,6 @@
 /**
  * The state machine of a scenario. It remembers every command. Its snapshot is the list of
- * commands as text, one byte per letter; or, if another size is demanded, a number that
+ * commands as text, one byte per letter; or, if the script sets another size, a number that
  * identifies the list.
  */
 
@@ -46,7 +46,7 @@ export class StateMachine {
   /** The size of the next snapshot, if the script sets it. */
   snapshotBytes: number | null = null;
   restored: Restored = { index: 0, commands: [] };
-  /** The entries applied after that. */
+  /** The entries applied since the snapshot was restored. */
   readonly applied: Entry<Command>[] = [];
 
   constructor(contents: SnapshotContents) {
@@ -71,7 +71,7 @@ export class StateMachine {
     return this.#contents.encode(this.commands, bytes);
   }
 
-  /** Starts again from a snapshot, or empty. */
+  /** Resets the state to a snapshot, or to the empty state. */
   restore(snapshot: { readonly index: number; readonly data: Uint8Array } | null): void {
     this.restored = {
       index: snapshot?.index ?? 0,

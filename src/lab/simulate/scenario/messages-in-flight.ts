@@ -1,4 +1,4 @@
-/** The messages in flight. They move only by commands. */
+/** The in-flight messages of a scenario. Only script commands deliver or drop them. */
 
 import type { Message } from '../../../raft/index.ts';
 import { ScriptFault } from './fault.ts';
@@ -6,7 +6,7 @@ import { formatMessage } from './messages.ts';
 import type { Command } from './notation.ts';
 import { formatPattern, matches, type Pattern } from './pattern.ts';
 
-/** The most messages in flight that an error message lists. */
+/** The maximum number of in-flight messages that an error lists. */
 const shownMessages = 50;
 
 export class MessagesInFlight {
@@ -27,7 +27,7 @@ export class MessagesInFlight {
     this.#flying.push(message);
   }
 
-  /** The network has made a copy, which no node has sent. */
+  /** Adds a duplicate made by the network, which does not count as sent. */
   addCopy(message: Message<Command>): void {
     this.#flying.push(message);
   }
@@ -37,7 +37,7 @@ export class MessagesInFlight {
     return this.#flying.filter((message) => matches(pattern, message));
   }
 
-  /** Like `find`, but an error if there are none. */
+  /** Like `find`, but throws if no message matches. */
   demandSome(pattern: Pattern): Message<Command>[] {
     const found = this.find(pattern);
     if (found.length > 0) return found;
@@ -45,7 +45,7 @@ export class MessagesInFlight {
       .slice(0, shownMessages)
       .map((message) => `\n  ${message.from} → ${message.to} ${formatMessage(message)}`);
     throw new ScriptFault(
-      `no ${formatPattern(pattern)} on the way; there is:${flying.join('') || ' nothing'}`,
+      `no ${formatPattern(pattern)} in flight; currently in flight:${flying.join('') || ' nothing'}`,
     );
   }
 

@@ -1,5 +1,5 @@
 /**
- * The notation of each kind of message. The same table serves both directions, so a message of a
+ * The notation of each kind of message. The same table is used for printing and parsing, so a message of a
  * trace can be copied into a `receive` command.
  *
  * A kind without an entry here is printed field by field, and cannot be forged.
@@ -62,7 +62,7 @@ const term: Field = numberField('term', 'term', (defaults) => defaults.term);
 const nextTerm: Field = numberField('term', 'term', (defaults) => defaults.term + 1);
 const round: Field = numberField('round', 'round', (defaults) => defaults.round);
 
-/** Each life of a node starts its pre-vote rounds at another number; traces count from there. */
+/** Each incarnation starts its pre-vote rounds at a different number. Traces show the offset from that number. */
 const preVoteRound: Field = {
   usage: 'round=N',
   print: (values) => `round=${Number(values['round']) % numbersPerLife}`,
@@ -95,7 +95,7 @@ const granted: Field = {
   print: (values) => (values['granted'] === true ? 'granted' : 'refused'),
   parse: (words) => {
     const isGranted = words.flag('granted');
-    demand(words.flag('refused') !== isGranted, 'say either granted or refused');
+    demand(words.flag('refused') !== isGranted, 'expected either granted or refused');
     return { granted: isGranted };
   },
 };
@@ -137,7 +137,7 @@ const appendResult: Field = {
     if (words.flag('accepted')) {
       return { result: { kind: 'accepted', matchIndex: words.count('match') ?? 0 } };
     }
-    demand(words.flag('inconsistent'), 'say accepted or inconsistent');
+    demand(words.flag('inconsistent'), 'expected accepted or inconsistent');
     const prevIndex = words.count('prev') ?? 0;
     const hint = parsePosition(words.value('hint') ?? '0@0');
     const kind = 'inconsistent';
@@ -145,7 +145,7 @@ const appendResult: Field = {
   },
 };
 
-/** A number that is shown only when it differs from the usual one. */
+/** A number that is shown only when it differs from the default. */
 function unusualField(name: string, property: string, usual: number): Field {
   return {
     usage: `[${name}=N]`,
@@ -258,16 +258,16 @@ export function parseForged(
   text: readonly string[],
   defaults: Defaults,
 ): Message<Command> {
-  demand(isMessageKind(kind), `no message "${kind}"; known: ${messageKinds.join(' ')}`);
+  demand(isMessageKind(kind), `unknown message kind "${kind}"; known: ${messageKinds.join(' ')}`);
   const known: readonly Field[] = fields[kind] ?? [];
   const words = new NamedWords(text);
   const values: { [name: string]: unknown } = {};
   for (const field of known) Object.assign(values, field.parse(words, defaults));
-  words.end(`${kind} has ${known.map(({ usage }) => usage).join(' ')}`);
+  words.end(`${kind} accepts ${known.map(({ usage }) => usage).join(' ')}`);
   const parsed = parseMessage<Command>(kind, asNodeId(from), to, values, {
     parseCommand: String,
     parseSnapshotData: (value) => new TextEncoder().encode(String(value)),
   });
-  demand(parsed.ok, parsed.ok ? '' : `no node sends this: ${parsed.fault}`);
+  demand(parsed.ok, parsed.ok ? '' : `invalid message: ${parsed.fault}`);
   return parsed.message;
 }

@@ -31,13 +31,13 @@ type EffectOf<K extends Effect<Command>['kind']> = Extract<Effect<Command>, { ki
 /** A cluster that takes this many steps of one kind within one command is in an endless loop. */
 export const endlessCount = 10_000;
 
-/** The parts of the world that a node uses. */
+/** The shared parts of the scenario that a node uses. */
 export interface Surroundings {
   readonly journal: Journal;
   readonly requests: Requests;
   readonly judge: Judge;
   readonly contents: SnapshotContents;
-  /** The first membership of the cluster. */
+  /** The initial membership of the cluster. */
   readonly membership: Membership;
   readonly settings: Settings;
   send(message: Message<Command>): void;
@@ -53,7 +53,7 @@ export class ScenarioNode {
   /** Null between a crash and a restart. */
   #raft: Raft<Command> | null;
   #hasRun = false;
-  /** Process inputs without handing over effects. */
+  /** While true, the node processes inputs without draining effects. */
   #isBatching = false;
   #settings: Settings;
   readonly #machine: StateMachine;
@@ -125,7 +125,7 @@ export class ScenarioNode {
     return this.#machine.restored;
   }
 
-  /** The entries applied since then. */
+  /** The entries applied since the snapshot was restored. */
   get applied(): readonly Entry<Command>[] {
     return this.#machine.applied;
   }
@@ -135,7 +135,7 @@ export class ScenarioNode {
     return this.#machine.commands;
   }
 
-  /** The first membership of the cluster, with which this node was started. */
+  /** The initial membership of the cluster, with which this node was started. */
   get firstMembership(): Membership {
     return this.#world.membership;
   }
@@ -175,7 +175,10 @@ export class ScenarioNode {
 
   /** The settings, log, snapshot, term and vote that the node starts with. */
   prepare(given: Given): void {
-    demand(!this.#hasRun, `${this.id} has run already: say what it starts with before that`);
+    demand(
+      !this.#hasRun,
+      `${this.id} has already run: set its initial state before its first input`,
+    );
     const { hardState } = this.#disk;
     const vote = given.vote === undefined ? hardState.votedFor : given.vote;
     const { log } = given;
@@ -212,20 +215,23 @@ export class ScenarioNode {
   }
 
   endBatch(): void {
-    demand(this.#isBatching, `${this.id} does not batch: say "batch ${this.id}" before`);
+    demand(this.#isBatching, `${this.id} is not batching: run "batch ${this.id}" first`);
     this.#isBatching = false;
     this.drain();
   }
 
   drainOnce(): void {
-    demand(this.#isBatching, `${this.id} does not batch: say "batch ${this.id}" before`);
+    demand(this.#isBatching, `${this.id} is not batching: run "batch ${this.id}" first`);
     this.#handOver();
   }
 
   drain(): void {
     let rounds = 0;
     while (this.#handOver()) {
-      demand(++rounds < endlessCount, `${this.id} never comes to rest: it always has new effects`);
+      demand(
+        ++rounds < endlessCount,
+        `${this.id} is in an infinite loop: it keeps producing effects`,
+      );
     }
   }
 
@@ -288,17 +294,17 @@ export class ScenarioNode {
   /** Completes the oldest pending snapshot, or lets it fail. */
   saveSnapshot(isFailing: boolean): void {
     const [taken] = this.#disk.saving;
-    demand(taken !== undefined, `${this.id} saves no snapshot`);
+    demand(taken !== undefined, `${this.id} has no pending snapshot to save`);
     const how = isFailing ? 'cannot save' : 'saves';
     this.#world.journal.note('disk', `${this.id} ${how} snapshot ${formatSnapshot(taken.meta)}`);
     this.#driver.save(isFailing);
     if (!this.#isBatching) this.drain();
   }
 
-  /** Reads the oldest requested part, or reports that the snapshot is gone. */
+  /** Reads the oldest requested snapshot chunk, or reports that the snapshot is gone. */
   loadPart(isLost: boolean, peer: string | null = null): void {
     const position = this.#disk.reading.findIndex((it) => peer === null || it.peer === peer);
-    demand(position >= 0, `${this.id} reads no snapshot`);
+    demand(position >= 0, `${this.id} has no pending snapshot read`);
     this.#driver.read(position, isLost);
     if (!this.#isBatching) this.drain();
   }
@@ -336,7 +342,7 @@ export class ScenarioNode {
     this.step({ kind: 'storageFailed', reason });
   }
 
-  /** Loses its memory and its pending writes, except their first parts. */
+  /** Discards the node's memory and pending writes, except for the first `keptParts` parts. */
   crash(keptParts: number): void {
     demand(this.#raft !== null, `${this.id} is down already`);
     this.#disk.crash(keptParts);

@@ -3,7 +3,7 @@
  *
  * A position is `index@term`. An entry is a position with its content: `4@2:a` is the command
  * `a`, `4@2:noop` a no-op. If a script gives only the terms of entries, their commands are named
- * after their positions and not shown. Neighbours of the same term are shown as a range:
+ * after their positions and not shown. Adjacent entries of the same term are shown as a range:
  * `3..5@2`.
  *
  * A membership is one word: `{n1,n2,n3}` lists voters, `{n1,n2+n3}` has the learner n3, and
@@ -141,7 +141,7 @@ function isEntry(value: unknown): value is Entry<Command> {
   return typeof value === 'object' && value !== null && 'index' in value && 'term' in value;
 }
 
-/** Any value, for kinds of messages and effects without their own notation. */
+/** Formats any value, for message and effect kinds that have no notation of their own. */
 export function formatValue(value: unknown): string {
   if (Array.isArray(value)) {
     const isLog = value.length > 0 && value.every(isEntry);

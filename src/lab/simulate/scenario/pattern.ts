@@ -27,7 +27,7 @@ const bareFields: readonly string[] = [
   'transfer',
 ];
 
-/** Takes all words that are left. */
+/** Parses all remaining arguments as a pattern. */
 export function parsePattern(words: Words): Pattern {
   let kind: string | null = null;
   let from: string | null = null;
@@ -42,7 +42,7 @@ export function parsePattern(words: Words): Pattern {
       else {
         demand(
           messageKinds.includes(word),
-          `no message "${word}"; known: ${messageKinds.join(' ')}`,
+          `unknown message kind "${word}"; known: ${messageKinds.join(' ')}`,
         );
         kind = word;
       }

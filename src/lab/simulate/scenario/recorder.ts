@@ -19,8 +19,7 @@ import type { Happening } from './events.ts';
 import type { Command } from './notation.ts';
 
 /**
- * A fact in the header: the trace has steps that no node can take, so the rules of Raft do not
- * apply.
+ * The header field that marks a trace with forged steps, to which the rules of Raft do not apply.
  */
 export const lawlessFact = 'lawless';
 
@@ -81,7 +80,7 @@ export class ScenarioRecorder {
     }
   }
 
-  /** The node's core had nothing to hand over. */
+  /** Records that a drain of the node's core returned no effects. */
   idle(node: string): void {
     this.#idle.add(node);
   }

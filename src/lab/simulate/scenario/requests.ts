@@ -28,7 +28,7 @@ export class Requests {
 
   add(name: string): Request {
     const isNew = this.#all.every((request) => request.name !== name);
-    demand(isNew, `there is a request "${name}" already: name each one differently`);
+    demand(isNew, `duplicate request name "${name}"`);
     const id = asRequestId(this.#all.length + 1);
     const request: Request = { id, name, outcome: { kind: 'undecided' } };
     this.#all.push(request);
@@ -46,7 +46,7 @@ export class Requests {
   named(name: string): Request {
     const request = this.#all.find((candidate) => candidate.name === name);
     const known = this.#all.map((candidate) => candidate.name).join(' ');
-    demand(request !== undefined, `no request "${name}"; known: ${known}`);
+    demand(request !== undefined, `unknown request "${name}"; known: ${known}`);
     return request;
   }
 

@@ -28,7 +28,7 @@ export const commands: Commands = {
   ...looking,
 };
 
-/** Commands for which the trace says so when they had no effect. */
+/** Commands that print "(nothing)" if they have no effect. */
 const telling = [
   'tick',
   'run',
@@ -45,8 +45,8 @@ export interface Outcome {
   /** The scenario with the traces of this run. */
   readonly text: string;
   /**
-   * The broken rule, and its place; the run ends there. Null when the script expects the
-   * violation; then only `expect broken` may follow.
+   * The violation that ended the run, with its file and line. Null if there was none, or if the script expects it with
+   * `expect broken`, the only command that may follow a violation.
    */
   readonly breach: (Breach & { readonly place: string }) | null;
   /** Expectations that failed, with file and line. */
@@ -66,7 +66,7 @@ export interface Played {
   readonly breach: Breach | null;
 }
 
-/** A running scenario: a world that executes commands one after the other. */
+/** A running scenario, which executes commands one at a time. */
 export class ScenarioRun {
   readonly #state: ScenarioState;
   readonly #recorder: ScenarioRecorder | null;
@@ -81,7 +81,7 @@ export class ScenarioRun {
     return this.#state.world;
   }
 
-  /** @throws ScriptFault when the command fails; the world cannot be used afterwards */
+  /** @throws ScriptError when the command fails; the run cannot be used afterwards */
   play(step: Step): Played {
     const { world } = this;
     if (step.command === 'expect') {
@@ -111,7 +111,7 @@ export class ScenarioRun {
 
 /**
  * @param recorder receives all events, for a trace
- * @throws ScriptFault with file and line, when a command fails
+ * @throws ScriptError with file and line, when a command fails
  */
 export function playScenario(
   scenario: Scenario,
@@ -148,7 +148,7 @@ export function playScenario(
   return { text: rendered, failures, expectations, breach };
 }
 
-/** @throws ScriptFault also when a rule is broken. */
+/** @throws ScriptError also when a rule is broken. */
 export function runScenario(scenario: Scenario): Outcome {
   const outcome = playScenario(scenario);
   const { breach } = outcome;
@@ -158,20 +158,20 @@ export function runScenario(scenario: Scenario): Outcome {
 
 export function formatBreach({ by, rule, node, detail }: Breach): string {
   if (by === 'safety') return `UNSAFE: ${rule}`;
-  const who = node === '' ? '' : ` (${node}${by === 'core' ? ' itself says so' : ''})`;
+  const who = node === '' ? '' : ` (${node}${by === 'core' ? ', internal assertion' : ''})`;
   return `BROKEN: ${rule}${who}${detail === '' ? '' : `: ${detail}`}`;
 }
 
 /**
- * Runs a command without printing. A violation of a rule is stored in the world's judge.
+ * Runs a command without printing. The cluster's checker records any violation.
  *
- * @throws ScriptFault when the command fails
+ * @throws ScriptError when the command fails
  */
 export function performStep(state: ScenarioState, step: Step): readonly string[] | undefined {
   const command = entryOf(commands, step.command);
   if (command === undefined) {
     const known = [...Object.keys(commands), 'expect', 'quiet'].sort().join(' ');
-    throw new ScriptFault(`no command "${step.command}"; known: ${known}`);
+    throw new ScriptFault(`unknown command "${step.command}"; known: ${known}`);
   }
   const words = new Words(step.words);
   try {

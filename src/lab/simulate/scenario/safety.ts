@@ -11,7 +11,7 @@ import { type Command, formatEntries } from './notation.ts';
 /** The part of a node that is checked. */
 export type Judged = Pick<ScenarioNode, 'id' | 'roleChanges' | 'applied' | 'restored'>;
 
-/** The part of a node that was checked before. */
+/** How much of a node's history has already been checked. */
 interface Seen {
   readonly roleChanges: number;
   readonly applied: number;
@@ -25,7 +25,7 @@ export class Safety {
   /** Forged messages may break the rules. */
   isOff = false;
 
-  /** How the nodes contradict each other, or null. Nothing can be checked after a contradiction. */
+  /** Returns a description of a safety violation, or null. Must not be called again after a violation. */
   check(nodes: readonly Judged[]): string | null {
     if (this.isOff) return null;
     for (const node of nodes) {

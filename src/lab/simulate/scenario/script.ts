@@ -3,7 +3,7 @@
  *
  * Comments (`#`) and commands start at the left margin. Indented lines are the trace of the
  * command above them, and an update replaces them. If the whole script is indented, as in a page
- * or a mail, the margin is there. The comments at the top have named fields: the rule that the
+ * or a mail, that indentation is ignored. The comments at the top have named fields: the rule that the
  * scenario shows, its source, and the functions that implement it. The rest of the first block of
  * comments is free text. A script that is only run does not need these fields.
  */
@@ -18,7 +18,7 @@ export interface CodeReference {
 }
 
 export interface Step {
-  /** In the file, from 1 on. */
+  /** The line number in the file, starting at 1. */
   readonly line: number;
   /** Starts with `quiet`, which prints no trace. */
   readonly isQuiet: boolean;
@@ -39,7 +39,7 @@ export interface Scenario {
   readonly topic: string;
   /** The file's name without its extension. */
   readonly name: string;
-  /** One sentence; empty when the script need not have one. */
+  /** The rule that the scenario shows, in one sentence. Empty for a script without a header. */
   readonly rule: string;
   readonly sources: readonly string[];
   readonly code: readonly CodeReference[];
@@ -57,13 +57,15 @@ const knownSources: readonly { readonly form: RegExp; readonly usage: string }[]
   { form: /^docs\/\S+\.md/, usage: 'docs/internals/protocol/README.md' },
 ];
 
-/** @throws ScriptFault with file and line of the error */
+/** @throws ScriptError with file and line of the error */
 export function parseScenario(path: string, text: string): Scenario {
   const rows = text.replace(/\n$/, '').split('\n');
   const header = parseHeader(path, rows);
   const [rule, ...more] = header.get('rule') ?? [];
   if (rule === undefined || more.length > 0 || !rule.endsWith('.')) {
-    throw new ScriptFault(`${path}:1: a scenario begins with one sentence, as "# rule: ..."`);
+    throw new ScriptFault(
+      `${path}:1: a scenario must begin with one sentence in the form "# rule: ..."`,
+    );
   }
   return {
     ...parseScript(path, text),
@@ -73,7 +75,7 @@ export function parseScenario(path: string, text: string): Scenario {
   };
 }
 
-/** Parses a script that needs no description. */
+/** Parses a script without requiring a header. */
 export function parseScript(path: string, text: string): Scenario {
   const rows = withoutMargin(text.replace(/\n$/, '').split('\n'));
   return {
@@ -112,7 +114,7 @@ function parseHeader(path: string, rows: readonly string[]): Map<string, string[
     if (name !== undefined && value !== undefined) {
       if (!headerNames.includes(name)) {
         const known = headerNames.join(', ');
-        throw new ScriptFault(`${path}:${at + 1}: no header "${name}"; known: ${known}`);
+        throw new ScriptFault(`${path}:${at + 1}: unknown header field "${name}"; known: ${known}`);
       }
       open = header.get(name) ?? [];
       open.push(value.trim());

@@ -5,13 +5,13 @@ import { demand, ScriptFault } from './fault.ts';
 export function parseCount(text: string, what: string): number {
   const count = Number(text);
   const isCount = /^\d+$/.test(text) && Number.isSafeInteger(count);
-  demand(isCount, `${what} must be a whole number from 0 on, not "${text}"`);
+  demand(isCount, `${what} must be a non-negative integer, not "${text}"`);
   return count;
 }
 
 /** Limits counts in commands, because scripts are not load tests. */
 export function demandFew(count: number, what: string): void {
-  demand(count <= 10_000, `${what} is ${count}, and 10000 at most`);
+  demand(count <= 10_000, `${what} must be at most 10000, not ${count}`);
 }
 
 export class Words {
@@ -29,7 +29,7 @@ export class Words {
     return this.#words[0];
   }
 
-  /** @throws ScriptFault when no word is left; `what` names the missing word */
+  /** @throws ScriptError when no word is left; `what` names the missing word */
   next(what: string): string {
     const word = this.#words.shift();
     if (word === undefined) throw new ScriptFault(`${what} is missing`);
@@ -58,11 +58,11 @@ export class Words {
   }
 
   end(): void {
-    demand(this.isDone, `"${this.#words.join(' ')}" is too much`);
+    demand(this.isDone, `unexpected argument "${this.#words.join(' ')}"`);
   }
 }
 
-/** Words like `term=3` and `granted`, taken by name. */
+/** Arguments such as `term=3` and `granted`, which are looked up by name. */
 export class NamedWords {
   readonly #words: string[];
 
@@ -82,7 +82,7 @@ export class NamedWords {
     return value === null ? null : parseCount(value, name);
   }
 
-  /** Whether the bare word is there. */
+  /** Consumes a flag, and returns whether it was present. */
   flag(word: string): boolean {
     const at = this.#words.indexOf(word);
     if (at >= 0) this.#words.splice(at, 1);
@@ -90,6 +90,6 @@ export class NamedWords {
   }
 
   end(usage: string): void {
-    demand(this.#words.length === 0, `"${this.#words.join(' ')}" is not known here; ${usage}`);
+    demand(this.#words.length === 0, `unknown argument "${this.#words.join(' ')}"; ${usage}`);
   }
 }

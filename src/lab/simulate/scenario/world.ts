@@ -83,7 +83,7 @@ export class World {
     return this.#nodes;
   }
 
-  /** Tells the judge when two nodes contradict each other. */
+  /** Reports any safety violation between two nodes to the checker. */
   checkSafety(): void {
     const contradiction = this.safety.check(this.#nodes);
     if (contradiction !== null) this.judge.contradicted(contradiction);
@@ -99,7 +99,7 @@ export class World {
 
   node(id: string): ScenarioNode {
     const node = this.nodes.find((candidate) => candidate.id === id);
-    demand(node !== undefined, `no node "${id}"; known: ${this.ids.join(' ')}`);
+    demand(node !== undefined, `unknown node "${id}"; known: ${this.ids.join(' ')}`);
     return node;
   }
 
@@ -131,14 +131,17 @@ export class World {
     this.journal.record({ kind: 'lost', message, why });
   }
 
-  /** Delivers messages until no message that `isMeant` accepts is in flight, except held ones. */
+  /** Delivers messages until none that `isSelected` accepts is in flight, except held ones. */
   settle(isMeant: (message: Message<Command>) => boolean = () => true): void {
     let delivered = 0;
     for (;;) {
       const messages = this.network.findFree().filter(isMeant);
       if (messages.length === 0) return;
       for (const message of messages) {
-        demand(++delivered < endlessCount, 'the cluster never comes to rest');
+        demand(
+          ++delivered < endlessCount,
+          'the cluster is in an infinite loop: it keeps sending messages',
+        );
         this.deliver(message);
       }
     }

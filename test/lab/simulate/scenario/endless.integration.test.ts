@@ -8,7 +8,7 @@ import { type Effect, Raft } from '../../../../src/raft/index.ts';
 
 const play = (script: string) => () => runScenario(parseScript('endless.txt', script));
 
-test('effects without end', (t) => {
+test('a scenario fails instead of hanging if the core keeps producing effects', (t) => {
   const { drain } = Raft.prototype;
   t.mock.method(Raft.prototype, 'drain', function (this: Raft<unknown>): Effect<unknown>[] {
     const { id } = this.view;
@@ -17,10 +17,10 @@ test('effects without end', (t) => {
       { kind: 'drop', from: id, message: 'voteRequest', reason: 'stale' },
     ];
   });
-  assert.throws(play('cluster n1 n2 n3\ntick n1\n'), /n1 never comes to rest/);
+  assert.throws(play('cluster n1 n2 n3\ntick n1\n'), /n1 is in an infinite loop/);
 });
 
-test('time that leads to nothing', (t) => {
+test('a scenario fails instead of hanging if the leader never sends a heartbeat', (t) => {
   const { step } = Raft.prototype;
   t.mock.method(Raft.prototype, 'step', function (this: Raft<unknown>, input: never) {
     const isIgnored =

@@ -1,4 +1,4 @@
-/** A script whose cluster breaks a rule ends there, and says so. */
+/** A scenario stops at the first violation, and reports it. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -47,22 +47,22 @@ async function capture(run: () => number): Promise<{ status: number; printed: st
   }
 }
 
-test('a rule about all nodes, broken, ends the scenario where it happens', async () => {
+test('a specification violation stops a scenario at the line that causes it', async () => {
   await withHastyCore(() => {
     const { breach, text } = playScenario(parseScript('it', election));
     assert.deepEqual([breach?.by, breach?.node, breach?.place], ['specification', 'n1', 'it:5']);
     assert.equal(breach?.rule, rule);
     assert.ok(text.includes('deliver preVoteResponse\n  n1 ← n2 preVoteResponse term=0'), text);
     const end = /\n {2}BROKEN: a candidate asks .* \(n1\): .*\ndeliver voteRequest\ntick n1\n$/s;
-    assert.match(text, end, 'what follows is not run');
+    assert.match(text, end, 'later commands are not run');
     assert.throws(
       () => runScenario(parseScript('it', election)),
-      /^ScriptFault: it:5: BROKEN: a cand/,
+      /^ScriptError: it:5: BROKEN: a cand/,
     );
   });
 });
 
-test('a script may expect a rule to be broken: that one, and nothing after it', async () => {
+test('"expect broken" accepts only the named rule, directly after its violation', async () => {
   const whole = election.split('\n').slice(0, 5).join('\n');
   const run = (...more: readonly string[]) =>
     playScenario(parseScript('it', [whole, ...more].join('\n')));
@@ -79,7 +79,7 @@ test('a script may expect a rule to be broken: that one, and nothing after it', 
   ]);
 });
 
-test('where messages are forged, or logs and terms given, nobody judges', async () => {
+test('specification checks are off in scenarios that forge messages or preset logs or terms', async () => {
   await withHastyCore(() => {
     for (const line of ['term n1 1', 'log n1 1', 'receive n1 timeoutNow from n2 term=0']) {
       const lines = election.replace('\n\n', `\n${line}\n`);
@@ -88,7 +88,7 @@ test('where messages are forged, or logs and terms given, nobody judges', async 
   });
 });
 
-test("a core's own assertion is a broken rule, too", () => {
+test('the scenario checker records a failed assertion of the core as a violation', () => {
   const judge = new Judge(['n1']);
   const fail = (): never => {
     throw new InvariantViolation('it cannot be');
@@ -97,7 +97,7 @@ test("a core's own assertion is a broken rule, too", () => {
   assert.deepEqual(judge.breach, { by: 'core', rule: 'it cannot be', node: 'n1', detail: '' });
 });
 
-test('a core that throws anything else has broken a rule, too', () => {
+test('the scenario checker records any other exception from the core as a violation', () => {
   const { step } = Raft.prototype;
   Raft.prototype.step = () => {
     throw new RangeError('too far');
@@ -110,7 +110,7 @@ test('a core that throws anything else has broken a rule, too', () => {
   }
 });
 
-test('the first broken rule counts', () => {
+test('the scenario checker keeps only the first violation', () => {
   const judge = new Judge(['n1', 'n2', 'n3']);
   const vote = (to: string) => () =>
     judge.sent({
@@ -127,7 +127,7 @@ test('the first broken rule counts', () => {
   assert.equal(judge.breach?.rule, 'a vote is durable before it is given');
 });
 
-test('raftwright scenario: 0 as expected, 1 broken or not as expected, 254 no script', async () => {
+test('raftwright scenario exits with 0 on success and 1 on failure, and rejects invalid scripts', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'scenario-'));
   const file = (text: string): string => {
     const path = join(directory, 'script.txt');

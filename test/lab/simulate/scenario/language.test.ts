@@ -36,7 +36,7 @@ function traceOf(...lines: readonly string[]): readonly string[] {
     .map((line) => line.slice(2));
 }
 
-test('a scenario says its rule, its sources, its code and its topic', () => {
+test('parseScenario returns the rule, sources, code references and topic', () => {
   const { topic, name, rule, sources, code } = scenario('cluster n1');
   assert.deepEqual([topic, name, rule], ['topic', 'name', 'A rule is a sentence.']);
   assert.deepEqual(sources, ['paper 5.2, Figure 2', 'dissertation 9.6']);
@@ -50,63 +50,78 @@ test('a scenario says its rule, its sources, its code and its topic', () => {
   );
 });
 
-test('a header that lacks something, or says it in another form, is refused', () => {
+test('parseScenario rejects a header with a missing or unknown field', () => {
   const without = (line: number) => header.filter((_, at) => at !== line).join('\n');
   assert.throws(() => parseScenario('t/n.txt', without(0)), /t\/n\.txt:1: .*"# rule: \.\.\."/);
   assert.throws(() => parseScenario('t/n.txt', without(1)), /must name its source/);
   assert.throws(() => parseScenario('t/n.txt', without(2)), /"# code: .*" is missing/);
   const wrong = header.join('\n').replace('source', 'origin');
-  assert.throws(() => parseScenario('t/n.txt', wrong), /:2: no header "origin"; known: rule/);
+  assert.throws(
+    () => parseScenario('t/n.txt', wrong),
+    /:2: unknown header field "origin"; known: rule/,
+  );
 });
 
-test('a wrong command is told with file, line and what is known instead', () => {
+test('an invalid scenario command is reported with file, line and the valid alternatives', () => {
   const run = (line: string) => () => runScenario(scenario('cluster n1 n2 n3', line));
   assert.throws(
     run('timeuot n1'),
-    /^ScriptFault: topic\/name\.txt:6: timeuot n1\n.*known: .*timeout/,
+    /^ScriptError: topic\/name\.txt:6: timeuot n1\n.*known: .*timeout/,
   );
-  assert.throws(run('timeout n9'), /name\.txt:6: .*\n {2}no node "n9"; known: n1 n2 n3\n.*usage/);
-  assert.throws(run('settle n1 n2 now'), /no node "now"/);
-  assert.throws(run('timeout n1 n2'), /"n2" is too much/);
-  assert.throws(run('deliver voteRequest'), /no voteRequest on the way; there is: nothing/);
-  assert.throws(run('receive n1 hello from n2'), /no message "hello"; known: preVoteRequest/);
+  assert.throws(
+    run('timeout n9'),
+    /name\.txt:6: .*\n {2}unknown node "n9"; known: n1 n2 n3\n.*usage/,
+  );
+  assert.throws(run('settle n1 n2 now'), /unknown node "now"/);
+  assert.throws(run('timeout n1 n2'), /unexpected argument "n2"/);
+  assert.throws(
+    run('deliver voteRequest'),
+    /no voteRequest in flight; currently in flight: nothing/,
+  );
+  assert.throws(
+    run('receive n1 hello from n2'),
+    /unknown message kind "hello"; known: preVoteRequest/,
+  );
   assert.throws(
     run('receive n1 voteRequest from n2 lastt=1'),
-    /"lastt=1" is not known here; .*last=/,
+    /unknown argument "lastt=1"; .*last=/,
   );
-  assert.throws(run('receive n1 voteRequest from n2 term=1 last=4@9'), /no node sends this/);
-  assert.throws(run('expect n1 taller'), /no fact "taller"; known: follower/);
-  assert.throws(run('expect n1 leader of the band'), /"of the band" is too much/);
-  assert.throws(run('cluster n1 patience=3'), /no setting "patience"; known: seed election/);
-  // What every object has is no word of the language.
-  assert.throws(run('constructor n1'), /no command "constructor"; known/);
-  assert.throws(run('expect constructor'), /cannot expect "constructor"; known/);
-  assert.throws(run('expect n1 toString 1'), /no fact "toString"; known/);
-  assert.throws(run('expect disk n1 valueOf 1'), /no fact "valueOf" of a disk; known/);
-  assert.throws(run('cluster n1 toString=3'), /no setting "toString"; known/);
+  assert.throws(run('receive n1 voteRequest from n2 term=1 last=4@9'), /invalid message/);
+  assert.throws(run('expect n1 taller'), /unknown property "taller"; known: follower/);
+  assert.throws(run('expect n1 leader of the band'), /unexpected argument "of the band"/);
+  assert.throws(run('cluster n1 patience=3'), /unknown setting "patience"; known: seed election/);
+  // Properties of `Object.prototype` are not keywords.
+  assert.throws(run('constructor n1'), /unknown command "constructor"; known/);
+  assert.throws(run('expect constructor'), /unknown expectation "constructor"; known/);
+  assert.throws(run('expect n1 toString 1'), /unknown property "toString"; known/);
+  assert.throws(run('expect disk n1 valueOf 1'), /unknown disk property "valueOf"; known/);
+  assert.throws(run('cluster n1 toString=3'), /unknown setting "toString"; known/);
 });
 
-test('a script that would run for ever, or fill the memory, is refused', () => {
+test('a scenario rejects counts that would take too much time or memory', () => {
   const run = (line: string) => () => runScenario(scenario('cluster n1 n2 n3', line));
-  assert.throws(run('tick n1 99999999'), /COUNT is 99999999, and 10000 at most/);
-  assert.throws(run('run 10001'), /COUNT is 10001/);
-  assert.throws(run('log n1 1..99999999@1'), /the last index is 99999999/);
-  assert.throws(run('cluster n1 electionTimeoutTicks=9..99999999'), /is 99999999, and 10000/);
-  assert.throws(run('term n1 9007199254740993'), /TERM must be a whole number/);
+  assert.throws(run('tick n1 99999999'), /COUNT must be at most 10000, not 99999999/);
+  assert.throws(run('run 10001'), /COUNT must be at most 10000, not 10001/);
+  assert.throws(run('log n1 1..99999999@1'), /the last index must be at most 10000, not 99999999/);
+  assert.throws(
+    run('cluster n1 electionTimeoutTicks=9..99999999'),
+    /must be at most 10000, not 99999999/,
+  );
+  assert.throws(run('term n1 9007199254740993'), /TERM must be a non-negative integer/);
 });
 
-test('what does not hold is told with what was found', () => {
+test('a failed scenario expectation reports the actual value', () => {
   const { failures } = runScenario(scenario('cluster n1 n2', 'elect n1', 'expect n1 n2 leader'));
   assert.deepEqual(failures, ['topic/name.txt:7: expect n1 n2 leader\n  but n2: follower']);
 });
 
-test('a copy that the network makes does not count as sent', () => {
+test('"expect count" does not count messages that the network duplicated', () => {
   const duplicate = ['mark', 'tick n1 2', 'duplicate heartbeatRequest to n2'];
   const lines = ['cluster n1 n2', 'elect n1', ...duplicate, 'expect count 1 heartbeatRequest'];
   assert.deepEqual(runScenario(scenario(...lines)).failures, []);
 });
 
-test('a run writes traces below their commands and leaves the rest alone', () => {
+test('runScenario writes each trace below its command, and keeps the other lines', () => {
   const lines = ['cluster n1', '# It is alone.', 'tick n1', '', 'expect n1 leader'];
   const once = runScenario(scenario(...lines)).text;
   assert.equal(
@@ -130,7 +145,7 @@ test('a run writes traces below their commands and leaves the rest alone', () =>
   assert.equal(runScenario(parseScenario('topic/name.txt', once)).text, once, 'and again the same');
 });
 
-test('a message is printed once if it arrives within the command, else where it leaves', () => {
+test('a scenario trace prints a message only once if it is sent and delivered in one command', () => {
   assert.deepEqual(traceOf('cluster n1 n2', 'timeout n1', 'quiet deliver', 'settle').slice(0, 4), [
     'n1 becomes preCandidate in term 0 (electionTimeout)',
     'n1 → n2 preVoteRequest term=1 round=1 last=0@0',
@@ -139,7 +154,7 @@ test('a message is printed once if it arrives within the command, else where it 
   ]);
 });
 
-test('what is hidden is left out, and what stands inside it is not', () => {
+test('"hide" omits events from a scenario trace, but keeps the events nested in them', () => {
   const trace = traceOf('cluster n1 n2', 'hide messages disk', 'timeout n1', 'deliver', 'deliver');
   assert.deepEqual(trace, [
     'n1 becomes preCandidate in term 0 (electionTimeout)',
@@ -147,7 +162,7 @@ test('what is hidden is left out, and what stands inside it is not', () => {
   ]);
 });
 
-test('messages and effects that the language does not know are printed field by field', () => {
+test('a scenario trace prints unknown messages and effects field by field', () => {
   const from = asNodeId('n1');
   const message = { kind: 'greeting', from, to: asNodeId('n2'), term: 3, at: { x: [1, 2] } };
   assert.equal(
@@ -159,14 +174,14 @@ test('messages and effects that the language does not know are printed field by 
   assert.deepEqual(printTrace([event], new Requests(), new Set()), ['n1 waves entries=1..2@1']);
 });
 
-test('entries are written and read in the same notation', () => {
+test('log entries round-trip through the scenario notation', () => {
   const text = '3..5@2,6@2:noop,7@3:a,8@3';
   assert.equal(formatEntries(parseEntries(text, 2)), text);
   assert.equal(formatEntries(parseEntries('2,2,2:noop,3', 2)), '3..4@2,5@2:noop,6@3');
   assert.throws(() => parseEntries('9@2', 2), /leaves a gap: the next index is 3/);
 });
 
-test('a membership is one word, also within entries', () => {
+test('membership entries round-trip through the scenario notation', () => {
   const text = '3@2:{n1,n2},4@2:{n1,n2>n2,n3+n4},5@2:{n2+n4}';
   const [plain, joint] = parseEntries(text, 2);
   assert.equal(formatEntries(parseEntries(text, 2)), text);
@@ -183,7 +198,7 @@ test('a membership is one word, also within entries', () => {
   assert.throws(() => parseEntries('1@1:{n1;n2}', 0), /not a membership like \{n1,n2\}/);
 });
 
-test('messages about snapshots are printed as they are written', () => {
+test('snapshot messages round-trip through the scenario notation', () => {
   const part = 'term=2 snapshot=3@2 members=1:{n1,n2>n1+n3} offset=2 data=a,b last round=4';
   const forge = (kind: string, text: string) =>
     formatMessage(
@@ -200,7 +215,7 @@ test('messages about snapshots are printed as they are written', () => {
   }
 });
 
-test('a node can begin with a snapshot and what follows it', () => {
+test('the "log" command can start a node with a snapshot and later entries', () => {
   const lines = ['cluster n1 n2', 'log n1 1 1:a 1:{n1} 2 snapshot=3', 'quiet timeout n1'];
   const { failures } = runScenario(
     scenario(
@@ -216,7 +231,7 @@ test('a node can begin with a snapshot and what follows it', () => {
   assert.deepEqual(failures, []);
 });
 
-test('a snapshot on a slow disk waits to be saved, and a part of it to be read', () => {
+test('with "disk slowSnapshots", a snapshot stays pending until "save"', () => {
   const trace = traceOf(
     'cluster n1 snapshotEntries=2 trailingEntries=1',
     'disk slowSnapshots',
@@ -245,7 +260,7 @@ test('a snapshot on a slow disk waits to be saved, and a part of it to be read',
   ]);
 });
 
-test('two leaders in a term, or two commands at an index, end a scenario', () => {
+test('the scenario safety check detects two leaders in a term, and two commands at an index', () => {
   const leads = (term: number): Judged['roleChanges'][number] => ({
     kind: 'roleChange',
     role: 'leader',
@@ -270,7 +285,7 @@ test('two leaders in a term, or two commands at an index, end a scenario', () =>
   assert.match(`${judge(applied('1:a,2:b'), restored(2, 'b'))}`, /n2 restores b where a b is/);
 });
 
-test('a diff shows the lines that differ and a little around them', () => {
+test('diffLines shows the changed lines with context', () => {
   const before = ['a', 'b', 'c', 'd', 'e', 'f'].join('\n');
   const after = ['a', 'b', 'c', 'D', 'e', 'f', 'g'].join('\n');
   assert.equal(
@@ -281,7 +296,7 @@ test('a diff shows the lines that differ and a little around them', () => {
   );
 });
 
-test('the page about the language has every command and every expectation', () => {
+test('the scenario README documents every command and expectation', () => {
   const page = readFileSync(repositoryFile('test/scenarios/README.md'), 'utf8').replaceAll(
     /\s+/g,
     ' ',

@@ -6,7 +6,7 @@ import { demand } from '../fault.ts';
 import { NamedWords, type Words } from '../words.ts';
 import type { World } from '../world.ts';
 
-/** `as NAME`, or a generated name. */
+/** Registers a request under the name given by `as NAME`, or under a generated name. */
 function takeRequest(world: World, words: Words, kind: string) {
   const name = words.skip('as') ? words.next('NAME') : world.requests.freeName(kind);
   return world.requests.add(name).id;
@@ -21,7 +21,7 @@ function takeUntil(words: Words, ends: readonly string[]): readonly string[] {
 export const clients: Commands = {
   propose: {
     usage: 'propose NODE COMMAND... [bytes=N]',
-    does: 'A client wants these commands replicated, one after the other.',
+    does: 'Proposes these commands to the node, in order.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const all = words.rest();
@@ -37,7 +37,7 @@ export const clients: Commands = {
   },
   read: {
     usage: 'read NODE NAME... [lease]',
-    does: 'A client asks for a linearizable read, to be known by this name; perhaps by lease.',
+    does: 'Requests one linearizable read for each name. With `lease`, the reads use the leader lease.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const rest = words.rest();
@@ -55,11 +55,11 @@ export const clients: Commands = {
   change: {
     usage: 'change NODE to NODE... [learners NODE...] [as NAME]',
     does:
-      'An operator wants these voters and learners; the request is known by the name, or as ' +
+      'Requests a membership change to these voters and learners. The default request names are ' +
       '`change`, `change2` and so on.',
     run({ world }, words) {
       const node = takeNode(world, words);
-      demand(words.skip('to'), 'say "to NODE..."');
+      demand(words.skip('to'), 'expected "to NODE..."');
       const voters = takeUntil(words, ['learners', 'as']).map(asNodeId);
       const learners = words.skip('learners') ? takeUntil(words, ['as']).map(asNodeId) : [];
       const requestId = takeRequest(world, words, 'change');
@@ -69,10 +69,10 @@ export const clients: Commands = {
   },
   transfer: {
     usage: 'transfer NODE to NODE|best [as NAME]',
-    does: 'An operator wants the leader to hand over; the request is `transfer` without a name.',
+    does: 'Requests a leadership transfer. The default request name is `transfer`.',
     run({ world }, words) {
       const node = takeNode(world, words);
-      demand(words.skip('to'), 'say "to NODE" or "to best"');
+      demand(words.skip('to'), 'expected "to NODE" or "to best"');
       const target = words.next('NODE');
       const requestId = takeRequest(world, words, 'transfer');
       const id = target === 'best' ? null : asNodeId(target);
@@ -91,7 +91,7 @@ export const clients: Commands = {
   },
   alive: {
     usage: 'alive NODE PEER',
-    does: "The node's transport reports that a long message from the peer, or to it, is still moving.",
+    does: "The node's transport reports that a large message to or from the peer is still making progress.",
     run({ world }, words) {
       const node = takeNode(world, words);
       node.step({ kind: 'peerAlive', peer: asNodeId(words.next('PEER')) });
@@ -100,7 +100,7 @@ export const clients: Commands = {
   },
   link: {
     usage: 'link NODE PEER TICKS',
-    does: "The node's transport reports that an answer of the peer may take this many ticks.",
+    does: "The node's transport reports that a response from the peer may take this many ticks.",
     run({ world }, words) {
       const node = takeNode(world, words);
       const peer = asNodeId(words.next('PEER'));
@@ -110,7 +110,7 @@ export const clients: Commands = {
   },
   batch: {
     usage: 'batch NODE...',
-    does: 'The node takes in inputs and hands over no effects, until `drain`.',
+    does: 'The node processes inputs, but its effects are held back until `drain`.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) node.batch();
       return undefined;
@@ -118,7 +118,7 @@ export const clients: Commands = {
   },
   drain: {
     usage: 'drain NODE...',
-    does: 'The node hands over all effects that have become due since `batch`.',
+    does: 'Executes all effects that the node has accumulated since `batch`.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) node.endBatch();
       return undefined;
@@ -126,7 +126,7 @@ export const clients: Commands = {
   },
   'drain-once': {
     usage: 'drain-once NODE...',
-    does: 'It hands over what is due, but what follows from that waits until `drain`.',
+    does: 'Executes the pending effects, but holds back any follow-up effects until `drain`.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) node.drainOnce();
       return undefined;

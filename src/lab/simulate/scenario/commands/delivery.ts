@@ -43,7 +43,7 @@ function between(
 function takeLinks(world: World, words: Words): [string, string][] {
   const isOneWay = words.skip('from');
   const from = takeNode(world, words).id;
-  if (isOneWay) demand(words.skip('to'), 'say "from NODE to NODE..."');
+  if (isOneWay) demand(words.skip('to'), 'expected "from NODE to NODE..."');
   const others = takeRestAsNodes(world, words).map(({ id }) => id);
   return isOneWay ? others.map((to) => [from, to]) : between(world, [from], others);
 }
@@ -51,7 +51,7 @@ function takeLinks(world: World, words: Words): [string, string][] {
 const moving: Commands = {
   deliver: {
     usage: 'deliver [first|last|backwards] [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'What is on its way and matches arrives; what is sent meanwhile waits.',
+    does: 'Delivers the matching in-flight messages. Messages sent in response stay in flight.',
     run({ world }, words) {
       for (const message of takeMessages(world, words)) world.deliver(message);
       return undefined;
@@ -59,7 +59,7 @@ const moving: Commands = {
   },
   settle: {
     usage: 'settle [NODE...]',
-    does: 'Delivers until nothing is on its way, or nothing between these nodes.',
+    does: 'Delivers messages until none is in flight, in the whole cluster or between these nodes.',
     run({ world }, words) {
       const ids: readonly string[] = words.isDone
         ? world.ids
@@ -70,7 +70,7 @@ const moving: Commands = {
   },
   drop: {
     usage: 'drop [first|last] [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'What is on its way and matches is lost.',
+    does: 'Drops the matching in-flight messages.',
     run({ world }, words) {
       for (const message of takeMessages(world, words)) {
         world.network.remove(message);
@@ -81,7 +81,7 @@ const moving: Commands = {
   },
   duplicate: {
     usage: 'duplicate [first|last] [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'A second copy of each message that matches is on its way, behind all others.',
+    does: 'Appends a copy of each matching message to the in-flight messages.',
     run({ world }, words) {
       for (const message of takeMessages(world, words)) {
         const copy = { ...message };
@@ -93,7 +93,7 @@ const moving: Commands = {
   },
   hold: {
     usage: 'hold [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: '`settle`, `run` and elections leave such messages on their way, until `release`.',
+    does: 'Keeps `settle`, `run` and the election commands from delivering matching messages, until `release`.',
     run({ world }, words) {
       world.network.hold(parsePattern(words));
       return undefined;
@@ -101,7 +101,7 @@ const moving: Commands = {
   },
   release: {
     usage: 'release',
-    does: 'Nothing is held any more.',
+    does: 'Cancels all `hold` commands.',
     run({ world }, words) {
       words.end();
       world.network.releaseAll();
@@ -110,7 +110,7 @@ const moving: Commands = {
   },
   messages: {
     usage: 'messages',
-    does: 'Prints what is on its way, in the order in which it left.',
+    does: 'Prints the in-flight messages, in the order in which they were sent.',
     run({ world }) {
       return world.network.flying.map(
         (message) => `${message.from} → ${message.to} ${formatMessage(message)}`,
@@ -120,12 +120,12 @@ const moving: Commands = {
   receive: {
     usage: 'receive NODE KIND from NODE [FIELD...]',
     does:
-      'A message made by hand arrives. It is of the current term and round unless it says ' +
-      'otherwise; a request for a vote is of the next term.',
+      "Delivers a forged message. Its term and round default to the receiver's current ones, " +
+      'except that vote requests default to the next term.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const kind = words.next('KIND');
-      demand(words.skip('from'), 'say "from NODE"');
+      demand(words.skip('from'), 'expected "from NODE"');
       const from = words.next('NODE');
       const { currentTerm, role, preVoteRound } = node.raft.save();
       const round = role.kind === 'leader' ? role.round : 0;
@@ -142,7 +142,7 @@ const moving: Commands = {
 const links: Commands = {
   cut: {
     usage: 'cut NODE NODE... | cut from NODE to NODE...',
-    does: 'What would arrive over these links is lost: in both directions, or in one.',
+    does: 'Cuts these links in both directions, or in one. Messages delivered over a cut link are lost.',
     run({ world }, words) {
       for (const [from, to] of takeLinks(world, words)) world.network.cut(from, to);
       return undefined;
@@ -178,7 +178,7 @@ const links: Commands = {
   },
   heal: {
     usage: 'heal [NODE NODE... | from NODE to NODE...]',
-    does: 'All links work again, or these.',
+    does: 'Restores these links, or all links.',
     run({ world }, words) {
       if (words.isDone) world.network.healAll();
       else for (const [from, to] of takeLinks(world, words)) world.network.heal(from, to);

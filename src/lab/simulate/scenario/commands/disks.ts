@@ -9,20 +9,20 @@ export const disks: Commands = {
   disk: {
     usage: 'disk [NODE...] instant|slow|failing|slowSnapshots',
     does:
-      'Writes are durable at once, or wait for `sync`, or fail; slow are also snapshots, which ' +
-      'wait for `save` and `load`, or these only.',
+      'Sets the disk mode. Writes are durable immediately (`instant`), wait for `sync` (`slow`), or fail. ' +
+      'With `slow`, snapshots also wait for `save` and `load`. With `slowSnapshots`, only snapshots wait.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const word = words.next('instant, slow or failing');
       const mode = diskModes.find((candidate) => candidate === word);
-      demand(mode !== undefined, `no disk "${word}"; known: ${diskModes.join(' ')}`);
+      demand(mode !== undefined, `unknown disk mode "${word}"; known: ${diskModes.join(' ')}`);
       for (const node of nodes) node.disk.mode = mode;
       return undefined;
     },
   },
   sync: {
     usage: 'sync NODE [COUNT]',
-    does: "The node's disk completes its oldest writes, or as many.",
+    does: "Completes the node's oldest COUNT pending writes, or all of them.",
     run({ world }, words) {
       const node = takeNode(world, words);
       const count = words.optionalCount(node.disk.pending.length);
@@ -33,7 +33,7 @@ export const disks: Commands = {
   },
   weigh: {
     usage: 'weigh NODE BYTES',
-    does: 'The next snapshot that the node takes has this size, instead of that of its commands.',
+    does: "Sets the size of the node's next snapshot, which otherwise is the size of its commands.",
     run({ world }, words) {
       takeNode(world, words).weighSnapshot(words.count('BYTES'));
       return undefined;
@@ -41,7 +41,7 @@ export const disks: Commands = {
   },
   save: {
     usage: 'save NODE [fails]',
-    does: 'The snapshot that the node has taken is durable, or cannot be saved.',
+    does: "Makes the node's pending snapshot durable, or fails the save.",
     run({ world }, words) {
       takeNode(world, words).saveSnapshot(words.skip('fails'));
       return undefined;
@@ -49,7 +49,7 @@ export const disks: Commands = {
   },
   load: {
     usage: 'load NODE [for NODE] [lost]',
-    does: 'The part of a snapshot that the node wants to send is read, or its driver has lost it.',
+    does: "Completes the node's read of a snapshot chunk for a follower, or reports that the snapshot is lost.",
     run({ world }, words) {
       const node = takeNode(world, words);
       const peer = words.skip('for') ? words.next('NODE') : null;
@@ -69,8 +69,8 @@ export const disks: Commands = {
   crash: {
     usage: 'crash [NODE...] [keeping N parts]',
     does:
-      'The node loses its memory and what its disk had not completed, apart from the first ' +
-      'parts: term and vote, a part of a snapshot, the truncation, and each entry are one part.',
+      'Crashes the node, which loses its memory and its pending writes, except for their first N parts. ' +
+      'The hard state, a snapshot chunk, a truncation and each entry count as one part each.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const kept = words.skip('keeping') ? words.count('N') : 0;
@@ -86,7 +86,7 @@ export const disks: Commands = {
   },
   restart: {
     usage: 'restart NODE...',
-    does: 'The node starts again with what its disk has.',
+    does: 'Restarts the node from its disk.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) {
         node.restart();

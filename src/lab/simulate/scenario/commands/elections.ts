@@ -61,7 +61,7 @@ function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]
   forget(world, isMeant);
 }
 
-/** A node in a trial asks one voter at a time. Time passes until it asks one that answers. */
+/** A pre-candidate in probe mode asks one voter at a time. Ticks it until it asks a voter that responds. */
 function passTrials(world: World, campaign: Campaign): void {
   const { node } = campaign;
   const { memberships, settings } = node.raft.view;
@@ -100,7 +100,7 @@ function becomeLeader(world: World, campaign: Campaign): void {
   demand(false, `${node.id} does not win its election: it is ${node.status.role}`);
 }
 
-/** Tells the other nodes the commit index, by a commit hint or a heartbeat. */
+/** Sends the commit index to the other nodes, by a commit hint or a heartbeat. */
 function tellCommit({ network }: World, node: ScenarioNode): void {
   const before = network.sent.length;
   const { heartbeatTicks } = node.settings;
@@ -117,7 +117,7 @@ function outcome({ world }: ScenarioState, text: string): readonly string[] {
 export const elections: Commands = {
   campaign: {
     usage: 'campaign NODE [by NODE...]',
-    does: 'Makes the node a candidate; its requests for votes are on their way.',
+    does: 'Makes the node a candidate, and leaves its vote requests in flight.',
     run(state, words) {
       const campaign = takeCampaign(state.world, words);
       becomeCandidate(state.world, campaign);
@@ -127,7 +127,7 @@ export const elections: Commands = {
   },
   win: {
     usage: 'win NODE [by NODE...]',
-    does: 'Makes the node leader; its first appends are on their way.',
+    does: 'Makes the node leader, and leaves its first appends in flight.',
     run(state, words) {
       const campaign = takeCampaign(state.world, words);
       becomeLeader(state.world, campaign);
@@ -138,7 +138,7 @@ export const elections: Commands = {
   elect: {
     usage: 'elect NODE [by NODE...]',
     does:
-      'Makes the node leader, and delivers until all of them know it, and that its first entry ' +
+      'Makes the node leader, and delivers messages until its voters know that its first entry ' +
       'is committed.',
     run(state, words) {
       const campaign = takeCampaign(state.world, words);

@@ -30,7 +30,7 @@ function takeTopics(words: Words): readonly string[] {
   demand(names.length > 0, 'TOPIC is missing');
   const known = [...Object.keys(groups), ...(groups['all'] ?? [])];
   return names.flatMap((name) => {
-    demand(known.includes(name), `no topic "${name}"; known: ${known.join(' ')}`);
+    demand(known.includes(name), `unknown topic "${name}"; known: ${known.join(' ')}`);
     return groups[name] ?? [name];
   });
 }
@@ -38,7 +38,7 @@ function takeTopics(words: Words): readonly string[] {
 export const looking: Commands = {
   status: {
     usage: 'status [NODE...]',
-    does: 'Prints role, term, vote and indices, and what a leader knows of the others.',
+    does: 'Prints role, term, vote and indices, and for a leader the progress of each follower.',
     run({ world }, words) {
       const nodes = words.isDone ? world.nodes : takeNodes(world, words);
       words.end();
@@ -48,7 +48,7 @@ export const looking: Commands = {
   logs: {
     usage: 'logs [NODE...]',
     does:
-      'Draws the logs: the term of each entry, `|` behind the last committed one, and ' +
+      'Draws the logs: the term of each entry, `|` after the last committed one, and ' +
       'parentheses around those that are not durable.',
     run({ world }, words) {
       const nodes = words.isDone ? world.nodes : takeNodes(world, words);
@@ -68,8 +68,8 @@ export const looking: Commands = {
   timers: {
     usage: 'timers [NODE...]',
     does:
-      'Prints the shortest election timeout T as a node knows it, the wait that it has drawn ' +
-      'from T upwards, and how much of that has passed.',
+      "Prints a node's current base election timeout T, its randomized timeout of at least T, " +
+      'and the elapsed ticks.',
     run({ world }, words) {
       return takeNodes(world, words).map(({ id, raft }) => {
         const { electionTicks, electionTimeoutTicks, electionElapsedTicks } = raft.save();
@@ -80,7 +80,7 @@ export const looking: Commands = {
   },
   hide: {
     usage: 'hide TOPIC...',
-    does: 'Traces leave out such events from here on: kinds of messages or effects, `disk`, `all`.',
+    does: 'Hides these topics in later traces. A topic is a message kind, an effect kind, `disk` or `all`.',
     run({ hidden }: ScenarioState, words) {
       for (const topic of takeTopics(words)) hidden.add(topic);
       return undefined;
@@ -88,7 +88,7 @@ export const looking: Commands = {
   },
   show: {
     usage: 'show TOPIC...',
-    does: 'Traces show such events again.',
+    does: 'Shows these topics in traces again.',
     run({ hidden }: ScenarioState, words) {
       for (const topic of takeTopics(words)) hidden.delete(topic);
       return undefined;
@@ -96,7 +96,7 @@ export const looking: Commands = {
   },
   mark: {
     usage: 'mark',
-    does: '`expect count` counts messages that leave from here on.',
+    does: 'Resets the message counter of `expect count`.',
     run({ world }, words) {
       words.end();
       world.countFrom = world.network.sent.length;

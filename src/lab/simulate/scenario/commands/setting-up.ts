@@ -22,7 +22,7 @@ function parseSettings(words: readonly string[], base: Settings): Settings {
   for (const word of words) {
     const [name = '', value = ''] = word.split('=');
     const known = Object.keys(scenarioSettings).join(' ');
-    demand(Object.hasOwn(settings, name), `no setting "${name}"; known: seed ${known}`);
+    demand(Object.hasOwn(settings, name), `unknown setting "${name}"; known: seed ${known}`);
     settings[name] = parseValue(name, value);
   }
   const checked: Settings = { ...base, ...settings };
@@ -34,7 +34,7 @@ function parseSettings(words: readonly string[], base: Settings): Settings {
   return checked;
 }
 
-/** `n1 n2 learners n3 outside n4`: the words after each keyword. */
+/** Parses `n1 n2 learners n3 outside n4` into voters, learners and non-members. */
 function parseGroups(words: readonly string[]) {
   const groups = { voters: [] as string[], learners: [] as string[], outside: [] as string[] };
   let group = groups.voters;
@@ -50,8 +50,8 @@ export const settingUp: Commands = {
   cluster: {
     usage: 'cluster NODE... [learners NODE...] [outside NODE...] [seed=N] [SETTING=VALUE...]',
     does:
-      'Starts again with these voters, learners, and nodes that are no members yet; their disks ' +
-      'are empty and instant.',
+      'Creates a new cluster with these voters, learners and non-members. Their disks ' +
+      'are empty, and in `instant` mode.',
     run({ world }, words) {
       const all = words.rest();
       const groups = parseGroups(all.filter((word) => !word.includes('=')));
@@ -70,7 +70,7 @@ export const settingUp: Commands = {
   },
   setting: {
     usage: 'setting NODE... SETTING=VALUE...',
-    does: 'These nodes start with settings of their own.',
+    does: 'Overrides the initial settings of these nodes.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const changes = words.rest();
@@ -82,16 +82,16 @@ export const settingUp: Commands = {
   log: {
     usage: 'log NODE ENTRY... [snapshot=INDEX] [first=INDEX]',
     does:
-      'The node starts with a log of these entries, of which a term is enough, and with at least ' +
-      'the last term; entries up to the index are in a snapshot, and the log begins behind it, ' +
-      'or with the first that is named.',
+      "Sets the node's initial log, and raises its term to that of the last entry. An entry may be just a term. " +
+      'Entries up to `snapshot` are in a snapshot. The log starts after the snapshot, ' +
+      'or at index `first`.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const all = words.rest();
       const options = new NamedWords(all.filter((word) => word.includes('=')));
       const snapshotIndex = options.count('snapshot');
       const firstIndex = options.count('first');
-      options.end('log has snapshot=INDEX first=INDEX');
+      options.end('log accepts snapshot=INDEX first=INDEX');
       const entries = all.filter((word) => !word.includes('='));
       node.prepare({
         log: entries.length === 0 ? [] : parseEntries(entries.join(','), 0),
@@ -103,7 +103,7 @@ export const settingUp: Commands = {
   },
   term: {
     usage: 'term [NODE...] TERM [vote NODE]',
-    does: 'These nodes, or all, start in this term, perhaps with their vote given.',
+    does: 'Sets the initial term, and optionally the vote, of these nodes or of all nodes.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const term = words.count('TERM');

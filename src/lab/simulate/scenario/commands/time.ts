@@ -1,4 +1,4 @@
-/** Commands that let time pass. */
+/** Commands that advance time. */
 
 import { type Commands, takeNode, takeNodes } from '../command.ts';
 import { demand } from '../fault.ts';
@@ -53,7 +53,7 @@ function roundOf(node: ScenarioNode): number {
 export const time: Commands = {
   tick: {
     usage: 'tick [NODE...] [COUNT]',
-    does: 'One or more units of time pass for these nodes, or all; nothing is delivered.',
+    does: 'Advances the clocks of these nodes, or of all nodes, by COUNT ticks (default 1). Delivers no messages.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       repeat(world, words.optionalCount(1), () => {
@@ -64,7 +64,7 @@ export const time: Commands = {
   },
   run: {
     usage: 'run [NODE...] COUNT',
-    does: 'Like `tick`, and within each tick everything on its way is delivered.',
+    does: 'Like `tick`, but delivers all in-flight messages after each tick.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       repeat(world, words.count('COUNT'), () => {
@@ -76,7 +76,7 @@ export const time: Commands = {
   },
   timeout: {
     usage: 'timeout NODE',
-    does: 'Time passes for this node until its election timer has run out.',
+    does: 'Ticks the node until its election timer expires.',
     run({ world }, words) {
       timeOut(takeNode(world, words));
       return undefined;
@@ -84,7 +84,7 @@ export const time: Commands = {
   },
   heartbeat: {
     usage: 'heartbeat NODE',
-    does: 'Time passes for this leader until it speaks to all.',
+    does: 'Ticks the leader until it broadcasts a heartbeat.',
     run({ world }, words) {
       speak(takeNode(world, words));
       return undefined;

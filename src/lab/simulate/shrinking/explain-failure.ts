@@ -1,4 +1,4 @@
-/** Shrinks a failing run until it can be read, and describes it. */
+/** Shrinks a failing run to a readable size, and describes it. */
 
 import { checkOptionalsOf } from '../../../common/options.ts';
 import type { Plan } from '../raft/plan.ts';
@@ -27,23 +27,23 @@ export interface FailureReport {
   readonly script: string | null;
   /** The script with its trace, or else the last events of the run. */
   readonly trace: string;
-  /** The number of runs that shrinking needed, and of runs of scripts. */
+  /** The number of simulation runs that shrinking needed. */
   readonly runs: number;
-  /** See `runs`. */
+  /** The number of script runs that shrinking needed. */
   readonly scriptRuns: number;
 }
 
 /** Limits on the work for shrinking and describing a run. */
 export interface ExplainOptions extends ShrinkOptions {
-  /** The limit of script lines to run. Default: a million. */
+  /** The maximum total number of script lines to execute. Default: 1,000,000. */
   readonly maxScriptLines?: number;
 }
 
-/** The number of events shown when a run cannot be told as a scenario. */
+/** The number of events shown when a run cannot be converted to a scenario. */
 const lastEvents = 100;
 
 /**
- * Shrinks a failing plan, and retells it as a short script if possible.
+ * Shrinks a failing plan, and converts it to a short script if possible.
  *
  * @param run must return the same result for the same plan
  * @throws RangeError when the plan's run does not fail

@@ -23,16 +23,16 @@ export function formatEvents(events: readonly TraceEvent[], count: number): stri
         lines.length -= alternatingLines;
         repeats++;
       } else if (repeats > 0 && !mayRepeat(lines)) {
-        lines.splice(-1, 0, `(before that the same ${repeats} times)`);
+        lines.splice(-1, 0, `(${repeats} earlier repetitions omitted)`);
         repeats = 0;
       }
     }
   }
-  if (repeats > 0) lines.push(`(before that the same ${repeats} times)`);
+  if (repeats > 0) lines.push(`(${repeats} earlier repetitions omitted)`);
   return `${lines.toReversed().join('\n')}\n`;
 }
 
-/** Whether the earliest lines, which are the last ones here, repeat the lines after them. */
+/** Whether the last two groups of `lines`, which is in reverse chronological order, are equal. */
 function isRepeated(lines: readonly string[]): boolean {
   const [later, earlier] = [
     lines.slice(-2 * alternatingLines, -alternatingLines),

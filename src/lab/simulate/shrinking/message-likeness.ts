@@ -27,8 +27,7 @@ function withoutCommand(entry: Entry<unknown>): Entry<Command> {
 }
 
 /**
- * The fewest words that match this message and none of the others; all its words when no two of
- * them are enough.
+ * Returns the fewest fields that distinguish this message from the others, or all its fields if two are not enough.
  */
 export function wordsThatMean(
   message: Message<Command>,

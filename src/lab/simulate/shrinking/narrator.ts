@@ -33,7 +33,7 @@ export class Narrator {
     return this.#state.world.judge.breach;
   }
 
-  /** The first thing that this cluster could not do like the original run, or null. */
+  /** The first divergence of this cluster from the original run, or null. */
   get difference(): string | null {
     return this.#difference;
   }
@@ -60,7 +60,7 @@ export class Narrator {
     this.#difference ??= what;
   }
 
-  /** Writes one input of a core. */
+  /** Writes the script line for one input of a core. */
   sayInput(node: string, input: Input<unknown>, isDeliveredAgain: boolean): void {
     switch (input.kind) {
       case 'tick':
@@ -120,7 +120,7 @@ export class Narrator {
     const similar = this.#state.world.network.find({ kind, from, to, fields: [] });
     const meant = similar.filter((other) => this.#likenessOf(other) === wanted);
     const [first] = meant;
-    if (first === undefined) return this.differs(`on its way is no ${wanted}`);
+    if (first === undefined) return this.differs(`message not in flight: ${wanted}`);
     const others = similar.filter((other) => !meant.includes(other));
     const what = [`${kind} from ${from} to ${to}`, ...wordsThatMean(first, others)].join(' ');
     if (isDeliveredAgain) this.say(`duplicate first ${what}`);

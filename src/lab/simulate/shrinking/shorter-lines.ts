@@ -1,6 +1,6 @@
 /** Proposes fewer or shorter lines for a script, with the same or a similar meaning. */
 
-/** Candidates to replace the script, each with other text for the line at `at`. */
+/** Returns candidate scripts, each with a different replacement for the line at `at`. */
 type Shortening = (lines: readonly string[], at: number) => readonly (readonly string[])[];
 
 /** In the order in which they are tried. */
@@ -45,7 +45,7 @@ function clusterWithLess(lines: readonly string[], at: number): readonly (readon
     .map((word) => [words.filter((other) => other !== word).join(' '), ...rest]);
 }
 
-/** Longer elections are searched only from the beginning of the script. */
+/** The maximum number of lines that an election shortcut replaces, unless they begin the script. */
 const electionLines = 10;
 
 /** Replaces lines that end with an election by a single line. */

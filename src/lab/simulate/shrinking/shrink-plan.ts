@@ -1,10 +1,9 @@
 /**
- * Makes a failing run smaller, number by number: fewer nodes, faults off, settings as usual, fewer
- * clients, less time. What is left is what the failure needs.
+ * Shrinks a failing run one parameter at a time: fewer nodes, fewer faults, default settings, fewer clients, less time.
+ * The remaining parameters are those that the failure needs.
  *
- * A plan and its seed determine a run, so a smaller plan is simply run. Little changes make another
- * run of it, in which the failure may not come up with the same seed; so some others are tried too,
- * and more of them when those were not enough.
+ * A plan and its seed determine a run, so each smaller plan is simply run. Even a small change gives a different run,
+ * in which the same seed may no longer fail. So each plan is tried with several seeds, and with more if none fails.
  */
 
 import { defaultSessionLimits } from '../../../machine/sessions.ts';
@@ -16,13 +15,13 @@ import type { OnEvent } from '../raft/trace.ts';
 import type { Violation } from '../raft/violation.ts';
 import { scenarioSettings } from '../scenario/world.ts';
 
-/** Runs a plan; what system it is of is the caller's choice. */
+/** Runs a plan. The caller chooses which system to simulate. */
 export type RunPlan = (
   plan: Plan,
   options?: { readonly onEvent?: OnEvent },
 ) => Promise<SimulationResult>;
 
-/** How much work making a plan small may be. */
+/** Limits on the work spent on shrinking a plan. */
 export interface ShrinkOptions {
   /** The maximum number of runs. Default: 800. */
   readonly maxRuns?: number;
@@ -37,10 +36,10 @@ export interface Shrunk {
   readonly runs: number;
 }
 
-/** A run of fewer steps is told in few enough lines. */
+/** A run with fewer steps than this gives a short enough script. */
 const fewSteps = 400;
 
-/** Smaller plans than this one, those that would help most first. */
+/** Returns smaller variants of a plan, the largest reduction first. */
 type Simplification = (plan: Plan) => readonly Plan[];
 
 /**
@@ -92,14 +91,14 @@ export async function shrinkPlan(
   return { plan: best.plan, result: best, runs };
 }
 
-/** Whether the same rule of the same net is broken. */
+/** Whether both runs violate the same rule of the same checker. */
 export function isSameFailure(a: SimulationResult, b: SimulationResult): boolean {
   return (
     a.violation !== null && b.violation !== null && nameOf(a.violation) === nameOf(b.violation)
   );
 }
 
-/** A node that stops itself says why; the numbers in it are another thing. */
+/** Identifies a violation. For a halted node, this includes the reason, with its numbers masked. */
 function nameOf({ net, rule, detail }: Violation): string {
   const reason = net === 'node' ? detail.split('\n')[0]?.replaceAll(/\d+/g, '#') : '';
   return `${net}: ${rule} ${reason}`;
@@ -129,7 +128,7 @@ const simplifications: readonly Simplification[] = [
       .filter(({ faultyMs }) => faultyMs >= 10 && faultyMs < plan.faultyMs),
 ];
 
-/** Faults that mean something only together. */
+/** Groups of fault parameters that only have an effect together. */
 const faultGroups: readonly (readonly (keyof Faults)[])[] = [
   ['loss', 'duplication', 'reordering', 'spikes', 'spikeMs'],
   ['partitionEveryMs'],
@@ -147,7 +146,7 @@ const faultGroups: readonly (readonly (keyof Faults)[])[] = [
   ['stallMs', 'capacityAfterStall'],
 ];
 
-/** All faults off; else a group of them; else one. */
+/** Candidates in order: without any faults, without one group, without one fault. */
 function withoutFaults(faults: Faults): Faults[] {
   const isOn = (name: keyof Faults): boolean => faults[name] !== noFaults[name];
   const off = (names: readonly (keyof Faults)[]): Faults => ({
@@ -160,7 +159,7 @@ function withoutFaults(faults: Faults): Faults[] {
   return [noFaults, ...groups.map(off), ...names.map((name) => off([name]))];
 }
 
-/** No priorities, and sessions without narrow limits; else one of these. */
+/** Candidates in order: default priorities and session limits, then one default at a time. */
 function withUsualLimits(plan: Plan): Plan[] {
   const usual = { ...defaultSessionLimits, preferredNodes: 0 };
   const names = (Object.keys(usual) as (keyof typeof usual)[]).filter(
@@ -170,10 +169,10 @@ function withUsualLimits(plan: Plan): Plan[] {
   return [{ ...plan, ...usual }, ...names.map((name) => ({ ...plan, [name]: usual[name] }))];
 }
 
-/** All settings as in scenarios, with ticks to match; else as usual; else one of them as usual. */
+/** Candidates in order: the scenario settings with a matching tick, all defaults, then one default at a time. */
 function withUsualSettings(plan: Plan): Plan[] {
   const { settings } = plan;
-  // With the times of a small cluster, a large one would fail for that reason alone.
+  // With the timeouts of a small cluster, a large one would fail for that reason alone.
   const short = settingsForSize(scenarioSettings, plan.nodes);
   const isShort = settings.electionTimeoutTicks.min === short.electionTimeoutTicks.min;
   const base = isShort ? short : settingsForSize(defaultSettings, plan.nodes);

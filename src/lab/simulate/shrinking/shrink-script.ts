@@ -1,8 +1,7 @@
 /**
- * Makes a script smaller that ends with a broken rule: lines are left out, first many at a time, then
- * one by one (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002), and
- * those that are left are said in shorter words. What cannot be carried out any more, because what
- * it rests on is gone, is left out too.
+ * Shrinks a script that ends in a violation, by delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
+ * Failure-Inducing Input", 2002). Lines are removed in large blocks and then one by one, and the remaining lines are
+ * simplified. A line that can no longer run, because it depends on a removed line, is removed too.
  */
 
 import type { ScenarioState } from '../scenario/command.ts';
@@ -22,12 +21,12 @@ export interface ShrunkScript {
 
 /** The result of a script that was run as far as possible. */
 export interface Attempt {
-  /** The lines that could be carried out, up to where a rule was broken. */
+  /** The lines that ran successfully, up to the violation. */
   readonly lines: readonly string[];
   readonly breach: Breach | null;
 }
 
-/** Runs a script, leaving out what cannot be carried out, until a rule is broken. */
+/** Runs a script until a rule is violated, skipping the lines that cannot run. */
 export function attemptScript(lines: readonly string[]): Attempt {
   const state: ScenarioState = { world: new World(), hidden: new Set() };
   const done: string[] = [];
@@ -47,7 +46,7 @@ export function attemptScript(lines: readonly string[]): Attempt {
   return { lines: done, breach: null };
 }
 
-/** @param maxLines the most lines to run, in all scripts together; default: a million */
+/** @param maxLines the maximum number of lines to run, over all attempts. Default: 1,000,000 */
 export function shrinkScript(
   lines: readonly string[],
   breach: Breach,
@@ -77,11 +76,11 @@ class ScriptShrinker implements ShrunkScript {
       this.#leaveOut();
       this.#shorten();
     }
-    // A change may speak of nodes that are not there: then they keep their names.
+    // A membership change may refer to nodes outside the cluster. In that case, node names are kept.
     if (!this.#rename(true)) this.#rename(false);
   }
 
-  /** Names nodes, commands and reads in their order: `n1`, `c1`, `r1`. */
+  /** Renumbers nodes, commands and reads in order of appearance: `n1`, `c1`, `r1`. */
   #rename(withNodes: boolean): boolean {
     const nodes = withNodes ? ((this.lines[0] ?? '').match(/\bn\d+\b/g) ?? []) : [];
     const names = new Map(nodes.map((name, position) => [name, `n${position + 1}`]));
@@ -108,7 +107,7 @@ class ScriptShrinker implements ShrunkScript {
     return weightOf(this.lines);
   }
 
-  /** Leaves out all that is about a node, or about a link, or says the same. */
+  /** Tries to remove all lines that share a node, a link or a command. */
   #leaveOutAlike(): void {
     const words = new Set(this.lines.slice(1).flatMap((line) => alikenessesOf(line)));
     for (const word of words) {
@@ -116,7 +115,7 @@ class ScriptShrinker implements ShrunkScript {
     }
   }
 
-  /** Leaves out half of the lines, a quarter, and so on. Later lines matter most: first ones first. */
+  /** Tries to remove half of the lines, a quarter, and so on. Starts at the top, because later lines matter most. */
   #leaveOut(): void {
     for (let size = this.lines.length >> 1; size >= 1; size >>= 1) {
       let from = 1;
@@ -135,11 +134,11 @@ class ScriptShrinker implements ShrunkScript {
     }
   }
 
-  /** Takes a script in place of this one if it is smaller and breaks the same rule. */
+  /** Accepts the candidate if it is smaller than the current script, and violates the same rule. */
   #try(candidate: readonly string[]): boolean {
     if (this.#linesLeft <= 0) return false;
     let attempt = this.#attempt(candidate);
-    // A line that could not be carried out may have done a part of what it says.
+    // A skipped line may have had a partial effect, so run the script again without it.
     if (attempt.lines.length < candidate.length) attempt = this.#attempt(attempt.lines);
     const { breach, lines } = attempt;
     if (breach === null || !isSameBreach(breach, this.breach)) return false;
@@ -156,7 +155,7 @@ class ScriptShrinker implements ShrunkScript {
   }
 }
 
-/** `read n1 r1` is like all lines that begin with `read`, and like all that speak of n1. */
+/** The groups that a line belongs to. For example, `read n1 r1` belongs to `read` and to `n1`. */
 function alikenessesOf(line: string): readonly string[] {
   const [command = '', kind = ''] = line.split(' ');
   const [link = ''] = /\bfrom \w+ to \w+/.exec(line) ?? [];
@@ -170,7 +169,7 @@ function isSameBreach(a: Breach, b: Breach): boolean {
   return nameOf(a) === nameOf(b);
 }
 
-/** How much there is to read: lines, then words, then ticks. */
+/** The size of a script, ordered by lines, then words, then ticks. */
 function weightOf(lines: readonly string[]): number {
   let weight = 0;
   for (const line of lines) {

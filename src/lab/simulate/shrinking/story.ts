@@ -1,9 +1,9 @@
 /**
- * Retells a simulated run as a scenario: the same inputs for the same cores, in the language of
- * test/scenarios/README.md. The cores' chance is the same there, so they do the same again.
+ * Converts a simulated run to a scenario script (test/scenarios/README.md) that gives the same inputs to the same
+ * cores. The cores have the same random seeds there, so they behave identically.
  *
- * What the story leaves out, because cores do not see it: clients and the contents of their
- * commands, forwarding between replicas, and time itself; ticks are what is left of it.
+ * The script omits everything that cores do not see: clients, the contents of commands, forwarding between replicas,
+ * and time other than ticks.
  */
 
 import type { StoreWrite } from '../../../persistence/log-store.ts';
@@ -17,41 +17,41 @@ import { Narrator } from './narrator.ts';
 
 export interface Story {
   readonly script: readonly string[];
-  /** The rule that is broken at the last line; null when the scenario does not show it. */
+  /** The violation at the last line, or null if the script does not reproduce one. */
   readonly breach: Breach | null;
-  /** The first thing that went another way in the scenario than in the run, or null. */
+  /** The first divergence of the scenario from the run, or null. */
   readonly difference: string | null;
 }
 
 interface Taken {
   readonly input: Input<unknown>;
   readonly timeMs: number;
-  /** The place among the events. */
+  /** The index in the list of events. */
   readonly at: number;
 }
 
-/** The state of a node that the story needs. */
+/** The state that the conversion tracks for each node. */
 interface Told {
   readonly name: string;
-  /** Ticks that led to nothing and are not written yet. */
+  /** Ticks that had no effect, and are not yet written to the script. */
   ticks: number;
-  /** Inputs of which the effects have not been handed over yet, and which are not written yet. */
+  /** Inputs whose effects have not been drained, and that are not yet written to the script. */
   readonly open: Taken[];
   isBatching: boolean;
-  /** When the first input was taken in of which the effects are not handed over. */
+  /** The time of the oldest input whose effects have not been drained. */
   sinceMs: number | null;
   isDiskSlow: boolean;
-  /** Parts of this life's writes: handed to the disk, and on it. */
+  /** The numbers of write parts that this incarnation has submitted to the disk, and that are durable. */
   partsHanded: number;
   partsDurable: number;
   state: StateSummary | null;
   stateMs: number;
 }
 
-/** Whether the effects of the open inputs are handed over: after each, or after all of them. */
+/** When the effects of pending inputs are drained: after each input, after the last one, later, or never. */
 type Drained = 'each' | 'together' | 'later' | 'never';
 
-/** Snapshots that may be sent in such parts are sent in one. */
+/** With a chunk limit of at least this size, every snapshot fits in one chunk. */
 const bytesInOnePart = 100_000;
 
 export function tellStory(plan: Plan, events: readonly TraceEvent[]): Story {
@@ -63,7 +63,7 @@ class Storyteller {
   readonly #events: readonly TraceEvent[];
   readonly #narrator: Narrator;
   readonly #nodes: readonly Told[];
-  /** Which deliveries are not the last of their message. */
+  /** The indexes of the deliveries whose message is delivered again later. */
   readonly #deliveredAgain: ReadonlySet<number>;
 
   constructor(plan: Plan, events: readonly TraceEvent[]) {
@@ -135,7 +135,7 @@ class Storyteller {
 
   #node(name: string): Told {
     const node = this.#nodes.find((it) => it.name === name);
-    if (node === undefined) throw new Error(`no node ${name}`);
+    if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 
@@ -157,22 +157,22 @@ class Storyteller {
   #take(node: Told, taken: Taken): void {
     if (!this.#comesFromOutside(node, taken.input)) return;
     if (this.#isOver(node, taken.timeMs)) this.#write(node, 'each');
-    // A replica may hand over something new while it carries out effects.
+    // A replica may give its core a new input while it executes effects.
     if (node.sinceMs === null && taken.timeMs > node.stateMs) this.#compare(node);
     node.sinceMs ??= taken.timeMs;
     node.open.push(taken);
-    // Messages that waited for the disk leave at once, and may arrive before the effects are handed over.
+    // Messages that waited for the disk are sent at once, and may arrive before the next drain.
     if (taken.input.kind !== 'persisted') return;
     const isAlone = node.open.length === 1 && !node.isBatching && this.#isAlone(node.name, taken);
     this.#write(node, isAlone ? 'each' : 'later');
   }
 
-  /** Whether the effects of open inputs have been handed over by then, though there were none. */
+  /** Whether the pending inputs must have been drained by `nowMs`. A drain without effects leaves no event. */
   #isOver({ sinceMs }: Told, nowMs: number): boolean {
     return sinceMs !== null && nowMs > sinceMs + this.#plan.faults.deferMs + 1e-6;
   }
 
-  /** Whether effects are handed over before the node takes in anything else. */
+  /** Whether the node drains its effects before it receives another input. */
   #isAlone(name: string, { at: from, timeMs }: Taken): boolean {
     const untilMs = timeMs + this.#plan.faults.deferMs + 1e-6;
     for (let at = from + 1; (this.#events[at]?.timeMs ?? untilMs + 1) <= untilMs; at++) {
@@ -184,7 +184,7 @@ class Storyteller {
     return true;
   }
 
-  /** Whether the scenario has to be told of it; what a quick disk reports, it knows itself. */
+  /** Whether the input needs a script line. An instant disk in a scenario reports its completions by itself. */
   #comesFromOutside(node: Told, input: Input<unknown>): boolean {
     const { disk } = this.#narrator.node(node.name);
     const count = (kind: Input<unknown>['kind']): number =>
@@ -224,7 +224,7 @@ class Storyteller {
     this.#narrator.say(`drain-once ${node.name}`);
   }
 
-  /** Says how long the snapshot is that will be taken before anything else is heard, if any. */
+  /** If the node takes a snapshot right after this input, writes a `weigh` line with the snapshot's size. */
   #weighSnapshot(name: string, { at: from, timeMs }: Taken): void {
     if (this.#plan.settings.maxSnapshotChunkBytes >= bytesInOnePart) return;
     const untilMs = timeMs + this.#plan.faults.deferMs + 1e-6;
@@ -235,7 +235,7 @@ class Storyteller {
     }
   }
 
-  /** Whether the disk does not do at once what it is asked for from this event on. */
+  /** Whether any disk operation that is requested from this event on is still pending when time advances. */
   #isLeftUndone(name: string, from: number): boolean {
     const undone = new Set<string>();
     const timeMs = this.#events[from]?.timeMs;
@@ -249,7 +249,7 @@ class Storyteller {
     return undone.size > 0;
   }
 
-  /** Writes the open inputs. */
+  /** Writes the pending inputs to the script. */
   #write(node: Told, drained: Drained): void {
     const narrator = this.#narrator;
     const open = node.open.splice(0);
@@ -292,7 +292,7 @@ class Storyteller {
     const { pending } = narrator.node(name).disk;
     const waiting = (): number => pending.reduce((sum, write) => sum + partsOf(write).length, 0);
     let kept = Math.min(waiting(), waiting() - (node.partsHanded - node.partsDurable));
-    // A write that is complete may have let its messages go.
+    // A completed write may have released the messages that waited for it.
     for (let [write] = pending; write !== undefined && kept > 0; [write] = pending) {
       const parts = partsOf(write).length;
       if (write.messages.length === 0 || parts > kept) break;
@@ -306,7 +306,7 @@ class Storyteller {
     node.partsDurable = 0;
   }
 
-  /** Does the scenario's node stand where the run's stood? */
+  /** Records a divergence if the node's state in the scenario differs from its state in the run. */
   #compare({ name, state }: Told): void {
     const node = this.#narrator.node(name);
     if (state === null || !node.isUp || this.#narrator.breach !== null) return;
@@ -360,7 +360,7 @@ function findDeliveredAgain(events: readonly TraceEvent[]): ReadonlySet<number> 
   return again;
 }
 
-/** Some leave at once, the others when a write is durable: with it they were handed over. */
+/** The messages that an event sends: directly in a drain, or when the write that carries them becomes durable. */
 function messagesThatLeave(event: TraceEvent): readonly Message<unknown>[] {
   if (event.kind === 'durable')
     return (event.write as Partial<PersistEffect<unknown>>).messages ?? [];

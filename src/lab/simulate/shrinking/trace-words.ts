@@ -1,4 +1,4 @@
-/** Describes trace events in the words of scenarios, one line each. */
+/** Formats trace events in the notation of scenarios, one line each. */
 
 import {
   type ClientEvent,
@@ -46,7 +46,7 @@ function effectLine(node: string, effect: Effect<unknown>): string {
   return `  ${printEffect(node, withWords(effect), new Requests())}`;
 }
 
-/** Replaces commands by texts, because scenarios have only texts as commands. */
+/** Converts commands to strings, because scenarios support only string commands. */
 function withWords(effect: Effect<unknown>): Effect<string> {
   if (effect.kind !== 'apply') return effect as Effect<string>;
   const entries = effect.entries.map((entry) =>
@@ -65,7 +65,7 @@ function fullInputLine(node: string, input: Input<unknown>): string {
     case 'receive':
       return `${node} ← ${input.message.from} ${messageWords(input.message)}`;
     case 'propose':
-      return `${node} is asked for ${JSON.stringify(input.command)} (request ${input.requestId})`;
+      return `${node} receives proposal ${JSON.stringify(input.command)} (request ${input.requestId})`;
     default:
       return `${node} ${input.kind} ${formatFields(input, ['kind', 'chunk'])}`.trimEnd();
   }
@@ -111,7 +111,7 @@ function plainLine(event: PlainEvent): string {
   }
 }
 
-/** The most messages in flight, and open operations, that are remembered. */
+/** The maximum number of messages, and of client operations, to remember. */
 const maxRemembered = 100_000;
 
 export interface TellerOptions {
@@ -123,7 +123,7 @@ export interface TellerOptions {
   readonly hasNetwork: boolean;
 }
 
-/** Describes a trace from its beginning. It remembers what later events refer to. */
+/** Formats a trace in order. Remembers messages and operations, because later events refer to them by ID. */
 export class TraceTeller {
   readonly #options: TellerOptions;
   readonly #messages = new Map<number, Extract<NetworkEvent, { kind: 'send' }>>();
@@ -133,7 +133,7 @@ export class TraceTeller {
     this.#options = options;
   }
 
-  /** The lines for an event; none when it is not worth one. */
+  /** Returns the lines for an event, or none if the event is filtered out. */
   tell(event: TraceEvent): readonly string[] {
     try {
       const lines = this.#tell(event);
@@ -163,7 +163,7 @@ export class TraceTeller {
       case 'complete': {
         const invoked = this.#operations.get(event.operation);
         const asked =
-          invoked === undefined ? 'somebody' : `${invoked.client} ${requestWords(invoked)}`;
+          invoked === undefined ? 'unknown client' : `${invoked.client} ${requestWords(invoked)}`;
         const { type, value, error } = event;
         const why = type === 'ok' ? ` → ${wordOf(value)}` : `: ${wordOf(error)}`;
         return [`${asked}: ${type}${why} (operation ${event.operation})`];
@@ -213,12 +213,12 @@ export class TraceTeller {
   #message(id: number): string {
     const message = this.#messages.get(id);
     return message === undefined
-      ? 'sent before this'
+      ? 'sent before the trace begins'
       : `${message.from} → ${message.to} ${message.body.type}`;
   }
 }
 
-/** The longest line, because people read these lines. */
+/** Longer lines are truncated for readability. */
 const maxLineLength = 300;
 
 function shortened(line: string): string {
@@ -264,7 +264,7 @@ function stateWords(state: StateSummary): string {
   return ` | ${role} ${term} last=${lastIndex}@${lastTerm} disk=${durableIndex} commit=${commitIndex}`;
 }
 
-/** The body of a message: in the words of scenarios if cores send it, otherwise its type. */
+/** Formats a message as its ID, its type, and the start of its other fields as JSON. */
 function bodyWords({ id, body }: Extract<NetworkEvent, { kind: 'send' }>): string {
   const { type, msg_id, in_reply_to, ...rest } = body;
   const text = JSON.stringify(rest);

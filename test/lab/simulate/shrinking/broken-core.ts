@@ -2,10 +2,7 @@
 
 import { type Effect, Raft } from '../../../../src/raft/index.ts';
 
-/**
- * What has to wait for a write leaves before it: votes and acknowledgements rest on nothing. (The
- * bug museum's 29 and 35)
- */
+/** Makes the core send messages before the write that they depend on, so votes and acknowledgements are not durable. */
 export async function withHastyCore<T>(run: () => T | Promise<T>): Promise<T> {
   const { drain } = Raft.prototype;
   Raft.prototype.drain = function (this: Raft<unknown>) {

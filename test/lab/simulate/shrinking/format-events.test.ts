@@ -1,4 +1,4 @@
-/** The last events of a run that cannot be told as a scenario, without repetitions. */
+/** The last events of a run that cannot be converted to a scenario, without repetitions. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,19 +21,19 @@ function told(events: readonly TraceEvent[], count = 100): string[] {
   return lines.map((line) => line.replace('fault: note: ', ''));
 }
 
-test('what is asked and refused again and again is told once, with how often it was', () => {
+test('formatEvents collapses repeated pairs of events, and prints their count', () => {
   const tries = [1, 2, 3, 4].flatMap((n) => [`asked (request ${n})`, `no request ${n}`]);
   assert.deepEqual(told(said('begins', ...tries, 'ends')), [
     '0.0000 begins',
-    '(before that the same 3 times)',
+    '(3 earlier repetitions omitted)',
     '0.7000 asked (request 4)',
     '0.8000 no request 4',
     '0.9000 ends',
   ]);
-  assert.deepEqual(told(said(...tries)).slice(0, 1), ['(before that the same 3 times)']);
+  assert.deepEqual(told(said(...tries)).slice(0, 1), ['(3 earlier repetitions omitted)']);
 });
 
-test('partly matching events are not merged', () => {
+test('formatEvents does not collapse events that match only partly', () => {
   const texts = ['a', 'b', 'a', 'c', 'b', 'c', 'd'];
   const lines = told(said(...texts));
   assert.deepEqual(
@@ -42,6 +42,6 @@ test('partly matching events are not merged', () => {
   );
 });
 
-test('no more lines are told than were asked for, and they are the last', () => {
+test('formatEvents prints only the requested number of last lines', () => {
   assert.deepEqual(told(said('a', 'b', 'c', 'd'), 2), ['0.2000 c', '0.3000 d']);
 });

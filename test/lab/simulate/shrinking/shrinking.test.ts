@@ -19,7 +19,7 @@ import { withHastyCore } from './broken-core.ts';
 
 const limits = { maxRuns: 60, seedsPerPlan: 2, maxScriptLines: 20_000 };
 
-test('a broken core: a short plan, a command that repeats it, a script of a few lines', async () => {
+test('a bug in the core shrinks to a small plan, and a command and short script that reproduce it', async () => {
   await withHastyCore(async () => {
     const plan = drawPlan(3, { faultyMs: 2000 });
     const failure = await runPlan(plan);
@@ -28,12 +28,12 @@ test('a broken core: a short plan, a command that repeats it, a script of a few 
     assert.ok(report.plan.nodes <= 2);
     assert.ok(report.plan.faultyMs < 500);
 
-    // The command repeats it.
+    // The command reproduces the failure.
     assert.match(report.command, new RegExp(`^raftwright simulate --seed ${report.plan.seed} `));
     const again = await runPlan(drawPlan(report.plan.seed, parseChanges(listChanges(report.plan))));
     assert.equal(again.traceHash, report.result.traceHash);
 
-    // So does the script, when it is run as it stands, and it says why.
+    // The script reproduces it too, and its trace names the violated rule.
     assert.ok(report.script !== null);
     assert.ok(report.script.split('\n').length <= 10, report.script);
     const { breach, text } = playScenario(parseScript('it', report.script));
@@ -45,10 +45,10 @@ test('a broken core: a short plan, a command that repeats it, a script of a few 
     );
   });
   const fine = await runPlan(drawPlan(3, { faultyMs: 500 }));
-  assert.equal(fine.violation, null, 'the core is whole again');
+  assert.equal(fine.violation, null, 'the injected bug is removed again');
 });
 
-test('the script of a broken core breaks nothing when the core is right', async () => {
+test('a script shrunk from a buggy core passes with the correct core', async () => {
   const script = await withHastyCore(async () => {
     return (await explainFailure(drawPlan(3, { faultyMs: 2000 }), runPlan, limits)).script ?? '';
   });
@@ -103,7 +103,7 @@ const runCounter: RunPlan = ({ seed, faults, ...plan }, options) =>
   });
 
 deepTest(
-  "a broken machine is no matter for the cores: a small plan, and the run's last events",
+  'a bug in a state machine shrinks to a small plan and its last events, without a script',
   async () => {
     const settings = { snapshotEntries: 6, trailingEntries: 0 };
     const plan = drawPlan(4, {
@@ -124,11 +124,11 @@ deepTest(
   },
 );
 
-test('a plan that does not fail is not explained', async () => {
+test('explainFailure rejects a plan that does not fail', async () => {
   await assert.rejects(explainFailure(drawPlan(1, { faultyMs: 100 }), runPlan), RangeError);
 });
 
-test('a script loses what is not needed, and what cannot be carried out any more', async () => {
+test('shrinkScript removes unnecessary lines, and lines that can no longer run', async () => {
   await withHastyCore(() => {
     const lines = [
       'cluster n1 n2 n3 seed=4',

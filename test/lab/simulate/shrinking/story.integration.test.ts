@@ -1,4 +1,4 @@
-/** A simulated run that is retold as a scenario behaves the same there. */
+/** A simulated run that is converted to a scenario behaves the same there. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -18,7 +18,7 @@ const short: PlanChanges = { faultyMs: 150, rate: 30, settings: withoutSnapshots
 interface Retold {
   readonly plan: Plan;
   readonly story: Story;
-  /** How the run's cores ended, those that were up. */
+  /** The final state of each core that was running at the end. */
   readonly last: ReadonlyMap<string, StateSummary>;
 }
 
@@ -35,7 +35,7 @@ async function retell(seed: number, changes: PlanChanges): Promise<Retold> {
   return { plan, story: tellStory(plan, recording.events), last };
 }
 
-/** The script says itself how every core has to end. */
+/** Appends `expect` lines for the final state of each core. */
 function withExpectations(script: readonly string[], last: Retold['last']): string {
   const expectations = Array.from(last, ([node, state]) => [
     `expect ${node} ${state.role}`,
@@ -47,7 +47,7 @@ function withExpectations(script: readonly string[], last: Retold['last']): stri
   return [...script.map((line) => `quiet ${line}`), ...expectations].join('\n');
 }
 
-test('the cores of a run and those of its script end alike', async () => {
+test('a run converted to a script leaves all cores in the same final state', async () => {
   for (let seed = 1; seed <= (isDeep ? 50 : 10); seed++) {
     const { story, last } = await retell(seed, short);
     assert.equal(story.difference, null, `seed ${seed}`);
@@ -59,7 +59,7 @@ test('the cores of a run and those of its script end alike', async () => {
   }
 });
 
-test('a story with snapshots is told in the same words, but for what they contain', async () => {
+test('a run with snapshots and crashes converts to a script without divergence', async () => {
   const settings = { ...withoutSnapshots, snapshotEntries: 4, maxSnapshotChunkBytes: 1_000_000 };
   const faults = { crashEveryMs: 300, downMs: 100, diskMs: 3, loss: 0, latencyMs: 1 };
   const { story } = await retell(4, { faultyMs: 1200, rate: 60, settings, faults });
@@ -68,7 +68,7 @@ test('a story with snapshots is told in the same words, but for what they contai
   assert.ok(story.script.some((line) => /^crash n\d/.test(line)));
 });
 
-test('what arrives twice was duplicated before, and what happens together is a batch', async () => {
+test('duplicate deliveries and batched inputs convert to "duplicate" and "batch" commands', async () => {
   const { story } = await retell(2, {
     ...short,
     faults: { duplication: 0.5, reordering: 1, deferMs: 8, crashEveryMs: 0, partitionEveryMs: 0 },
@@ -82,7 +82,7 @@ test('what arrives twice was duplicated before, and what happens together is a b
   }
 });
 
-test('a difference is told, with the line: here an event was not recorded', async () => {
+test('converting a run with missing events to a script reports the divergence', async () => {
   const plan = drawPlan(1, short);
   const recording = new Recording();
   await runPlan(plan, { onEvent: recording.onEvent });
@@ -91,5 +91,8 @@ test('a difference is told, with the line: here an event was not recorded', asyn
     event.input.kind === 'receive' &&
     event.input.message.kind === 'voteResponse';
   const events = recording.events.filter((event) => !isVote(event));
-  assert.match(tellStory(plan, events).difference ?? '', /^(line \d+: n\d is |on its way is no )/);
+  assert.match(
+    tellStory(plan, events).difference ?? '',
+    /^(line \d+: n\d is |message not in flight: )/,
+  );
 });

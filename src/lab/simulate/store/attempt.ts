@@ -1,14 +1,14 @@
-/** Makes calls as root, on a separate connection. */
+/** Sends requests as the root user, on a separate connection. */
 
 import { Client, type Scene } from './client.ts';
 import { Connection } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { asRoot } from './workload.ts';
 
-/** Makes some calls at a member. Resolves to whether they have succeeded. */
+/** Sends some requests to a member. Resolves to true if they succeeded. */
 export type Attempt = (root: Client) => Promise<boolean>;
 
-/** A client that calls as root. Null if the member accepts no calls. */
+/** Connects to a member as root. Returns null if the member is not serving clients. */
 export function rootAt(scene: Scene, { life }: Machine, what: string): Client | null {
   if (!life?.offer || !life.isReady) return null;
   const connection = new Connection(life, life.offer, 1e9);
@@ -16,7 +16,7 @@ export function rootAt(scene: Scene, { life }: Machine, what: string): Client | 
   return connection.isOpen ? new Client(scene, connection, caller, what) : null;
 }
 
-/** Runs an attempt once. False if it fails, or the member accepts no calls. */
+/** Runs an attempt once. Returns false if it fails, or the member is not serving clients. */
 export async function attemptAt(
   scene: Scene,
   machine: Machine,

@@ -40,7 +40,7 @@ import { weigh } from './weighing.ts';
 import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';
 
-/** The response of an operation, in which these fields are not compared. */
+/** Returns the operation's response codec, changed so that comparisons ignore these fields. */
 const ignoring = <Response extends Answer>(
   { response }: Operation<Response>,
   fields: Partial<Response>,
@@ -74,7 +74,7 @@ export class Audit {
     this.#releaseLocks().catch((error) => world.noteThrown(error));
     await this.#demand(
       () => openCalls.size === 0,
-      () => `no answer to ${[...openCalls][0]?.text}`,
+      () => `no response to ${[...openCalls][0]?.text}`,
     );
     if (plan.victims === 'majority') return await this.#watchMajority();
     if (plan.victims !== 'none') await this.#awaitHealing();
@@ -85,7 +85,7 @@ export class Audit {
       () => 'a lease does not expire',
     );
     await this.#checkWatches(this.#workload.streams);
-    world.tell('all members start again');
+    world.tell('all members restart');
     for (const machine of this.#cluster.machines) machine.kill(this.#dice.chance(0.5));
     this.#cluster.heal();
     await this.#checkMembers();
@@ -96,16 +96,17 @@ export class Audit {
     await this.#spoilCounts();
     await this.#makeRoom();
     await this.#checkRemains();
-    // The clients that run during passing faults need room for puts.
+    // The clients that run during transient faults need free space for their puts.
     if (plan.capacities !== null) await this.#tryPassingFaults();
     if (hasNetwork(plan)) await this.#tryNetwork();
-    if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
+    if (ledger.blamed.size > 0)
+      world.break('the hash check reports no intact member', `${[...ledger.blamed]}`);
     if (plan.comparesHashes) await this.#damage();
   }
 
   /**
-   * Starts the last founder. Before that, the prices of writes and the advice for a full disk must work at the low
-   * cluster level too.
+   * Starts the initial member that was held back. First checks that write size estimates and the recovery from a full
+   * disk also work at the lower feature level.
    */
   async #startLastFounder(): Promise<void> {
     const { machines } = this.#cluster;
@@ -114,7 +115,7 @@ export class Audit {
     if (this.#cluster.isMinority([last])) {
       await this.#weighWrites(first);
       if (this.#scene.plan.capacities !== null && this.#dice.chance(0.7))
-        await this.#at(first, 'the relief at a low level', clearAndPut);
+        await this.#at(first, 'freeing space at a low feature level', clearAndPut);
     }
     last.isHeld = false;
     last.start();
@@ -130,12 +131,12 @@ export class Audit {
       () => revocation(requests.lease()),
     ];
     for (let left = plan.weighedWrites; left > 0; left--)
-      await this.#at(machine, 'the weighing', (root) =>
+      await this.#at(machine, 'the size estimate check', (root) =>
         weigh(root, this.#dice.one(draws)()).then(() => true),
       );
   }
 
-  /** Deletes the keys of lock owners while any call waits. A call that is first in its queue must return. */
+  /** Deletes the keys of lock owners until no lock request is waiting. The first request in a queue must return. */
   async #releaseLocks(): Promise<void> {
     const { world } = this.#scene;
     const { locks } = this.#workload;
@@ -162,7 +163,7 @@ export class Audit {
         life?.offer?.member.replica.status() ?? {};
       world.tell(`${name} is at ${show({ role, leader, lastIndex, commitIndex, appliedIndex })}`);
     }
-    world.break('the cluster comes to rest', what());
+    world.break('the cluster recovers after the faults', what());
   }
 
   /** Repeats an attempt at a member, until it succeeds. */
@@ -197,10 +198,10 @@ export class Audit {
     world.skipDay();
     await this.#demand(
       () => lacking().length === 0,
-      () => `${lacking()[0]?.name} does not become whole`,
+      () => `${lacking()[0]?.name} does not recover`,
     );
     for (const machine of machines)
-      await this.#at(machine, 'the alarm CORRUPT', (root) => hasNoAlarm(root, 2));
+      await this.#at(machine, 'the check for a CORRUPT alarm', (root) => hasNoAlarm(root, 2));
     if (machines.every(({ health }) => health.hasHealed)) world.reach('all members have healed');
   }
 
@@ -209,8 +210,8 @@ export class Audit {
     const { machines, spare } = this.#cluster;
     if (passingFaults.length === 0) return;
     const needsLearner = passingFaults.some((it) => 'target' in it && it.target === 'learner');
-    // A step may have added the spare without getting an answer.
-    await this.#at(machines[0] as Machine, 'the last member', async (root) => {
+    // A step may have added the spare member without receiving the response.
+    await this.#at(machines[0] as Machine, 'adding the spare member', async (root) => {
       const { voters, learners } = root.connection.offer.member.replica.status().membership;
       const isAdded = voters.length + learners.length > founders;
       if (isAdded && !machines.includes(spare)) this.#cluster.startSpare();
@@ -222,12 +223,12 @@ export class Audit {
     const recovery = new Recovery(this.#scene, this.#cluster, new Dice(seed + 4));
     for (const fault of passingFaults) {
       await recovery.try(fault);
-      for (const machine of machines) await this.#at(machine, 'its alarms', hasNoAlarm);
+      for (const machine of machines) await this.#at(machine, 'the alarm check', hasNoAlarm);
     }
     await this.#checkMembers();
   }
 
-  /** After damage to a majority, only safety is required, also after a restart. Progress is not. */
+  /** If a majority is corrupted, only safety is required, before and after a restart. Liveness is not. */
   async #watchMajority(): Promise<void> {
     const { world } = this.#scene;
     const { machines } = this.#cluster;
@@ -276,7 +277,7 @@ export class Audit {
     const { machines, leader } = this.#cluster;
     const follower = machines.find((machine) => machine !== leader);
     if (!leader || !follower) return;
-    const what = 'the stranding of watches';
+    const what = 'the stalled watch check';
     await this.#at(leader, what, async (writer) => {
       const stalled = rootAt(this.#scene, follower, what);
       const reader = rootAt(this.#scene, follower, what);
@@ -304,11 +305,11 @@ export class Audit {
     const machine = this.#dice.one(this.#cluster.machines);
     const versions = machine.life?.offer?.machine.keyspace.versions;
     if (!(versions instanceof EngineVersions) || this.#dice.chance(0.5)) return;
-    this.#scene.world.tell(`${machine.name} counts no keys`);
+    this.#scene.world.tell(`the cached key counts of ${machine.name} are set to 0`);
     const { counts } = versions.live;
     const { view } = counts;
     counts.view = () => () => 0;
-    await this.#at(machine, 'the test of counts', async (root) => {
+    await this.#at(machine, 'the key count check', async (root) => {
       const { revision } = this.#scene.ledger.model.state;
       const list = range(rangeRequest.create({ ...all, limit: 1 }));
       // A command that reads a given revision is applied in steps, whatever the counts say.
@@ -322,13 +323,13 @@ export class Audit {
         await root.write({ ...write, response: ignoring(write, { responses: [] }) }),
         await root.read(range(rangeRequest.create({ ...all, keysOnly: true }))),
       ];
-      // A refused deletion was already checked when its answer came.
+      // A rejected deletion was already checked when its response arrived.
       return replies.every(({ error }) => error === undefined || isNoSpace(error));
     });
     counts.view = view;
   }
 
-  /** Another program takes the last byte of a disk. Its member must start again, read, delete and compact. */
+  /** Another program fills a disk completely. The member must still restart, read, delete and compact. */
   async #takeLastByte(): Promise<void> {
     const { world } = this.#scene;
     if (this.#dice.chance(0.5)) return;
@@ -346,13 +347,13 @@ export class Audit {
     release();
   }
 
-  /** Follows etcd's steps for leaving NOSPACE. Each member must then be empty, and take a put. */
+  /** Follows etcd's procedure for clearing NOSPACE. Each member must then be empty, and accept a put. */
   async #makeRoom(): Promise<void> {
     const { world, ledger, plan } = this.#scene;
     const { machines } = this.#cluster;
-    await this.#at(this.#dice.one(machines), 'making room', clearWithLeases);
+    await this.#at(this.#dice.one(machines), 'freeing space', clearWithLeases);
     for (const machine of machines) {
-      await this.#at(machine, 'making room', async (root) => {
+      await this.#at(machine, 'freeing space', async (root) => {
         const replies = [
           await root.read(range(rangeRequest.create(all))),
           await root.call(defragmentation),
@@ -362,7 +363,7 @@ export class Audit {
         await askStatus(root);
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
-        if (plan.capacities === null) world.break('an operator can leave NOSPACE', machine.name);
+        if (plan.capacities === null) world.break('an operator can clear NOSPACE', machine.name);
         // Disk space is freed in steps. The space of tiny values needs one more compaction.
         await root.write(compaction(ledger.model.state.revision, false));
         return false;
@@ -396,7 +397,7 @@ export class Audit {
     }
   }
 
-  /** Runs the network trial, which has its own time limits. */
+  /** Runs the liveness test for slow networks, which has its own time limits. */
   async #tryNetwork(): Promise<void> {
     const { world } = this.#scene;
     let isOver = false;
@@ -410,7 +411,7 @@ export class Audit {
   }
 
   /**
-   * Changes a key at one member only. The comparison of hashes must identify that member, if the other voters are a
+   * Changes a key on one member only. The periodic hash check must identify that member, if the other voters form a
    * majority.
    */
   async #damage(): Promise<void> {
@@ -423,13 +424,13 @@ export class Audit {
     const { member } = offer;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
-    // A write that the member has acknowledged but not applied yet could overwrite the damage.
+    // A write that the member has acknowledged but not applied yet could overwrite the corrupted key.
     await this.#demand(
       () => member.hasAcknowledged,
       () => `${machine.name} does not apply its writes`,
     );
     machine.health.noteOtherKeys();
-    // A damaged leader hands over.
+    // A corrupted leader transfers leadership, so an election is expected.
     this.#cluster.troubles.begin(machine.name);
     const pair = {
       key: 'n1',
@@ -442,12 +443,16 @@ export class Audit {
     offer.machine.keyspace.versions.live.set(pair.key, pair);
     await this.#demand(
       () => ledger.blamed.size > 0,
-      () => `nobody finds that ${machine.name} is damaged`,
+      () => `the corruption of ${machine.name} is not detected`,
     );
     if (`${[...ledger.blamed]}` === member.node) world.reach('a damaged member is found');
-    else world.break('no intact member is blamed', `${[...ledger.blamed]}, for ${machine.name}`);
+    else
+      world.break(
+        'the hash check reports no intact member',
+        `${[...ledger.blamed]}, for ${machine.name}`,
+      );
     if (this.#scene.plan.victims === 'none') return;
-    // A member that was added and has never started keeps the level too low for this healing.
+    // A member that was added but never started keeps the feature level too low for this repair.
     if (!member.supports(commandKinds.renewal) && !machines.includes(spare)) {
       world.excuse('absentMember');
       this.#cluster.startSpare();

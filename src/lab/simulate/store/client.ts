@@ -1,10 +1,10 @@
 /**
- * Makes calls, and checks each answer at once.
+ * A simulated client, which sends requests and checks each response against the model as soon as it arrives.
  *
- * A write must have the outcome that the model has at its place in the log. A read must have the answer of some moment
- * in its *window*. The window begins with the newest committed write if the read is linearizable, and otherwise with
- * the state of its member. It ends when the answer comes. The header of each answer must have the revision of that
- * moment.
+ * A write must have the outcome that the model gives at its position in the log. A read must match the model at some
+ * point in its *window*. The window opens at the latest committed write if the read is linearizable, and otherwise at
+ * the member's own state. It closes when the response arrives. The response header must have the revision of that
+ * point.
  */
 
 import { codes } from '../../../rpc/grpc/status.ts';
@@ -18,25 +18,25 @@ import type { Plan } from './plan.ts';
 import type { Refusable, SpaceRules } from './space-rules.ts';
 import { show, type World } from './world.ts';
 
-/** How a call has ended. */
+/** The response or error of an RPC. */
 export type Reply<Response> =
   | { readonly answer: Response; readonly error?: undefined }
   | { readonly answer?: undefined; readonly error: CallError };
 
-/** The data for checking a call that has ended. */
+/** The data needed to check a completed RPC. */
 export interface Ended<Response> {
   readonly reply: Reply<Response>;
-  /** The states that a linearizable answer may reflect. */
+  /** The states that a linearizable response may reflect. */
   readonly since: readonly State[];
   /** The writes that were applied during the call. */
   readonly logged: readonly Moment[];
   /** The states that the member may have had. */
   readonly local: readonly State[];
-  /** Whether the call has taken so long that the member may have stopped waiting for its size. */
+  /** Whether the call took so long that the member may have stopped waiting for its database size to be measured. */
   readonly hasWaited: boolean;
 }
 
-/** The states that a linearizable answer may reflect, according to its header. None after an error. */
+/** The states that a linearizable response may reflect, given its header revision. Empty after an error. */
 export const statesRead = ({ reply, since }: Ended<Answer>): State[] =>
   since.filter(({ revision }) => revision === reply.answer?.header?.revision);
 
@@ -45,7 +45,7 @@ export interface Scene {
   readonly ledger: Ledger;
   readonly plan: Plan;
   readonly space: SpaceRules;
-  /** The calls that have no answer yet. */
+  /** The RPCs that have no response yet. */
   readonly openCalls: Set<{ readonly text: string }>;
 }
 
@@ -53,7 +53,7 @@ export interface Scene {
 const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
   10_000 + 3 * answerMs(network) + 2 * transferMs(network, largeValueBytes);
 
-/** The calls whose answers have no revision in etcd. */
+/** The RPCs whose responses have no revision in etcd. */
 const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
 
 export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
@@ -80,7 +80,7 @@ export class Client {
     this.name = `${step} at ${connection.life.name}${caller ? ` as ${caller.user}` : ''}`;
   }
 
-  /** The position of the first moment that the member may be at. */
+  /** The index of the earliest history entry that matches the member's current state. */
   get localMoment(): number {
     const { revision, compactRevision } = this.connection.offer.machine.keyspace;
     return this.scene.ledger.moments.findIndex(
@@ -93,8 +93,8 @@ export class Client {
   }
 
   /**
-   * Makes a call, and merges its messages into one answer. `judge` is called when the call ends, unless it may have
-   * failed for a reason outside the model.
+   * Makes an RPC, and merges its response messages into one. Calls `check` when the RPC ends, unless it may have failed
+   * for a reason that the model does not cover.
    */
   call<Response extends Answer>(
     operation: Operation<Response>,
@@ -140,7 +140,9 @@ export class Client {
     });
   }
 
-  /** The revision of an answer must lie among these states. One expiry of leases may make several revisions. */
+  /**
+   * Checks that the header revision is within the range of these states. One lease expiry may span several revisions.
+   */
   judgeHeader(
     { method, text }: Pick<Operation, 'method' | 'text'>,
     { header }: Answer,
@@ -149,8 +151,10 @@ export class Client {
     const revision = header?.revision ?? 0;
     const [least = 0, most = 0] = [states[0]?.revision, states.at(-1)?.revision];
     if (revision === 0 ? lacksRevision.test(method) : revision >= least && revision <= most) return;
-    const detail = `${this.name} was told revision ${revision}, but the store was at ${least} to ${most}. It has called ${text}`;
-    this.scene.world.break('each header is true', detail);
+    const detail =
+      `${this.name} received revision ${revision}, ` +
+      `but the store was at ${least} to ${most}. Request: ${text}`;
+    this.scene.world.break('each response header has the correct revision', detail);
   }
 
   #isUnknown(text: string, { code, message }: CallError): boolean {
@@ -171,10 +175,9 @@ export class Client {
       const revision = reply.answer?.header?.revision;
       const states = window.filter((state) => reply.error || state.revision === revision);
       const outcomeIn = (state: State): Outcome => outcomeOf(() => read.answer(model, state));
-      if (!this.mayBePermitted(read, local))
-        this.#wrong(read, reply, 'its user has no right to it');
+      if (!this.mayBePermitted(read, local)) this.#wrong(read, reply, 'its user lacks permission');
       else if (states[0] === undefined) {
-        this.#wrong(read, reply, `the store has been at ${window[0]?.revision} or later`);
+        this.#wrong(read, reply, `the store was at ${window[0]?.revision} or later`);
       } else if (!states.some((state) => agrees(read, reply, outcomeIn(state))))
         this.#wrong(read, reply, difference(read, reply, outcomeIn(states[0])));
     });
@@ -184,7 +187,7 @@ export class Client {
     const { world, ledger, plan } = this.scene;
     const { life, offer } = this.connection;
     const tag = ledger.expect(write, this.caller?.user ?? null);
-    // A member takes puts while it measures its size.
+    // A member accepts puts while it measures its database size.
     const { measurements } = life.counts;
     const wasMeasured = offer.machine.keyspace.sizes.isMeasured;
     const isExcused = (): boolean =>
@@ -202,7 +205,7 @@ export class Client {
         if (write.takesSpace && reply.answer && !hadRoom && !isExcused())
           this.#wrong(write, reply, 'the quota was used up');
         if (reply.answer && write.faults?.length)
-          this.#wrong(write, reply, `it is ${write.faults}`);
+          this.#wrong(write, reply, `it should fail with ${write.faults}`);
       } else if ((logged.length === 0 || write.name) && this.isRefusedEarly(write, ended)) {
         ledger.noteRefused(tag);
       } else if (logged[0]?.outcome === undefined)
@@ -219,7 +222,7 @@ export class Client {
     return this.call(write, judge, Buffer.concat([write.request, tagField.encode({ tag })]));
   }
 
-  /** Whether the call has ended with an error that a member may give without asking the others. */
+  /** Whether the call failed with an error that a member may return locally, without going through the log. */
   isRefusedEarly(
     operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
     { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
@@ -291,8 +294,8 @@ export class Client {
     const said = reply.error
       ? `"${reply.error.message}"`
       : `revision ${reply.answer.header?.revision}`;
-    const detail = `${this.name} was told ${said}, but ${why}. It has called ${operation.text}`;
-    this.scene.world.break('each answer is that of the model', detail);
+    const detail = `${this.name} received ${said}, but ${why}. Request: ${operation.text}`;
+    this.scene.world.break('each response matches the model', detail);
   }
 }
 
@@ -312,7 +315,7 @@ function agrees<Response extends Answer>(
   return Buffer.compare(bodyOf(operation, reply.answer), bodyOf(operation, outcome.answer)) === 0;
 }
 
-/** Shows both answers, from shortly before the place where they differ. */
+/** Formats the actual and the expected response, starting shortly before their first difference. */
 function difference<Response extends Answer>(
   operation: Operation<Response>,
   reply: Reply<Response>,
@@ -326,5 +329,5 @@ function difference<Response extends Answer>(
   while (at < told.length && told[at] === right[at]) at++;
   const part = (text: string): string =>
     (at > 80 ? '…' : '') + text.slice(Math.max(0, at - 80), at + 160);
-  return `the answer is ${part(told)} and the model's is ${part(right)}`;
+  return `the response is ${part(told)} and the model's is ${part(right)}`;
 }

@@ -95,7 +95,7 @@ export class Cluster {
     return this.#sentBytes.get(address) ?? 0;
   }
 
-  /** Whether only a minority would lack data, if this member did. Only runs with damaged files keep track of that. */
+  /** Whether a majority would stay intact if this member lost its data. Always true in runs without corruption. */
   mayLose(machine: Machine): boolean {
     const { victims, founders } = this.#plan;
     const others = [...new Set([...this.machines, this.spare])].filter(
@@ -105,7 +105,7 @@ export class Cluster {
     return victims === 'none' || 2 * (lacking.length + 1) < founders;
   }
 
-  /** Whether the other members that run have a majority of the votes. */
+  /** Whether the running voters outside `some` form a majority. */
   isMinority(some: readonly Machine[]): boolean {
     const voters = [...new Set([...this.machines, this.spare])].filter(({ isVoter }) => isVoter);
     const others = this.machines.filter((it) => it.isVoter && !it.isHeld && !some.includes(it));
@@ -145,7 +145,7 @@ export class Cluster {
     dice.one(this.machines).stop();
   }
 
-  /** Gives a stopped member a new address. The others have it in their flags from their next start on. */
+  /** Gives a stopped member a new peer URL. All members have it in their flags from their next start. */
   move(machine: Machine, peerUrl: string): void {
     this.#world.tell(`${machine.name} moves to ${peerUrl}`);
     for (const each of [...this.machines, this.spare])
@@ -199,23 +199,23 @@ export class Cluster {
     });
   }
 
-  /** Returns a function that gives the space back. See `Volume.fill`. */
+  /** Fills a member's disk, and returns a function that frees the space again. See `Volume.fill`. */
   fillDisk({ name, volume }: Machine, isGreedy: boolean, isHidden = false): () => void {
     const endTrouble = this.troubles.begin(name);
     const what = isHidden ? 'quota' : 'disk';
     this.#world.tell(
-      `another program fills the ${what} of ${name}${isGreedy ? ', and goes on' : ''}`,
+      `another program fills the ${what} of ${name}${isGreedy ? ', and keeps it full' : ''}`,
     );
     this.#world.reach('another program fills a disk');
     volume.fill(isGreedy, isHidden);
     return () => {
-      this.#world.tell(`the other program leaves the disk of ${name}`);
+      this.#world.tell(`the other program frees its space on the disk of ${name}`);
       volume.release();
       endTrouble();
     };
   }
 
-  /** One founder of three loses its directory, once. */
+  /** Wipes one initial member's directory, at most once per run, and only if there are at least three. */
   wipe(dice: Dice): void {
     const founders = this.machines.filter((machine) => machine !== this.spare);
     const isWhole = this.machines.every(

@@ -69,7 +69,7 @@ export class Connection implements ClientSocket {
     return Math.max(0, Math.round((this.#readAtMs - fromMs) * this.#bytesPerMs));
   }
 
-  /** The client reads nothing for a while. */
+  /** Stops reading from the connection for `ms`. */
   stall(ms: number): void {
     const unreadBytes = this.writableLength;
     this.#stalledUntilMs = this.life.clock.now() + ms;
@@ -96,7 +96,7 @@ export class Connection implements ClientSocket {
 
   call(path: string, options: CallOptions): Sender {
     const method = this.offer.services.methods.get(path);
-    if (method === undefined) throw new Error(`there is no method ${path}`);
+    if (method === undefined) throw new Error(`unknown method ${path}`);
     const call: Call = new Call(this, this.#account ?? unlimited, options, () =>
       this.#calls.delete(call),
     );
@@ -182,7 +182,7 @@ class Call implements StreamCall {
       end: () => {
         const message = Buffer.concat(parts);
         if (message.length !== length)
-          throw new Error('an answer has another length than was sent');
+          throw new Error('the response length differs from the announced length');
         if (!this.isOver) this.#options.onMessage(message);
         this.end();
       },

@@ -1,4 +1,4 @@
-/** Checks the rule "nothing large is sent twice" on the messages that members write to their connections. */
+/** Checks that no large payload is sent twice, by inspecting the messages that members write to their connections. */
 
 import type { Fields } from '../../../raft/parsing/fields.ts';
 import { longBytes } from '../../../replica/relaying/conversation.ts';
@@ -6,15 +6,15 @@ import { decodePacket } from '../../../transport/packets.ts';
 import type { Sent } from '../../ground/network/hosts.ts';
 import type { World } from './world.ts';
 
-/** A copy of a smaller part costs less than a tenth of a second on the slowest link. */
+/** Smaller payloads are ignored, because resending one takes less than 0.1 s on the slowest link. */
 const largeBytes = 10_000;
 
-/** Until a leader learns of an ignored entry, it sends later ones, which are refused for the gap. In milliseconds. */
+/** How long a leader may keep sending entries after a follower has dropped one. The follower rejects those too. */
 const gapMs = 5000;
 
 export class Copies {
   readonly #world: World;
-  /** The names of the large parts that each connection has carried, and when. */
+  /** For each connection, the large payloads that it has carried, and when. */
   readonly #carried = new WeakMap<object, Map<string, number>>();
   /** The forwarded commands that were refused, and have not been sent since. */
   readonly #refused = new Set<string>();
@@ -23,7 +23,7 @@ export class Copies {
     this.#world = world;
   }
 
-  /** @param ignoredMs when the receiver has last had no room for a message */
+  /** @param ignoredMs when the receiver last dropped a message for lack of disk space */
   follow({ connection, from, to, message }: Sent, ignoredMs: number): void {
     const packet = decodePacket(message);
     // A relayed message may be lost on a later connection.
@@ -31,7 +31,7 @@ export class Copies {
     const { type, outcome, id } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
       this.#refused.add(`forwarded command ${id} of ${to}`);
-    // A new detour drops long messages. The short ones behind them are refused, and sent again.
+    // A new relay route drops large messages. The small ones that follow are then rejected, and sent again.
     const isShortDetour = packet.kind === 'relayed' && message.length <= longBytes;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();
@@ -51,7 +51,7 @@ export class Copies {
 
 const lengthOf = (bytes: unknown): number => (bytes instanceof Uint8Array ? bytes.length : 0);
 
-/** The names of the large entries, blocks of a snapshot, or command in a message. */
+/** Returns an ID for each large payload in a message: entries, snapshot blocks, or a forwarded command. */
 function largePartsOf(fields: Fields): string[] {
   const { type, term, entries, snapshot, offset, data, id, command } = fields;
   switch (type) {
@@ -60,7 +60,7 @@ function largePartsOf(fields: Fields): string[] {
         .filter((entry) => lengthOf(entry['command']) >= largeBytes)
         .map((entry) => `entry ${entry['index']} in term ${term}`);
     case 'snapshotRequest': {
-      // A copy may begin at another offset, so each whole block has a name.
+      // A retransmission may start at a different offset, so each aligned block has its own ID.
       const first = Math.ceil(Number(offset) / largeBytes);
       const end = Math.floor((Number(offset) + lengthOf(data)) / largeBytes);
       const name = `snapshot ${(snapshot as Fields)['index']} in term ${term}`;

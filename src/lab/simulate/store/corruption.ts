@@ -1,4 +1,4 @@
-/** The fault `corrupt`: decides whose files are damaged, and checks each healing. */
+/** The `corrupt` fault: chooses the members whose files are corrupted, and checks each automatic repair. */
 
 import type { Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
@@ -13,7 +13,7 @@ export class Corruption {
   readonly #scene: Scene;
   readonly #cluster: Cluster;
   readonly #dice: Dice;
-  /** For each damaged member, the function that ends its entry in `Troubles`. */
+  /** For each corrupted member, the function that ends its entry in `ActiveFaults`. */
   readonly #endings = new Map<Machine, () => void>();
   #last: Machine | null = null;
 
@@ -28,12 +28,12 @@ export class Corruption {
     world.clock.every(lookMs, () => this.#look());
   }
 
-  /** Whether a step does not wait for an earlier healing. It then hits a member that is damaged already, or heals. */
+  /** Whether a step skips the wait for earlier repairs, and so may hit a member that is corrupted or being repaired. */
   isImpatient(dice: Dice): boolean {
     return this.#scene.plan.victims === 'any' && dice.chance(0.3);
   }
 
-  /** Whether waiting would not make more victims possible. */
+  /** Whether to inject the next corruption now, because waiting would not make more members eligible. */
   get isDue(): boolean {
     const { victims } = this.#scene.plan;
     const { machines } = this.#cluster;
@@ -52,8 +52,8 @@ export class Corruption {
       const { health, life, volume } = machine;
       const isStopped = life === null || dice.chance(0.3);
       if (isStopped) this.#cluster.interrupt(machine, dice);
-      // A member that has lost several JSON files, or one before it has joined, needs an operator. A sole member
-      // without cluster.json looks like one of 0.2.0, and gets a new identity.
+      // A member needs an operator if it loses several JSON files, or one before it has joined. A single member without
+      // cluster.json looks like a member of release 0.2.0, and gets a new identity.
       const sparesJson = !health.isWhole || this.#cluster.machines.length === 1;
       if (sparesJson) world.excuse('sparedJson');
       const done = harm(volume, dice, sparesJson);
@@ -69,7 +69,7 @@ export class Corruption {
   #majority(dice: Dice): Machine[] {
     const { machines } = this.#cluster;
     const first = dice.below(machines.length);
-    // A member that has never had data would found a cluster with the other victims.
+    // A member that has never had data would bootstrap a new cluster with the other corrupted members.
     if (this.#last === null && !machines.every(({ health }) => health.isWhole)) return [];
     return [...machines, ...machines].slice(first, first + Math.floor(machines.length / 2) + 1);
   }
@@ -114,8 +114,8 @@ export class Corruption {
   }
 
   /**
-   * The other members check their files after the report, so each must have found any older damage to bytes that it
-   * needs.
+   * Checks that an intact majority approved the repair. The other members verify their files after the corruption is
+   * reported, so each must have detected any earlier corruption of its own live data.
    */
   #judgeHealing(machine: Machine): void {
     const { world } = this.#scene;
@@ -126,6 +126,6 @@ export class Corruption {
     const harms = others.flatMap(({ health }) => health.certainHarm(sinceMs)?.text ?? []);
     if (2 * (others.length - harms.length) > voters.length) return;
     const detail = `${machine.name} is one of ${voters.length} voters. ${harms.join('. ')}`;
-    world.break('only an intact majority consents to a healing', detail);
+    world.break('a repair needs the approval of an intact majority', detail);
   }
 }

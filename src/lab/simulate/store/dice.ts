@@ -18,7 +18,7 @@ export class Dice {
     return nextInteger(this.random, 0, end);
   }
 
-  /** A whole number from `least` to `most`. Each order of magnitude is equally likely. */
+  /** An integer from `min` to `max`, inclusive. Each order of magnitude is equally likely. */
   between(least: number, most: number): number {
     return Math.floor((least + 1) * ((most + 2) / (least + 1)) ** nextFraction(this.random)) - 1;
   }

@@ -1,5 +1,5 @@
 /**
- * Checks the rule "no needless election". A new term is allowed only if a fault affects the last leader, or half of the
+ * Checks that no election is unnecessary. A new term is allowed only if a fault affects the last leader, or half of the
  * voters. A slow link does not count as a fault.
  */
 
@@ -14,7 +14,7 @@ export class Elections {
   term = 0;
   /** How many terms have had a leader. */
   won = 0;
-  /** Whether a member has so little space that it may hand over. */
+  /** Whether a member is so low on disk space that it may transfer leadership. */
   isFull: (machine: Machine) => boolean = () => false;
   readonly #world: World;
   readonly #troubles: Troubles;

@@ -1,43 +1,50 @@
 /**
  * All cases in which a check tolerates something that would otherwise fail the run. Each use is counted by
- * `World.excuse`. An exemption for a member or a link excuses no other one.
+ * `World.excuse`. An exemption for a member or a link applies only to that member or link.
  */
 
 export const exemptions = {
-  // Answers.
+  // Responses.
   unavailable: 'a call ends as UNAVAILABLE, so it may or may not take effect',
-  overloaded: 'a call is refused for memory, or as one of too many',
-  troubled: 'a call or a task fails at a member that stops, or whose disk fails',
-  unmeasured: 'a size or the quota is not exact while its member measures or changes it',
-  overtaken: 'a call of a lock fails because users are enabled meanwhile',
-  ownLease: 'a call of a lock loses a lease that only its member knows',
-  largeRevision: 'a watch ends at a revision that is too large for its member',
-  lostHistory: 'a watch ends because its member keeps its history no longer',
+  overloaded: 'a request is rejected because of a memory limit or too many requests',
+  troubled: 'a request or task fails on a member that is stopping, or whose disk is failing',
+  unmeasured:
+    'the database size or quota check is inexact while the size is being measured or changed',
+  overtaken: 'a lock request fails because authentication is enabled while it runs',
+  ownLease: 'a lock request loses the lease that its member granted implicitly',
+  largeRevision: "a watch is cancelled at a revision that exceeds the member's size limit",
+  lostHistory: 'a watch is cancelled because the member no longer retains its history',
   // Links.
-  refusedCommand: 'a command is forwarded again after its refusal',
-  shortDetour: 'a short message is sent again on a detour',
-  newDetour: 'a trial allows time for a detour around a thin or lossy link of the leader',
-  unheardWinner: 'a member campaigns before it has heard who follows a leader with a fault',
-  // Failing disks and damage.
-  failedWrite: 'a member ends after EIO from a write or a sync',
-  failedRead: 'a start ends after EIO from a read',
-  unreadableLeaders: 'one new leader after the other stops, because all disks fail reads',
-  damagedMajority: 'a cluster with a damaged majority gets no audit',
-  sparedJson: 'damage spares the JSON files of a member that is alone, new or damaged',
-  unknownDirectory: 'a person empties the damaged directory of a new or wiped member',
-  absentMember: 'a person starts an added member, because a healing needs a higher level',
+  refusedCommand: 'a command is forwarded again after it was rejected',
+  shortDetour: 'a small message is resent over a relay route',
+  newDetour: 'the liveness test allows time to relay around a slow or lossy link of the leader',
+  unheardWinner: 'a member campaigns before it has heard from the successor of a faulty leader',
+  // Disk failures and corruption.
+  failedWrite: 'a member exits after EIO from a write or a sync',
+  failedRead: 'startup fails after EIO from a read',
+  unreadableLeaders: 'several leaders stop in turn, because reads fail on all disks',
+  damagedMajority: 'the final audit is skipped because a majority is corrupted',
+  sparedJson: 'JSON files are not corrupted on a member that is alone, new or already corrupted',
+  unknownDirectory: 'an operator empties the corrupted directory of a new or wiped member',
+  absentMember: 'an operator starts an added member, because a repair needs a higher feature level',
   // Disk space.
-  ignoredMessage: 'a message is sent again to a member that had no room for it',
+  ignoredMessage: 'a message is sent again to a member that had no disk space for it',
   fullLeader: 'a leader with little space causes an election',
-  hastyCopies: 'a write exceeds its price at a limit of deferred deletions, on a disk with room',
-  hiddenLimit: 'a member counts as full for a while after an ENOSPC that no free space announced',
-  takenSpace: 'a member waits for space beside another program, or after an injected ENOSPC',
+  hastyCopies:
+    'a write exceeds its size estimate at a limit on deferred deletions, while space is plentiful',
+  hiddenLimit: 'a disk counts as full for a while after ENOSPC, although it reports free space',
+  takenSpace:
+    'a member waits for space after another program filled its disk, or after an injected ENOSPC',
   fullMinority: 'a member fills its disk and waits, while the others are a majority',
-  lacksTables: "a member counts as full, because the leader's tables do not fit beside its own",
-  staysBehind: "a person adds space, because the leader's tables do not fit beside a member's own",
-  longKeys: 'a disk counts as full, because keys beyond 1/1000 of it have enlarged the manifest',
-  tinyDiskFull: 'a member fills a disk below the promised size, and waits',
-  tinyDiskGrows: 'a person enlarges a disk below the promised size, because its member asks',
+  lacksTables:
+    "a disk counts as full, because the leader's SSTables do not fit next to the member's own",
+  staysBehind:
+    "an operator adds space, because the leader's SSTables do not fit next to a member's own",
+  longKeys:
+    'a disk counts as full, because keys longer than 1/1000 of its size have enlarged the manifest',
+  tinyDiskFull: 'a member fills a disk that is below the minimum supported size, and waits',
+  tinyDiskGrows:
+    'an operator enlarges a disk that is below the minimum supported size, as its member requests',
 } as const;
 
 export type Exemption = keyof typeof exemptions;

@@ -1,6 +1,6 @@
 /**
- * A client that knows all members. Like etcd's Go client, it sends reads to each member in turn, and keeps its watch at
- * one member until the stream ends. It has no timeout of its own, so a member that cannot serve must send it away.
+ * A client that knows all members. Like etcd's Go client, it sends reads round-robin, and keeps its watch on one member
+ * until the stream ends. It has no timeout of its own, so a member that cannot serve must return an error.
  */
 
 import { rangeRequest } from '../../../store/api/kv.ts';
@@ -22,7 +22,7 @@ export class FailoverClient {
   #stream: WatchStream | null = null;
   #isStopped = false;
 
-  /** @param machines the watch begins at the first */
+  /** @param machines the members to use. The watch starts on the first one */
   constructor(scene: Scene, machines: readonly Machine[], limitMs: number) {
     this.#scene = scene;
     this.#machines = machines;
@@ -57,7 +57,7 @@ export class FailoverClient {
     const { world } = this.#scene;
     const onTimeout = (): void => {
       const detail = `the ${what} of ${name} has waited ${Math.round(this.#limitMs)} ms`;
-      if (!this.#isStopped) world.break('a member serves, or sends its clients away', detail);
+      if (!this.#isStopped) world.break('a member that cannot serve returns an error', detail);
     };
     let cancel = world.clock.after(this.#limitMs, onTimeout);
     for (let turn = 0; !this.#isStopped; turn++) {

@@ -1,4 +1,4 @@
-/** Damages one file of a member: flips a bit, truncates the file, or removes it. */
+/** Corrupts one file of a member: flips a bit, truncates the file, or removes it. */
 
 import { basename, extname, join } from 'node:path';
 import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
@@ -11,7 +11,7 @@ import type { Volume } from './volume.ts';
 export interface Harm {
   /** The description in the trace of a run. */
   readonly text: string;
-  /** Whether the member certainly needs a byte that is still wrong. Other damage may have hit unused bytes. */
+  /** Whether live data is certainly still corrupted. Otherwise, the fault may have hit only unused bytes. */
   readonly isCertain: () => boolean;
 }
 
@@ -21,16 +21,16 @@ const contentsOf = (file: SimulatedFile): Uint8Array => file.read(0, file.durabl
 const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
 
 /**
- * Each kind of file is equally likely, however small. Null if there are no files.
+ * Corrupts a random file. The choice is by kind of file, regardless of size. Returns null if there are no files.
  *
- * @param sparesJson whether to leave the files alone by which a member proves to which cluster it belongs
+ * @param sparesJson whether to skip the JSON files, which prove the member's cluster identity
  */
 export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | null {
   const paths = [volume.dataDir, join(volume.dataDir, stateDirectory)]
     .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
     .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
   const kinds = new Set(paths.map(kindOf));
-  // The member rewrites small files from memory, so only the others need a healing.
+  // The member rewrites small files from memory. Only the other files need a repair, so they get twice the weight.
   const kind = dice.one([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
   const path = dice.one(paths.filter((each) => kindOf(each) === kind));
   const file = path === undefined ? undefined : volume.file(path);
@@ -45,19 +45,19 @@ export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | nu
   }
   if (way === 'cut') {
     file.cut(at);
-    return { text: `${path} is cut at byte ${at} of ${usedBytes}`, isCertain: () => false };
+    return { text: `${path} is truncated at byte ${at} of ${usedBytes}`, isCertain: () => false };
   }
   const [right] = file.read(at, 1);
   file.flip(8 * at + dice.below(8));
   const [wrong] = file.read(at, 1);
-  // A write that is not synced yet may cover the wrong bit.
+  // An unsynced write may overwrite the flipped bit.
   const wasNeeded =
     wrong !== right &&
     at < usedBytes &&
     file.length === file.durableLength &&
     isNeeded(volume, path);
   return {
-    text: `${path} gets a wrong bit in byte ${at} of ${usedBytes}`,
+    text: `${path} has a bit flipped in byte ${at} of ${usedBytes}`,
     isCertain: () =>
       wasNeeded &&
       volume.file(path) === file &&

@@ -11,7 +11,7 @@ import type { TextFiles } from '../../../store/server/directory/text-files.ts';
 import type { Host } from '../../../store/server/host.ts';
 import type { Hosts } from '../../ground/network/hosts.ts';
 import type { Dice } from './dice.ts';
-import { mountFolder, mountTables } from './member-disk.ts';
+import { type Mount, mountFolder, mountTables } from './member-disk.ts';
 import type { Threads } from './side-faults.ts';
 import type { Volume } from './volume.ts';
 
@@ -26,7 +26,7 @@ export interface HostOptions {
   /** False once the faults have ended. */
   readonly isBusy: () => boolean;
   readonly timeOfDayMs: () => number;
-  /** Must call the function that sets the member's files aside. */
+  /** Wraps the quarantine of the member's files. Must call its argument. */
   readonly followHealing: (settingAside: () => Promise<string>) => Promise<string>;
 }
 
@@ -43,13 +43,13 @@ export function simulatedHost({
 }: HostOptions): Host {
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
-  // Work takes no virtual time, so long work would never pause. So each read of this clock advances it.
+  // Computation takes no virtual time, so long tasks would never yield. Each read of this clock therefore advances it.
   const lookMs = dice.one([0.05, 0.5, 5, 5]);
-  // A busy member has long turns, so its background work interleaves with more commands.
+  // A busy member has long event loop turns, so its background work interleaves with more commands.
   const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
-  const mount = { volume, clock, dice, turnMs, threads };
+  const mount: Mount = { volume, clock, dice, turnMs, threads };
   // A crash can come between any two file operations.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {

@@ -1,4 +1,4 @@
-/** Grants, renews and reads leases, and checks that none ends before the time that its client was promised. */
+/** Grants, renews and reads leases, and checks that none expires before the TTL that was returned to its client. */
 
 import * as api from '../../../store/api/lease.ts';
 import { type Client, type Reply, type Scene, statesRead } from './client.ts';
@@ -6,10 +6,10 @@ import type { State } from './model.ts';
 import { byLease, grant, type Operation } from './operations.ts';
 import { show } from './world.ts';
 
-/** A promise to a client that a lease lasts until `untilMs`. */
+/** A guarantee to a client that a lease lasts until `untilMs`. */
 interface Assurance {
   readonly id: bigint;
-  /** The position of the moment at which the answer came. */
+  /** The index of the history entry from which the guarantee holds. */
   readonly moment: number;
   readonly untilMs: number;
 }
@@ -41,7 +41,7 @@ export class LeaseCalls {
   }
 
   #noteGrant(answer: { readonly ID: bigint; readonly TTL: number }, startMs: number): void {
-    // The moment of the last grant of this id.
+    // Find the history entry of the last grant of this ID.
     const has = this.#scene.ledger.moments.map(({ state }) => state.leases.has(answer.ID));
     const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
     // A later grant of the same id may have a shorter TTL.
@@ -64,7 +64,7 @@ export class LeaseCalls {
       if (client.isRefusedEarly(operation, ended)) return;
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
-      // A lease that is being ended cannot be renewed.
+      // A lease that is already expiring cannot be renewed.
       const isAssured = this.#assurances.some(
         (each) =>
           each.id === id &&
@@ -84,7 +84,9 @@ export class LeaseCalls {
     });
   }
 
-  /** The lease has ended during its renewal. Unless it was granted again, the renewal was of that lease. */
+  /**
+   * Handles a lease that ended during its renewal. Unless the ID was granted again, the renewal's TTL still applies.
+   */
   #judgeLateRenewal(id: bigint, moment: number, untilMs: number, since: readonly State[]): void {
     const has = since.map(({ leases }) => leases.has(id));
     if (has.lastIndexOf(true) < has.indexOf(false)) this.#assure({ id, moment, untilMs });
@@ -134,7 +136,7 @@ export class LeaseCalls {
     this.#judgeExpiries();
   }
 
-  /** Whether a lease exists in all of these moments. */
+  /** Whether a lease exists in every history entry from `first` to `last`. */
   #lasts(id: bigint, first: number, last: number): boolean {
     const moments = this.#scene.ledger.moments.slice(first, last + 1);
     return first <= last && moments.every(({ state }) => state.leases.has(id));
@@ -147,12 +149,12 @@ export class LeaseCalls {
       );
       if (broken === undefined) continue;
       const detail = `lease ${id} expires ${Math.ceil(broken.untilMs - atMs)} ms too early`;
-      this.#scene.world.break('no lease ends early', detail);
+      this.#scene.world.break('no lease expires early', detail);
     }
   }
 
   #wrong(client: Client, { text }: Pick<Operation, 'text'>, reply: object): void {
-    const detail = `${client.name} has called ${text}, and was told ${show(reply)}`;
-    this.#scene.world.break('leases are those of the model', detail);
+    const detail = `${client.name} called ${text}, and received ${show(reply)}`;
+    this.#scene.world.break('leases match the model', detail);
   }
 }

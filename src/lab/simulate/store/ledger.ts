@@ -1,6 +1,6 @@
 /**
- * Applies the committed log to the model, and keeps each state. The log only gives the order: what a write does comes
- * from the request that its client has made, and from the model.
+ * Applies the committed log to the model, and keeps every state. The log provides only the order: the effect of a write
+ * is computed by the model, from the client's original request.
  */
 
 import type { SessionCommand } from '../../../machine/session-command.ts';
@@ -32,7 +32,7 @@ export interface Moment {
 interface Sent {
   readonly write: Write;
   readonly user: string | null;
-  /** Whether the client was told that the write will have no effect. */
+  /** Whether the client received an error that guarantees that the write has no effect. */
   isRefused: boolean;
   isApplied: boolean;
 }
@@ -48,9 +48,9 @@ export function outcomeOf(evaluate: () => Answer): Outcome {
 
 export class Ledger {
   readonly model: Model = new Model();
-  /** The oldest first. */
+  /** All states of the model, oldest first. */
   readonly moments: Moment[] = [{ state: this.model.state }];
-  /** The members that the comparison of hashes has found to differ. */
+  /** The members that the periodic hash check has reported as corrupted. */
   readonly blamed: Set<string> = new Set();
   /** The size of all committed entries. */
   loggedBytes = 0;
@@ -66,7 +66,7 @@ export class Ledger {
     this.#world = world;
   }
 
-  /** The position of the newest moment. */
+  /** The index of the newest history entry. */
   get now(): number {
     return this.moments.length - 1;
   }
@@ -83,7 +83,7 @@ export class Ledger {
   /** Records the identity of the cluster that has admitted a member. */
   noteCluster(cluster: string): void {
     this.#cluster ??= cluster;
-    if (cluster !== this.#cluster) this.#world.break('no second cluster is founded', cluster);
+    if (cluster !== this.#cluster) this.#world.break('no second cluster is bootstrapped', cluster);
   }
 
   /** Applies each entry to the model when the first member applies it. */
@@ -121,7 +121,7 @@ export class Ledger {
     this.moments.push({ state: this.model.state, name, outcome });
   }
 
-  /** Null for a command that no client has asked for. */
+  /** Returns the client write that a command represents, or null for an internal command. */
   #writeIn(command: Uint8Array, user: string | undefined): readonly [name: string, Write] | null {
     const named = (write: Write): readonly [string, Write] => [write.name ?? '', write];
     switch (command[0]) {
@@ -157,7 +157,10 @@ export class Ledger {
     if (sent.isApplied) this.#world.break('a write takes effect once', write.text);
     if (sent.isRefused) this.#world.break('a refused write takes no effect', write.text);
     if (user !== undefined && user !== sent.user)
-      this.#world.break('a write has its own user', `${write.text} of ${sent.user} is of ${user}`);
+      this.#world.break(
+        'a write is logged for the user who sent it',
+        `${write.text} was sent by ${sent.user}, but logged for ${user}`,
+      );
     sent.isApplied = true;
     return [`write ${tag}`, write];
   }
@@ -173,7 +176,7 @@ export class Ledger {
     if (!write.isPermitted(this.model, state, user)) throw new Refused('permissionDenied');
   }
 
-  /** Applies a command that a member has written by itself. */
+  /** Applies an internal command, which a member proposed without a client request. */
   #applyOwn(command: Uint8Array): void {
     const { model } = this;
     if (command[0] === commandKinds.corrupt) {

@@ -1,4 +1,4 @@
-/** Takes locks, leads elections and observes them. Each answer must hold at the revision in its header. */
+/** Exercises the Lock and Election services. Each response must be correct at the revision in its header. */
 
 import * as api from '../../../store/api/concurrency.ts';
 import * as kv from '../../../store/api/kv.ts';
@@ -23,7 +23,7 @@ interface Call<Response extends Answer>
 /** A request for a lock or for leadership. Without a lease, the member grants one. */
 export type Wish = api.CampaignRequest;
 
-const rule = 'locks and elections are those of the model';
+const rule = 'locks and elections match the model';
 
 const keyOf = ({ name, lease }: Wish): string =>
   `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
@@ -39,11 +39,11 @@ const writing = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
   requestPut: kv.putRequest.create({ key, lease }),
 });
 
-/** The write at the revision in an answer's header. */
+/** Finds the named write at the revision in the response header. */
 const ownWrite = ({ reply, logged }: Ended<Answer>, name: string): Moment | undefined =>
   logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
 
-/** A call has no user if it begins before users are enabled. It then fails at its next read or write. */
+/** A call that starts before authentication is enabled has no user, and fails at its next read or write. */
 const isOvertaken = ({ reply: { error }, local }: Ended<Answer>): boolean =>
   error !== undefined &&
   isError(error, 'userEmpty') &&
@@ -89,7 +89,7 @@ export class LockCalls {
     return true;
   }
 
-  /** Takes a lock, and usually releases it. @param next a client at any member */
+  /** Acquires a lock, and usually releases it. @param next returns a client of a random member */
   async lock(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
     const call = {
       method: 'v3lockpb.Lock/Lock',
@@ -201,7 +201,7 @@ export class LockCalls {
       earliest = revision + 1;
       if (isInOrder && isSamePair(answer.kv, this.#ownerOf(name, { revision })))
         world.reach('a leader is observed');
-      else world.break(rule, `${text} was told ${show(answer)}`);
+      else world.break(rule, `${text} received ${show(answer)}`);
     };
     const options = {
       caller: client.caller,
@@ -215,7 +215,7 @@ export class LockCalls {
       .send(api.leaderRequest.encode({ name }), true);
   }
 
-  /** @param wonKey the key that the answer names if it is correct, or null */
+  /** @param wonKey returns the key in the response if the response is correct, and otherwise null */
   async #win<Response extends Answer>(
     client: Client,
     wish: Wish,
@@ -249,7 +249,7 @@ export class LockCalls {
           error.message,
         );
         if (!isLost && !isError(error, 'leaseNotFound')) return false;
-        // Only the member knows a lease that it has granted.
+        // The client does not know the ID of an implicitly granted lease, so it cannot check this error.
         if (lease === 0n) return world.excuse('ownLease');
         return isLost
           ? this.#wasDeleted(own, ended.since)
@@ -261,7 +261,7 @@ export class LockCalls {
     return answer;
   }
 
-  /** Makes a call after a pause, at any member. */
+  /** Makes a call to a random member, after a random delay. */
   async #later(
     dice: Dice,
     next: () => Client | null,
@@ -288,7 +288,7 @@ export class LockCalls {
       if (isOvertaken(ended)) return void this.#scene.world.excuse('overtaken');
       this.#scene.world.break(
         rule,
-        `${client.name} has called ${text}, and was told ${ended.reply.error?.message ?? show(ended.reply.answer)}`,
+        `${client.name} called ${text}, and received ${ended.reply.error?.message ?? show(ended.reply.answer)}`,
       );
     });
     return answer;

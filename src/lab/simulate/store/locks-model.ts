@@ -1,6 +1,4 @@
-/**
- * The model of locks and elections, in terms of keys. The owner of a name is the key below it that was created first.
- */
+/** The model of locks and elections: the owner of a name is the oldest key with that name as its prefix. */
 
 import * as kv from '../../../store/api/kv.ts';
 import { leaseRequest } from '../../../store/api/lease.ts';
@@ -9,7 +7,7 @@ import type { Pair } from '../../check/store/timeline.ts';
 import type { Model } from './model.ts';
 import { deletion, revocation, transaction, type Write } from './operations.ts';
 
-/** Locks lie among the other keys, so other calls delete and watch them, too. */
+/** Lock keys share prefixes with the other keys, so other requests delete and watch them too. */
 export const lockNames: readonly string[] = ['a/lock', 'c/lock'];
 
 export const ownerOf = ({ timeline }: Model, name: string, revision: number): Pair | undefined =>
@@ -22,7 +20,7 @@ export const ownerOf = ({ timeline }: Model, name: string, revision: number): Pa
 export const lockWriteName = (verb: 'put' | 'resign' | 'unlock', key: string): string =>
   `${verb} ${key}`;
 
-/** A write that a member has made for a call of its locks or elections. Null if it cannot be one. */
+/** Decodes a write that a member made on behalf of a lock or election request. Returns null for other commands. */
 export function lockWriteIn(command: Uint8Array): Write | null {
   const named = (write: Write, ...[verb, key]: Parameters<typeof lockWriteName>): Write | null =>
     lockNames.some((name) => key.startsWith(`${name}/`))

@@ -57,7 +57,7 @@ export interface Life {
   awaitsSpace: boolean;
   /** The functions that close its clients' connections. */
   readonly closers: Set<() => void>;
-  /** Whether an error of its disks, or its end, explains a failure. */
+  /** Whether a disk error or the member's shutdown explains a failure. */
   readonly isTroubled: () => boolean;
   /** Counts installed snapshots, and the modes that exemptions depend on. */
   readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
@@ -65,7 +65,7 @@ export interface Life {
 
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
 
-/** How soon a member that has ended by itself is started again, in milliseconds. */
+/** The delay before a member that has exited is restarted, in milliseconds. */
 const restartMs = 500;
 
 export class Machine {
@@ -88,11 +88,11 @@ export class Machine {
   isBusy = true;
   /** True keeps the member from starting. */
   isHeld = false;
-  /** When the member last had no room for a message. */
+  /** When the member last dropped a message for lack of disk space. */
   ignoredMs: number = Number.NEGATIVE_INFINITY;
   /** How often the member has stopped leading in order to wait for its disk. */
   haltsAsLeader = 0;
-  /** A member counts as faulty in `Troubles` until it has joined its cluster. */
+  /** A member counts as faulty in `ActiveFaults` until it has joined its cluster. */
   #endTrouble: () => void;
 
   constructor(options: MachineOptions) {
@@ -119,7 +119,7 @@ export class Machine {
     return this.life?.running?.running.problems.open ?? [];
   }
 
-  /** Whether the member serves clients, has its intended role in the membership, and knows of no damage. */
+  /** Whether the member serves clients, has its intended role in the membership, and knows of no corruption. */
   get isInItsRole(): boolean {
     const member = this.life?.offer?.member;
     if (!this.life?.isReady || !member?.takesPart || member.isCorrupt()) return false;
@@ -181,7 +181,7 @@ export class Machine {
     );
   }
 
-  /** Resolves when the member has ended, with the reason if it was a failure. */
+  /** Resolves when the member has exited, with the reason if it was a failure. */
   async #run(life: Life): Promise<string | null> {
     const { name, world, hosts } = this.#options;
     const { address, volume } = this;
@@ -195,7 +195,11 @@ export class Machine {
       threads: new Threads(
         life.clock,
         () => this.sideFault,
-        (what) => world.break('side work that hangs delays no other', `${name} waits for ${what}`),
+        (what) =>
+          world.break(
+            'hung background I/O does not delay unrelated I/O',
+            `${name} waits for ${what}`,
+          ),
       ),
       isBusy: () => this.isBusy,
       timeOfDayMs: () => world.timeOfDayMs,
@@ -309,10 +313,10 @@ export class Machine {
       );
   }
 
-  /** The operator's remedy for a new member that is damaged before the cluster knows its directory. */
+  /** The operator's remedy for a new member that is corrupted before the cluster knows its directory. */
   #startAfresh(life: Life): void {
     if (this.life !== life) return;
-    this.#options.world.tell(`a person moves the directory of ${this.name} away`);
+    this.#options.world.tell(`an operator moves the directory of ${this.name} away`);
     this.#options.world.excuse('unknownDirectory');
     this.wipe();
     this.start();
@@ -322,7 +326,7 @@ export class Machine {
     const { world } = this.#options;
     if (this.life !== life) return;
     if (failure !== null) this.#judgeFailure(life, failure);
-    // After a failed sync, the system's cache may have data that the disk lacks, until the machine restarts.
+    // After a failed sync, the page cache may have data that the disk lacks, until the machine restarts.
     this.kill(failure !== null);
     this.volume.repair();
     world.clock.after(restartMs, () => this.start());
@@ -336,14 +340,14 @@ export class Machine {
       world.break('no member exits for lack of space', `${name}: ${failure}`);
     else if (this.volume.hasFailedWrite) world.excuse('failedWrite');
     else if (life.running === null && this.volume.hasFailedRead) world.excuse('failedRead');
-    else world.break('only a failed write ends a running member', `${name}: ${failure}`);
+    else world.break('a running member exits only after a failed write', `${name}: ${failure}`);
   }
 
   /** Stops the member as SIGTERM does. The machine then restarts it. */
   stop(): void {
     const { name, life } = this;
     if (!life?.isReady) return;
-    this.#options.world.tell(`${name} is told to stop`);
+    this.#options.world.tell(`${name} receives SIGTERM`);
     life.isStopping = true;
     life.closers.add(this.#options.troubles.begin(name));
     life.clock.perform(() => void life.running?.stop());
@@ -353,7 +357,7 @@ export class Machine {
     const { life } = this;
     if (life === null) return;
     const { name, world, hosts, troubles } = this.#options;
-    world.tell(`${name} ${isPowerCut ? 'loses power' : 'ends'}`);
+    world.tell(`${name} ${isPowerCut ? 'loses power' : 'exits'}`);
     this.life = null;
     this.#endTrouble();
     this.#endTrouble = troubles.begin(name);
@@ -364,7 +368,7 @@ export class Machine {
     this.volume.kill(isPowerCut);
   }
 
-  /** The member will have to rejoin. */
+  /** Wipes the data directory, and adds `--rejoin` for the next start. */
   loseDirectory(): void {
     this.wipe();
     this.#options.world.tell(`${this.name} gets an empty directory`);

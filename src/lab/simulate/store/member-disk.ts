@@ -1,6 +1,6 @@
 /**
- * A simulated disk with the extra features that a member uses: hard links, the times of syncs, and reads that take time
- * or fail.
+ * A simulated disk with the extra features that a member uses: hard links, sync latency metrics, and reads that take
+ * time or fail.
  */
 
 import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts';
@@ -17,7 +17,7 @@ export interface Mount {
   readonly clock: Clock;
   readonly threads: Threads;
   readonly dice: Dice;
-  /** A read of a table takes some turns of the event loop. */
+  /** The duration of one event loop turn. An SSTable read takes several turns. */
   readonly turnMs: () => number;
 }
 
@@ -55,7 +55,7 @@ export function mountTables(mount: Mount, path: string): Disk {
   /** The chance that a read hits the page cache. */
   const cachedChance = dice.one([0, 0.7, 1]);
   const openToRead = async (name: string): Promise<ReadableFile> => {
-    // As on Linux, an open file stays readable without its name.
+    // As on Linux, an open file stays readable after it is unlinked.
     const file = disk.file(name);
     let isClosed = false;
     const readNow = (offset: number, length: number, into?: Uint8Array): Uint8Array => {

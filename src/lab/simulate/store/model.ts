@@ -1,6 +1,6 @@
 /**
  * The reference model of the store: keys, leases, compaction and the size. It shares no code with the keyspace. Ranges
- * and transactions are those of the model of `test -w store`.
+ * and transactions reuse the model of `test -w store`.
  */
 
 import type { ApiErrorName } from '../../../store/api/errors.ts';
@@ -25,7 +25,7 @@ export interface State {
   readonly compactRevision: number;
   /** The time to live of each lease, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>;
-  /** The newest term whose leader has timed the leases. */
+  /** The newest term in which a leader has logged a lease expiry command. */
   readonly leaseTerm: number;
   readonly users: Users;
   /** The size of all pairs that are not compacted. */
@@ -40,7 +40,7 @@ const bytesOf = ({ key, value }: Write): number =>
 
 export class Model {
   readonly timeline: Timeline = new Timeline();
-  /** All events since the beginning, also the compacted ones. */
+  /** All events since the start, including compacted ones. */
   readonly events: StoreEvent[] = [];
   state: State = {
     revision: 1,
@@ -51,7 +51,7 @@ export class Model {
     pairsBytes: 0,
   };
 
-  /** The answer to a transaction in a state, and what it would write. @throws Refused */
+  /** Returns a transaction's response and writes in a given state, without applying them. @throws Refused */
   evaluate(request: TxnRequest, state: State): ReturnType<typeof transact> {
     const outcome = transact(request, this.timeline, state.revision + 1);
     for (const { requestRange, requestPut } of outcome.taken) {
@@ -115,7 +115,7 @@ export class Model {
     this.state = { ...this.state, leases };
   }
 
-  /** Returns the leases that have ended. A leader that was deposed ends none. */
+  /** Expires leases, and returns their IDs. A command from a deposed leader expires none. */
   expire(term: number, ids: readonly bigint[]): readonly bigint[] {
     if (term < this.state.leaseTerm) return [];
     this.state = { ...this.state, leaseTerm: term };
@@ -124,7 +124,7 @@ export class Model {
     return ending;
   }
 
-  /** The keys of a lease, in their order. */
+  /** The keys attached to a lease, sorted. */
   keysOf(id: bigint, { revision }: State): string[] {
     const isAttached = ({ lease }: Pair): boolean => lease === id;
     return this.timeline
@@ -134,13 +134,13 @@ export class Model {
   }
 }
 
-/** The operations of all branches, without the transactions around them. */
+/** Flattens the operations of all branches and nested transactions. */
 export const operationsIn = ({ success, failure }: TxnRequest): RequestOp[] =>
   [...success, ...failure].flatMap((each) =>
     each.requestTxn ? operationsIn(each.requestTxn) : each,
   );
 
-/** The errors that a request should get in any state. */
+/** The validation errors of a request, which do not depend on the state. */
 export function faultsOf(request: TxnRequest): ApiErrorName[] {
   const faults = operationsIn(request).flatMap((operation): ApiErrorName[] => {
     const { requestRange, requestPut: put, requestDeleteRange } = operation;

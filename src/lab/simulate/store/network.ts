@@ -1,4 +1,4 @@
-/** The links that a seed draws, and the time limits that follow from them. */
+/** Generates the network links of a run, and derives time limits from them. */
 
 import { patiencesToConnect } from '../../../transport/lanes.ts';
 import { slowPatienceMs } from '../../../transport/link-meter.ts';
@@ -56,14 +56,14 @@ export function describe(network: Network): string[] {
   return network.electionMs === 0 ? lines : [...lines, timerFlags(network).join(' ')];
 }
 
-/** The largest value that any link has. */
+/** The maximum of `measure` over all links. */
 export const worst = ({ links }: Network, measure: (link: Link) => number): number =>
   Math.max(...[perfectLink, ...links.values()].map(measure));
 
 /**
- * The time limit for a small call. A write at a follower takes two round trips, and may wait for the write before it.
- * One more is spare. Each message may queue behind one packet, three packets may be lost, and disks and timers get 300
- * ms.
+ * The time limit for a small request. A write at a follower takes two round trips, and may wait as long for the
+ * previous write. A fifth round trip is the margin. Each message may queue behind one packet, three packets may be
+ * lost, and disks and timers get 300 ms.
  */
 export const answerMs = (network: Network): number =>
   300 +
@@ -74,16 +74,16 @@ export const answerMs = (network: Network): number =>
 export const transferMs = (network: Network, bytes: number): number =>
   worst(network, (link) => sendingMs(link, 1.2 * bytes));
 
-/** A lost packet, or the first large value on a low-bandwidth link, can make a survey choose a detour. */
+/** A lost packet, or the first large value on a low-bandwidth link, can make link probing choose a relay route. */
 const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
-/** A new detour around a link carries no long message for this long. */
+/** For this long, a new relay route around the link carries no large messages. */
 export const detourMs = ({ links }: Network, name: string): number =>
   mayBeAvoided(links.get(name) ?? perfectLink) ? patiencesToConnect * slowPatienceMs : 0;
 
 /**
  * The time limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without
- * the flag, members wait longer after large values have moved slowly.
+ * the flag, members wait longer after slow transfers of large values.
  */
 export const failoverMs = (network: Network): number =>
   2 * Math.max(network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +

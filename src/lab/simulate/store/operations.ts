@@ -24,11 +24,11 @@ export interface Operation<Response extends Answer = Answer> {
     encode(response: Partial<Response>): Uint8Array;
     decode(bytes: Uint8Array): Response;
   };
-  /** Makes parts of one response from the messages of a stream. */
+  /** Converts the messages of a stream into fragments of a single response. */
   readonly join?: (messages: readonly Buffer[]) => readonly Uint8Array[];
   /** Default: longer than a member's request timeout. */
   readonly timeoutMs?: number;
-  /** The errors that the request should get in any state. */
+  /** The validation errors of the request, which do not depend on the state. */
   readonly faults?: readonly ApiErrorName[];
   isPermitted(model: Model, state: State, user: string): boolean;
 }
@@ -42,7 +42,7 @@ export interface Read<Response extends Answer = Answer> extends Operation<Respon
 export interface Write<Response extends Answer = Answer> extends Operation<Response> {
   /** Whether the quota may refuse the write. */
   readonly takesSpace?: boolean;
-  /** The write's changes of keys, or the lease that it ends. A full disk may refuse either, even if the quota may not. */
+  /** The keys that the write changes, or the lease that it revokes. A full disk may reject either, unlike the quota. */
   readonly changes?: kv.TxnRequest;
   readonly revokes?: bigint;
   /** Identifies the write in the log, if the member encodes the request again. Other requests carry a tag. */
@@ -59,7 +59,7 @@ const byRoot: Operation['isPermitted'] = (_, state, user) => isRoot(state.users,
 const keysOfLease = (model: Model, state: State, id: bigint, isWrite: boolean): Need[] =>
   id === 0n ? [] : model.keysOf(id, state).map((key) => ({ key, rangeEnd: '', isWrite }));
 
-/** The right to read or write all keys of a lease. */
+/** Requires permission to read or write all keys of a lease. */
 export const byLease =
   (id: bigint, isWrite: boolean): Operation['isPermitted'] =>
   (model, state, user) =>

@@ -1,4 +1,4 @@
-/** Calls whose answers do not follow from a single state of the model. */
+/** RPCs whose responses cannot be derived from a single state of the model. */
 
 import { authenticateRequest, authenticateResponse } from '../../../store/api/auth.ts';
 import * as kv from '../../../store/api/kv.ts';
@@ -14,7 +14,7 @@ export const plainCall = <Response extends Answer>(
   response: Operation<Response>['response'],
 ): Operation<Response> => ({ method, request, text: method, response, isPermitted: () => true });
 
-/** Resolves to the member's status. Its size must be that of the model. */
+/** Requests the member's status, and checks its database size against the model. */
 export async function askStatus(client: Client): Promise<api.StatusResponse | undefined> {
   const operation = plainCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
   const { machine } = client.connection.offer;
@@ -23,16 +23,16 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
     const states = local.filter(({ revision }) => revision === answer.header?.revision);
     const sizes = states.map((state: State) => Math.max(1, sizeOf(state)));
     if (sizes.includes(answer.dbSize)) return;
-    // In the middle of a long command, a part of its puts counts already.
+    // While a large command is being applied, the size already includes some of its puts.
     if (hasWaited || machine.keyspace.isChanging || machine.keyspace.deferred.isPostponed)
       return void client.scene.world.excuse('unmeasured');
     const detail = `${client.name} has ${answer.dbSize} bytes at revision ${answer.header?.revision}, and the model has ${sizes.join(' or ')}`;
-    client.scene.world.break('the size is that of the model', detail);
+    client.scene.world.break('the database size matches the model', detail);
   });
   return answer;
 }
 
-/** The hash of the newest state must be that of the revision in its header. */
+/** Checks that the hash of the latest state belongs to the revision in the response header. */
 export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promise<void> {
   const ask = (method: string, revision: number) =>
     client.call(
@@ -47,11 +47,11 @@ export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promis
   if (answer === undefined || !client.connection.isOpen) return;
   const { answer: again } = await ask('HashKV', revision);
   if (again === undefined || again.hash === answer.hash) return;
-  const detail = `${client.name} was told revision ${revision}, but the hash of another one`;
-  client.scene.world.break('each header is true', detail);
+  const detail = `${client.name} received revision ${revision} with the hash of a different revision`;
+  client.scene.world.break('each response header has the correct revision', detail);
 }
 
-/** @param alarm its type, or 0 for all */
+/** @param alarm the alarm type, or 0 for all types */
 export async function hasNoAlarm(client: Client, alarm = 0): Promise<boolean> {
   const listing = plainCall(
     'Maintenance/Alarm',
@@ -70,7 +70,7 @@ export function addMember(
   return client.call(plainCall('Cluster/MemberAdd', request, api.memberAddResponse));
 }
 
-/** Ends the alarm NOSPACE, if there is one. */
+/** Disarms the NOSPACE alarm, if it is active. */
 export function disarm(client: Client): Promise<Reply<unknown>> {
   const memberID = client.connection.offer.member.id;
   const request = api.alarmRequest.encode({ action: 2, alarm: 1, memberID });
@@ -80,7 +80,7 @@ export function disarm(client: Client): Promise<Reply<unknown>> {
   });
 }
 
-/** A range whose answer comes in several messages. */
+/** A range request whose response is streamed in several messages. */
 export function streamedRange(request: kv.RangeRequest): Read<kv.RangeResponse> {
   const { key, rangeEnd, limit, revision, serializable, keysOnly, countOnly } = request;
   const read = range(
@@ -110,7 +110,10 @@ export async function logIn(client: Client, name: string): Promise<string | unde
           revision === reply.answer.header?.revision && users.isEnabled && users.users.has(name),
       )
     )
-      client.scene.world.break('only users log in', `${client.name} has a token of ${name}`);
+      client.scene.world.break(
+        'only existing users can authenticate',
+        `${client.name} has a token of ${name}`,
+      );
   });
   return answer?.token;
 }

@@ -31,8 +31,8 @@ export const faults: { readonly [kind in FaultKind]: Begin } = {
     volume.fill(dice.chance(0.5));
     return () => volume.release();
   },
-  'a hanging side volume': (machine) => beginSideFault(machine, 'a hanging side volume'),
-  'silent names': (machine) => beginSideFault(machine, 'silent names'),
+  'a hung backup volume': (machine) => beginSideFault(machine, 'a hung backup volume'),
+  'DNS timeouts': (machine) => beginSideFault(machine, 'DNS timeouts'),
 };
 
 export interface Fault {
@@ -42,7 +42,7 @@ export interface Fault {
   readonly restarts: boolean;
 }
 
-/** All members are replaced, each as soon as the one before it says that it is ready. */
+/** Replaces all members in turn, each as soon as the previous one reports that it is ready. */
 export interface Replacement {
   readonly kind: 'a rolling replacement';
   readonly isGraceful: boolean;

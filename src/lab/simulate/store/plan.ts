@@ -10,7 +10,7 @@ import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './
 import { drawPassingFault, type PassingFault } from './passing-faults.ts';
 import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
 
-/** The kinds of steps, and how frequent each is in a run that has it. */
+/** The kinds of steps, with their relative frequencies in runs that enable them. */
 const weights = {
   put: 16,
   keepWriting: 1,
@@ -54,7 +54,7 @@ export type StepKind =
   | 'overload'
   | SideKind;
 
-/** The kinds of steps that half of the runs take beside the others. */
+/** Additional kinds of steps, which half of the runs mix in. */
 export const sideKinds = [
   'lock',
   'lock',
@@ -67,7 +67,7 @@ export const sideKinds = [
 
 type SideKind = (typeof sideKinds)[number];
 
-/** Whose files the steps `corrupt` damage. Except for `majority`, a minority at a time. */
+/** Which members the `corrupt` steps target. Except with `majority`, only a minority is corrupted at a time. */
 export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
 
 export interface Step {
@@ -81,17 +81,17 @@ export interface Step {
 export interface Plan {
   /** The seed of the network, the disks and the members. */
   readonly seed: number;
-  /** How many members found the cluster. */
+  /** The number of initial members. */
   readonly founders: number;
-  /** The cluster's level during the steps. Below the highest one, the last founder starts only in the audit. */
+  /** The feature level during the steps. If it is not the highest, the last initial member starts only in the audit. */
   readonly firstLevel: number;
-  /** The thresholds of each founder, and of one more member that may be added. */
+  /** The thresholds of each initial member, and of one more member that may be added. */
   readonly thresholds: readonly DrawnThresholds[];
   /** The flags that all members get. */
   readonly flags: readonly string[];
   readonly quotaBytes: number;
   readonly maxRequestBytes: number;
-  /** Whether the members compare their hashes. Then one is damaged in the end, and must be found. */
+  /** Whether the periodic hash check is on. If so, the audit corrupts one member, which the check must detect. */
   readonly comparesHashes: boolean;
   readonly victims: Victims;
   readonly hasUsers: boolean;
@@ -102,19 +102,19 @@ export interface Plan {
   /** The mean latency that is added to each packet, on top of its link's. */
   readonly latencyMs: number;
   readonly network: Network;
-  /** The size of the values in the trial of the network, or 0 without one. */
+  /** The size of the values in the network liveness test, or 0 if the run has no such test. */
   readonly largeValueBytes: number;
   readonly diskMs: number;
   /** The size of each member's disk in bytes, or null if no run can fill them. */
   readonly capacities: readonly number[] | null;
-  /** The longest time between the starts of the founders. */
+  /** The longest time between the starts of the initial members. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
   /** Whether the audit lets a follower with a stalled watch miss a compaction. */
   readonly strandsWatches: boolean;
-  /** How many writes the audit compares with their price. */
+  /** How many writes the audit compares with their estimated size. */
   readonly weighedWrites: number;
-  /** Passing faults run one at a time, after the steps. */
+  /** Transient faults run one at a time, after the steps. */
   readonly passingFaults: readonly PassingFault[];
 }
 
@@ -137,7 +137,7 @@ export const nameOf = (at: number): string => `n${at + 1}`;
 /** One seed in this many draws a network. Such a run takes longer, and its thresholds reach fewer modes. */
 const networkEvery = 5;
 
-/** One seed in this many damages files. */
+/** One seed in this many corrupts files. */
 const damageEvery = 3;
 
 /** One seed in this many has small disks, unless it draws a network. */
@@ -146,10 +146,10 @@ const smallDisksEvery = 4;
 /** One seed in this many compacts when its quota or a disk is nearly full. */
 const spaceModeEvery = 17;
 
-/** All guarantees hold for a disk of this many times `leastFileBytes`: 256 MiB with the default. */
+/** All disk space guarantees hold for a disk of this many times `leastFileBytes`: 256 MiB with the default. */
 export const promisedFiles = 4096;
 
-/** The least size of a small disk in a run. A larger one would take long to fill. */
+/** The smallest disk with all guarantees, at the scale of a simulation. A larger one would take too long to fill. */
 const promisedBytes = promisedFiles * 1000;
 
 /** Draws thresholds for a small disk, in the proportions that the defaults have to 256 MiB. */
@@ -169,7 +169,7 @@ export function drawPlan(seed: number): Plan {
   const founders = dice.one(isSlow ? [3, 3, 5] : heals ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3]);
   const names = Array.from({ length: founders + 1 }, (_, at) => nameOf(at));
   const network = isSlow ? drawNetwork(dice, names) : perfectNetwork;
-  // On far links, the steps come more slowly.
+  // Steps are spaced further apart on high-latency links.
   const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
   const hasSmallDisks = !isSlow && seed % smallDisksEvery === 0;
   const isPromised = hasSmallDisks && dice.chance(0.5);
@@ -179,7 +179,7 @@ export function drawPlan(seed: number): Plan {
   const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
-  // An absent founder and a damaged member together might not be a minority.
+  // An absent initial member and a corrupted member together might not be a minority.
   const isLate = founders >= 3 && victims === 'none' && dice.chance(hasSmallDisks ? 0.5 : 0.2);
   const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.
@@ -230,7 +230,7 @@ export function drawPlan(seed: number): Plan {
       floods: hasSmallDisks ? 2 : 0,
       corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
-    // The clients that run during passing faults need room for puts.
+    // The clients that run during transient faults need free space for their puts.
     passingFaults:
       quotaBytes < 2 ** 31
         ? []
@@ -251,7 +251,7 @@ function drawCapacities(dice: Dice, count: number, isPromised: boolean): number[
   return dice.chance(0.5) ? dice.some(count, draw) : Array(count).fill(draw());
 }
 
-/** A run waits for two scrubs after each damage that does no harm. */
+/** Makes scrubs fast, because a run waits for two of them after each corruption that hits only unused bytes. */
 const drawQuickScrub = (dice: Dice): DrawnThresholds => ({
   scrubPauseMs: dice.between(300, 3000),
   scrubBytesPerSecond: dice.between(2_000_000, 10_000_000),

@@ -1,5 +1,6 @@
 /**
- * Tests a healthy cluster with one transient fault at a time. No safeguard may worsen the fault, and no operator helps.
+ * Tests a healthy cluster with one transient fault at a time. The cluster must recover without an operator, and its own
+ * protective mechanisms must not make the outage worse.
  */
 
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
@@ -18,14 +19,14 @@ import { isSideFault } from './side-faults.ts';
 import { show } from './world.ts';
 
 const rules = {
-  recovery: 'a fault that has passed leaves nothing',
-  elections: 'a shared fault causes no series of elections',
-  minority: 'a minority never stops the others',
+  recovery: 'the cluster recovers fully from a transient fault',
+  elections: 'a fault on all members causes no election storm',
+  minority: 'a faulty minority never blocks the majority',
   service: 'a shared fault leaves members in service',
   replacement: 'a rolling replacement keeps the majority',
 } as const;
 
-/** A condition that counts events ends after a minute without one, and that of elections after 150 s. */
+/** A health condition that counts events clears 60 s after the last one, or 150 s in the case of elections. */
 const lingeringMs = (key: string): number => (key === 'elections' ? 150_000 : 60_000);
 
 export class Recovery {
@@ -46,7 +47,7 @@ export class Recovery {
     await this.#awaitReadiness();
     // Wait, so that an earlier fault cannot excuse an election.
     if (await world.until(() => false, this.#aftermathMs)) return;
-    world.tell(`a passing fault begins: ${show(fault)}`);
+    world.tell(`a transient fault begins: ${show(fault)}`);
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
     else await this.#suffer(fault);
     await this.#awaitEndOfConditions();
@@ -58,7 +59,7 @@ export class Recovery {
     const [victims, seed] = [this.#victims(target), this.#dice.seed()];
     const { term, won } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
-    // A side fault does not touch the data, so it excuses no failure unless members restart.
+    // A background I/O fault does not affect the data, so it justifies no failure unless members restart.
     const excused = isSideFault(kind) && !restarts ? [] : victims;
     const endings = victims.flatMap((machine) => {
       world.tell(`${machine.name} has ${kind}`);
@@ -74,11 +75,11 @@ export class Recovery {
     const stopChecking = this.#checkService(victims, failoverMs);
     await this.#work(rules.minority, excused, lastingMs, failoverMs);
     stopChecking();
-    world.tell('the passing fault ends');
+    world.tell('the transient fault ends');
     for (const end of endings) end();
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.won - won];
-    // A restart and a wait for reads each need a new leader. On slow disks, that election may take many terms.
+    // A restart and failing reads each justify one new leader. On slow disks, that election may take many terms.
     const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
     const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
     if (forReads > 1) world.excuse('unreadableLeaders');
@@ -88,7 +89,10 @@ export class Recovery {
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
   }
 
-  /** Clients must leave a faulty minority within a few election timeouts. Returns a function that ends the check. */
+  /**
+   * Checks that clients fail over from a faulty minority within a few election timeouts. Returns a function that ends
+   * the check.
+   */
   #checkService(victims: readonly Machine[], failoverMs: number): () => void {
     const { world, plan } = this.#scene;
     const survivors = this.#survivors(victims);
@@ -119,7 +123,7 @@ export class Recovery {
     return 2 * votes(others) > votes(machines) ? others : [];
   }
 
-  /** Clients work at all members for a time. Clients of the survivors must wait no longer than a failover. */
+  /** Runs clients on all members for `lastingMs`. Clients of healthy members must wait no longer than a failover. */
   async #work(
     rule: string,
     victims: readonly Machine[],
@@ -174,7 +178,10 @@ export class Recovery {
     world.reach('all members are replaced');
   }
 
-  /** A member that moves with its data looks like a copy. So docs/store/members.md demands this call first. */
+  /**
+   * Calls MemberUpdate, which docs/store/members.md requires first: a member that moves with its data looks like a
+   * clone.
+   */
   async #announce(machine: Machine, peerUrl: string): Promise<void> {
     const ID = machine.life?.member?.id ?? 0n;
     const request = memberUpdateRequest.encode({ ID, peerURLs: [peerUrl] });
@@ -211,7 +218,7 @@ export class Recovery {
     }
   }
 
-  /** Waits until `lack` returns false. A member may have to be admitted again, and to get all data. */
+  /** Waits until `problem` returns false. Allows time for a member to be readmitted and to receive all data. */
   async #demand(rule: string, lack: () => string | false): Promise<void> {
     const { world, plan, ledger } = this.#scene;
     const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, ledger.loggedBytes);

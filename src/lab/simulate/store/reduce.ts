@@ -1,4 +1,4 @@
-/** Reduces a failing run to few steps, few drawn thresholds and few slow links. */
+/** Shrinks a failing run to few steps, few non-default thresholds and few slow links. */
 
 import { leaveOutParts } from '../../../common/leave-out-parts.ts';
 import { drawPlan, type Selection } from './plan.ts';
@@ -14,9 +14,9 @@ export interface Reduced {
 const maxRuns = 600;
 
 /**
- * Any change also changes the timing of a run. So the result is small, and need not be the smallest.
+ * Any change also changes the timing of a run, so the result is small, but not necessarily minimal.
  *
- * @param failed a run of the whole plan that has broken a rule. The reduced one breaks the same rule
+ * @param failed a failing run of the complete plan. The shrunk run violates the same rule
  */
 export async function reduce(failed: StoreResult): Promise<Reduced> {
   const { seed, violation } = failed;

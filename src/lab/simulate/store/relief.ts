@@ -1,4 +1,4 @@
-/** Simulates an operator who handles a full disk by following only the members' advice. */
+/** Simulates an operator who handles a full disk by following only the advice in the members' messages. */
 
 import { putRequest } from '../../../store/api/kv.ts';
 import { attemptAt } from './attempt.ts';
@@ -10,22 +10,25 @@ import { compaction, deletion, put, revocation } from './operations.ts';
 import { spareBytes } from './space-rules.ts';
 import { allKeys } from './workload.ts';
 
-/** How long a member asks for space before the operator acts, in milliseconds. */
+/** How long a member reports a lack of space before the operator acts, in milliseconds. */
 const patienceMs = 3000;
 
-/** A member that stays behind must catch up once the keys are deleted. Disks grow only at the documented limits. */
+/**
+ * Starts the operator. A member that lags for lack of space must catch up once the keys are deleted. Disks are enlarged
+ * only in the documented cases.
+ */
 export function keepRelieving(scene: Scene, cluster: Cluster): void {
   const { world } = scene;
   const { machines } = cluster;
   const enlarge = ({ name, volume }: Machine, exemption: Exemption): void => {
-    world.tell(`a person enlarges the disk of ${name}`);
+    world.tell(`an operator enlarges the disk of ${name}`);
     world.excuse(exemption);
     volume.capacityBytes *= 2;
     volume.release();
   };
   const relieve = async (behind: readonly Machine[]): Promise<void> => {
     const other = machines.find((machine) => machine.life?.isReady && !behind.includes(machine));
-    if (other !== undefined) await attemptAt(scene, other, 'the relief', clearAndPut);
+    if (other !== undefined) await attemptAt(scene, other, 'the operator', clearAndPut);
     await world.sleep(patienceMs);
     const left = behind.filter(({ asksForSpace }) => asksForSpace);
     if (left.length === 0) world.reach('a member stays behind until keys are deleted');
@@ -53,7 +56,7 @@ async function compact(root: Client): Promise<boolean> {
   return error === undefined || /compacted/.test(error.message);
 }
 
-/** Deletes all keys: after a refusal fewer at a time, with a compaction after each part. Resolves to whether all are gone. */
+/** Deletes all keys, and compacts after each batch. Halves the batch after NOSPACE. Resolves to true on success. */
 export async function clear(root: Client): Promise<boolean> {
   const { world, ledger } = root.scene;
   for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {

@@ -1,4 +1,4 @@
-/** Draws keys, values and requests. */
+/** Generates random keys, values and requests. */
 
 import * as kv from '../../../store/api/kv.ts';
 import { type WatchCreateRequest, watchCreateRequest } from '../../../store/api/watch.ts';
@@ -11,9 +11,7 @@ type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
 
 const prefixes = ['a/', 'b/', 'c/'];
 
-/**
- * Endings that make keys prefixes of each other, and contain the bytes with which the keyspace escapes and ends keys.
- */
+/** Suffixes that make keys prefixes of each other, and contain the keyspace's escape and terminator bytes. */
 const oddEndings = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
 
 export class Requests {
@@ -21,14 +19,14 @@ export class Requests {
   readonly #plan: Plan;
   readonly #model: Model;
 
-  /** @param model for the revisions, keys and leases that exist */
+  /** @param model provides the existing revisions, keys and leases */
   constructor(dice: Dice, plan: Plan, model: Model) {
     this.#dice = dice;
     this.#plan = plan;
     this.#model = model;
   }
 
-  /** Keys sort as their numbers do. */
+  /** Returns the key with this number. Keys sort in numeric order. */
   #keyAt(number: number): string {
     const prefix = prefixes[Math.floor((prefixes.length * number) / this.#plan.keyCount)] ?? 'd/';
     return `${prefix}${String(number).padStart(4, '0')}`;
@@ -69,7 +67,7 @@ export class Requests {
       { key: one, rangeEnd: `${one}\0` },
       { key: one, rangeEnd: `${other}\0` },
       { key: other, rangeEnd: '\0' },
-      // The rights to an empty range are not modelled.
+      // Permissions for an empty range are not modelled.
       { key: other, rangeEnd: this.#plan.hasUsers ? '' : one },
       { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + dice.between(1, 30)) },
       { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + dice.between(1, 300)) },
@@ -188,7 +186,7 @@ export class Requests {
     return { compare, success: branch(), failure: branch() };
   }
 
-  /** A deletion with an open end may have a key that its transaction also puts. */
+  /** Touches one key several times in a branch. etcd allows an open-ended deletion to cover a key that is also put. */
   #sameKeyAgain(): Partial<kv.RequestOp>[] {
     const dice = this.#dice;
     const key = [this.key(), this.key(), this.key()].sort()[2] as string;

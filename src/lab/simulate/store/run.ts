@@ -1,19 +1,20 @@
 /**
  * One run of `raftwright simulate --store`: a cluster of the store on virtual time, from one seed.
  *
- *     plan.ts, thresholds.ts, network.ts      what the seed decides
- *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
- *     volume.ts, member-disk.ts               their files
- *     corruption.ts, harm.ts, health.ts       damage these files, and check what the members do about it
- *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
- *     model.ts, *-model.ts, ledger.ts         the right answers, in the order of the log
- *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
- *     trial.ts, steady-clients.ts             demand progress on the drawn links
- *     passing-faults.ts, recovery.ts          transient faults, from which members must recover fully
- *     failover-client.ts                      a client of all members, which a stalled member must not hold
- *     elections.ts, copies.ts                 find needless elections, and large messages that are sent twice
- *     space-rules.ts, weighing.ts, relief.ts  check what members do about full disks, and follow their advice
- *     exemptions.ts                           the exceptions to these checks
+ *     plan.ts, thresholds.ts, network.ts           generate the parameters of a run from its seed
+ *     cluster.ts, machine.ts, host.ts              the members, which run the code of `serve`, and their faults
+ *     volume.ts, member-disk.ts                    the members' file systems
+ *     corruption.ts, corrupt-file.ts, health.ts    corrupt files, and check how the members react
+ *     workload.ts, requests.ts, audit.ts           client requests during and after the faults
+ *     model.ts, *-model.ts, model-history.ts       compute the expected responses, in log order
+ *     client.ts, watch-stream.ts, *-calls.ts       compare each response with the model
+ *     network-liveness.ts, steady-clients.ts       check progress on slow links
+ *     transient-faults.ts, recovery.ts             transient faults, from which members must recover fully
+ *     failover-client.ts                           checks that clients can fail over from a stalled member
+ *     elections.ts, retransmissions.ts             detect unnecessary elections and retransmissions
+ *     space-rules.ts, size-estimate.ts             check how members handle full disks
+ *     space-operator.ts                            frees space as the members advise
+ *     exemptions.ts                                the exceptions to these checks
  */
 
 import { ownLevel } from '../../../store/server/config/version.ts';
@@ -45,7 +46,7 @@ export interface StoreResult {
   readonly revisions: number;
 }
 
-/** The longest wait for the end of a flood. */
+/** The maximum time to wait for a `flood` step to finish. */
 const floodMs = 15_000;
 
 /** Runs one seed. Only one simulation may run at a time in a thread. */
@@ -56,7 +57,7 @@ export async function simulateStore(seed: number, selection: Selection = {}): Pr
 export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'>> {
   const world = new World();
   const ledger = new Ledger(world);
-  // An unhandled rejection would end a real member. Node.js reports it only when the run returns to the event loop.
+  // An unhandled rejection would crash a real member. Node.js reports it only when the run returns to the event loop.
   const onRejection = (error: unknown): void => world.noteThrown(error);
   process.on('unhandledRejection', onRejection);
   try {
@@ -83,7 +84,7 @@ async function run(world: World, ledger: Ledger, plan: Plan): Promise<void> {
   await new Audit(scene, cluster, workload).run();
 }
 
-/** Writes what the leader would, if the absent founder had once run an earlier version. */
+/** Raises the feature level as the leader would if the absent initial member had once run an earlier release. */
 function raiseLevel({ leader }: Cluster, level: number): void {
   const member = leader?.life?.member;
   const rise = JSON.stringify({ level, members: member?.replica.status().membership.voters });
@@ -91,7 +92,7 @@ function raiseLevel({ leader }: Cluster, level: number): void {
   member?.command(commandKinds.level, Buffer.from(rise), call, () => {});
 }
 
-/** A step `corrupt` may wait for an earlier healing, and a `flood` for an earlier one. Later steps then come later too. */
+/** A `corrupt` step may wait for an earlier repair, and a `flood` for an earlier flood. That delays all later steps. */
 async function takeSteps(
   { world, plan }: Scene,
   workload: Workload,

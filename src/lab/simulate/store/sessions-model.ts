@@ -1,10 +1,10 @@
-/** Decides which commands of the log take effect: those of an open session, and each only once. */
+/** A model of deduplication: a logged command takes effect only if its session is open, and at most once. */
 
 import type { SessionCommand } from '../../../machine/session-command.ts';
 
 interface Session {
   readonly node: string;
-  /** Commands with a lower number were given up, and have no effect any more. */
+  /** Commands with a lower sequence number were abandoned, and no longer take effect. */
   floor: number;
   readonly applied: Set<number>;
 }
@@ -14,7 +14,7 @@ export class SessionsModel {
   readonly #sessions = new Map<number, Session>();
   #nextId = 1;
 
-  /** Takes the next command of the log, and returns what it asks the store to do, or null. */
+  /** Processes the next log command. Returns the store command inside it, or null if there is none to apply. */
   follow(logged: SessionCommand<Uint8Array>): Uint8Array | null {
     if (logged.kind === 'openSession') {
       this.#open(logged.owner.node);

@@ -1,7 +1,7 @@
 /**
- * Simulates a hanging side volume and unanswered DNS lookups. A simulated member has no backups or log files, so
- * stand-ins make their calls: through the real budget, into a model of Node.js's thread pool that the member's log also
- * needs.
+ * Simulates faults of background I/O: a hung volume for backups and log files, and unanswered DNS lookups. A simulated
+ * member has no backups or log files, so stubs issue that I/O. It goes through the real concurrency limiter into a
+ * model of Node.js's thread pool, which the member's WAL also needs.
  */
 
 import { Lookups } from '../../../common/host-names.ts';
@@ -10,20 +10,20 @@ import { briefLane, SideWork } from '../../../common/side-work.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { wait } from '../../../store/server/pauses.ts';
 
-export type SideFault = 'a hanging side volume' | 'silent names';
+export type SideFault = 'a hung backup volume' | 'DNS timeouts';
 
 export const isSideFault = (kind: string): boolean =>
-  kind === 'a hanging side volume' || kind === 'silent names';
+  kind === 'a hung backup volume' || kind === 'DNS timeouts';
 
 const sideFiles = ['backup', 'draft', 'log', 'audit', 'certificate'].map((name) => `/side/${name}`);
 
-/** The names of members that are gone. */
+/** The host names of removed members, whose DNS lookups time out. */
 const silentNames = ['gone1', 'gone2', 'gone3'];
 
 /** How long glibc waits for a name server, in milliseconds. */
 const silenceMs = 10_000;
 
-/** How often the stand-ins work, and the limit for work that the fault must not delay. In milliseconds. */
+/** The interval of the stubs' I/O, and the time limit for I/O that the fault must not delay, in milliseconds. */
 const roundMs = 1000;
 
 /** A thread pool with one queue. */
@@ -73,16 +73,15 @@ export class Threads {
       void work.then(clock.after(roundMs, () => onDelay(what)));
     let hadFault = false;
     const round = (): void => {
-      if (hadFault && fault() === null)
-        demand('a volume that answers again', this.#write('/side/log'));
+      if (hadFault && fault() === null) demand('a recovered volume', this.#write('/side/log'));
       hadFault = fault() !== null;
       if (!hadFault) return;
       for (const path of sideFiles) void this.#write(path);
       for (const name of silentNames) void this.#find(name);
       demand('another volume', this.#write('/sound/log'));
-      demand('another name', this.#find('near'));
+      demand('the DNS lookup of another name', this.#find('near'));
       demand(
-        'a password',
+        'a password hash',
         this.budget.run(briefLane, () => this.#pool.run(() => wait(clock, 50))),
       );
     };
@@ -90,7 +89,7 @@ export class Threads {
     clock.every(roundMs, round);
   }
 
-  /** A write of the log needs a thread. */
+  /** Runs a WAL write as soon as a thread is free. */
   whenFree(write: () => void): void {
     this.#pool.whenFree(write);
   }
@@ -102,7 +101,7 @@ export class Threads {
   }
 
   #find(name: string): Promise<unknown> {
-    const isSilent = (): boolean => this.#fault() === 'silent names' && silentNames.includes(name);
+    const isSilent = (): boolean => this.#fault() === 'DNS timeouts' && silentNames.includes(name);
     const ask = () => wait(this.#clock, isSilent() ? silenceMs : 1);
     const answer = async () => (isSilent() ? Promise.reject(new Error('EAI_AGAIN')) : [name]);
     const system = () => this.#forLookups.run(() => this.#pool.run(ask)).then(answer);
@@ -117,7 +116,7 @@ export class Threads {
       deviceOf: async () => Number(isSide),
     });
     const call = async (): Promise<void> => {
-      while (isSide && this.#fault() === 'a hanging side volume') await wait(clock, 100);
+      while (isSide && this.#fault() === 'a hung backup volume') await wait(clock, 100);
     };
     return volume.run(() => this.#pool.run(call));
   }

@@ -11,7 +11,7 @@ import type { World } from './world.ts';
 
 const lookMs = 50;
 
-/** A refusal may be based on a report of this age. */
+/** A member may reject a write based on a free-space report up to this old. */
 const memoryMs = 6000;
 
 /** A change writes each key up to six times, and may copy its value. */
@@ -20,7 +20,7 @@ const copyBytesOf = (pairs: readonly Pair[]): number =>
 
 export type Refusable = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
 
-/** The most space that a write may need in a state. A put also leaves room for the end of all leases. */
+/** An upper bound of the space that a write needs in a state. A put also reserves space for revoking all leases. */
 function neededBytes(write: Refusable, { timeline }: Model, { revision }: State): number {
   const pairs = timeline.stateAt(revision);
   const leased = pairs.filter(({ lease }) => (write.takesSpace ? lease : lease === write.revokes));
@@ -34,7 +34,7 @@ function neededBytes(write: Refusable, { timeline }: Model, { revision }: State)
   return bytes;
 }
 
-/** The free space of a disk, minus all that its member may keep free. */
+/** The free space of a disk, minus all margins that its member may reserve. */
 export function spareBytes({ volume, life, thresholds }: Machine): number {
   const marginBytes = Math.min(thresholds.reserveBytes, volume.capacityBytes / 8);
   const unappliedBytes = life?.member?.replica.unappliedBytes ?? 0;
@@ -46,7 +46,9 @@ export function spareBytes({ volume, life, thresholds }: Machine): number {
   return volume.writableBytes - volume.largestBytes(/\.table$/) - marginBytes - debtBytes;
 }
 
-/** The mean size of a table's line in the manifest. 0 unless it has a key beyond the limit in docs/store/disk-space.md. */
+/**
+ * The mean size of an SSTable's manifest entry, or 0 unless a key there exceeds the limit in docs/store/disk-space.md.
+ */
 function longBoundsBytes({ volume }: Machine): number {
   try {
     const file = volume.tables.file(manifestName);
@@ -65,7 +67,7 @@ export class SpaceRules {
   readonly #model: Model;
   /** The recent values of `spareBytes`. */
   readonly #looks = new Map<Machine, number[]>();
-  /** When a member has last ignored messages while the leader's tables did not fit. */
+  /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
 
   constructor(world: World, cluster: Cluster, model: Model) {
@@ -94,7 +96,7 @@ export class SpaceRules {
     }
   }
 
-  /** Whether a member has recently had less than this to spare. */
+  /** Whether a member has recently had fewer than `bytes` available. */
   #lacks(machine: Machine, bytes: number): boolean {
     const leastBytes = Math.min(spareBytes(machine), ...(this.#looks.get(machine) ?? []));
     if (leastBytes < bytes) return true;
@@ -110,7 +112,7 @@ export class SpaceRules {
   }
 
   /**
-   * Checks the answer NOSPACE of a member, unless the quota explains it.
+   * Checks that a NOSPACE error, which the quota does not explain, was justified.
    * @param states the states that the member may have had
    */
   judgeRefusal(name: string, write: Refusable, states: readonly State[]): void {
@@ -122,8 +124,10 @@ export class SpaceRules {
       return;
     const spare = machines.map((each) => `${each.name} ${Math.round(spareBytes(each))}`);
     this.#world.break(
-      short.length > 0 ? 'a minority never stops the others' : 'a refusal for space was needed',
-      `${name} refuses a write that needs at most ${bytes} bytes. To spare: ${spare.join(', ')}`,
+      short.length > 0
+        ? 'a faulty minority never blocks the majority'
+        : 'NOSPACE is returned only when space is short',
+      `${name} refuses a write that needs at most ${bytes} bytes. Available: ${spare.join(', ')}`,
     );
   }
 

@@ -24,18 +24,25 @@ export class SteadyClients {
   readonly #loops: Promise<void>[] = [];
   #isOver = false;
 
-  /** @throws Error when the member takes no calls */
+  /** @throws Error if the member is not serving clients */
   constructor(scene: Scene, { name, life }: Machine) {
-    if (!life?.offer) throw new Error(`${name} takes no calls`);
+    if (!life?.offer) throw new Error(`${name} is not serving clients`);
     const connection = new Connection(life, life.offer, 1e9);
-    this.root = new Client(scene, connection, scene.plan.hasUsers ? asRoot : null, 'the trial');
+    this.root = new Client(
+      scene,
+      connection,
+      scene.plan.hasUsers ? asRoot : null,
+      'the liveness test',
+    );
     this.#scene = scene;
     this.#name = name;
     this.#answerMs = answerMs(scene.plan.network);
     this.#watch = new WatchStream(this.root, [watchCreateRequest.create(allKeys)]);
   }
 
-  /** Resolves to the answer of a call. @param loadMs how long it may wait for large values */
+  /**
+   * Requires a call to succeed in time, and returns its response. @param loadMs extra time for large values ahead of it
+   */
   async demand<Response>(
     what: string,
     loadMs: number,
@@ -72,8 +79,8 @@ export class SteadyClients {
   }
 
   /**
-   * Resolves when a lease is granted, and renews it until `stop`. Renewals never wait for large values. Each is
-   * answered while the one before still holds, so `LeaseCalls` fails the run if the lease ends.
+   * Resolves when a lease is granted, and renews it until `stop`. Renewals never wait for large values. Each renewal
+   * completes before the previous TTL runs out, so `LeaseCalls` fails the run if the lease expires.
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
     const ttl = Math.max(2, Math.ceil((2 * this.#answerMs) / 1000));

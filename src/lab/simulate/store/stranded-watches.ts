@@ -1,6 +1,6 @@
 /**
- * A follower keeps history for a watch whose client has stopped reading. Then it is cut off, and misses a compaction.
- * Random steps would seldom do all that in a row.
+ * A directed test: a follower retains history for a watch whose client has stopped reading, and is then partitioned and
+ * misses a compaction. Random steps would rarely produce this sequence.
  */
 
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
@@ -40,5 +40,10 @@ export async function strandWatches(
   await world.sleep(2000);
   reconnect();
   const { error } = await reader.read(range(rangeRequest.create({ key })));
-  if (!error) await world.within('a watch beside a stalled one', limitMs, stream.catchUp());
+  if (!error)
+    await world.within(
+      'a watch that shares its member with a stalled watch',
+      limitMs,
+      stream.catchUp(),
+    );
 }

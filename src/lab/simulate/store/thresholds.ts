@@ -1,11 +1,11 @@
-/** Draws the thresholds of a member, as FoundationDB's simulator draws its knobs. */
+/** Randomizes the thresholds of a member, as FoundationDB's simulator randomizes its knobs. */
 
 import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
 import { Dice } from './dice.ts';
 
 export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
-type Range = readonly [least: number, most: number];
+type Range = readonly [min: number, max: number];
 
 /** Null marks a threshold that is not drawn, because only sockets, flags and backups use it. */
 const ranges: { readonly [name in ThresholdName]: Range | null } = {
@@ -95,18 +95,19 @@ export const alwaysDrawn: readonly ThresholdName[] = [
 
 /** A seed that draws a network keeps these defaults, because the rules for networks depend on them. */
 const keptForNetworks: readonly ThresholdName[] = [
-  // Small pools refuse large values, and leases.
+  // Small memory pools would reject large values and leases.
   'callsBytes',
   'requestsBytes',
   'answersBytes',
   'revisionBytes',
   'leasesBytes',
-  // A follower drops the entries that it has no room for, and forwards a command again whose result is not sent.
+  // Small values cause retransmissions: a follower drops entries that do not fit, and forwards a command again if its
+  // result was not sent.
   'logBytes',
   'sentResultBytes',
-  // Each part takes a round trip.
+  // Each snapshot chunk takes a round trip.
   'snapshotChunkBytes',
-  // The drawn times are too short for far links.
+  // The random ranges are too short for high-latency links.
   'applyDelayMs',
   'longLeaseMs',
 ];

@@ -1,7 +1,6 @@
 /**
- * Tests a cluster on the links that its seed has drawn. The only faults are those that the trial injects, so each
- * operation must finish within a limit that follows from the links. Meanwhile, clients keep working at the other
- * members.
+ * Tests liveness on the slow links that a seed has generated. The only faults are those that this test injects, so each
+ * operation must finish within a limit derived from the links. Meanwhile, clients keep using the other members.
  */
 
 import { putRequest } from '../../../store/api/kv.ts';
@@ -53,7 +52,7 @@ export class Trial {
   async run(): Promise<void> {
     const { world, plan } = this.#scene;
     await this.#restart();
-    world.tell('the trial begins');
+    world.tell('the liveness test begins');
     await this.#missValues();
     if (
       !this.#cluster.machines.includes(this.#cluster.spare) &&
@@ -65,11 +64,14 @@ export class Trial {
     if (plan.network.electionMs > 0) world.reach('members with timer flags pass the trial');
   }
 
-  /** A snapshot every few entries would replace each one that is being sent. So only large values cause one here. */
+  /**
+   * Restarts all members with a high `--snapshot-count`, so that only large values trigger snapshots. Frequent
+   * snapshots would replace each one that is being sent.
+   */
   async #restart(): Promise<void> {
     const { world } = this.#scene;
     const { machines, spare } = this.#cluster;
-    world.tell('all members start again for the trial');
+    world.tell('all members restart for the liveness test');
     for (const machine of machines) machine.kill(false);
     for (const machine of new Set([...machines, spare]))
       machine.ownFlags = [...machine.ownFlags, '--snapshot-count=100000'];
@@ -128,10 +130,10 @@ export class Trial {
     machine.start();
     const started = world.when(() => isServing(machine));
     const limitMs = this.#catchUpMs(ledger.loggedBytes - hadBytes);
-    await world.within(`the catching up of ${machine.name}`, limitMs, started);
+    await world.within(`the catch-up of ${machine.name}`, limitMs, started);
     const sentBytes = this.#cluster.bytesTo(machine) - bytesBefore;
     const missingBytes = ledger.loggedBytes - hadBytes;
-    const detail = `${machine.name} has lacked ${missingBytes} bytes, and was sent ${sentBytes}`;
+    const detail = `${machine.name} was missing ${missingBytes} bytes, and was sent ${sentBytes}`;
     world.tell(detail);
     if (sentBytes > 1.2 * missingBytes + allowanceBytes(world.clock.now() - startMs))
       world.break('catching up sends little more than is missing', detail);
@@ -139,7 +141,7 @@ export class Trial {
     world.reach(`a member catches up in time by ${hasSnapshot ? 'a snapshot' : 'entries'}`);
   }
 
-  /** A member connects, is admitted, reads and publishes its address. Each part of a snapshot waits for its answer. */
+  /** Allows time to connect, be admitted, read and publish the address, plus a response for each snapshot chunk. */
   #catchUpMs(bytes: number): number {
     const { snapshotChunkBytes } = this.#cluster.leader?.life?.thresholds ?? {};
     const parts = Math.ceil(bytes / (snapshotChunkBytes ?? bytes));
@@ -154,7 +156,7 @@ export class Trial {
       const change = (method: string, request: Uint8Array): Promise<unknown> => {
         const at = this.#dice.one(clients);
         const call = at.root.call(plainCall(`Cluster/${method}`, request, api.memberListResponse));
-        // The roster changes, and then the membership in two steps.
+        // The member list changes, and then the membership in two steps.
         return at.demand(method, 2 * answerMs(this.#network), call);
       };
       const peerURLs = [peerUrlOf(spare.name)];

@@ -17,7 +17,7 @@ export interface Users {
 
 export const noUsers: Users = { isEnabled: false, revision: 1, users: new Map(), roles: new Map() };
 
-/** A call of the service Auth. Each method uses some of the fields. */
+/** A call of the Auth service. Each method uses some of the fields. */
 export interface UsersChange {
   readonly method: string;
   readonly user: string;
@@ -103,7 +103,7 @@ const beyond = '\u0100';
 const endOf = (key: string, rangeEnd: string): string =>
   rangeEnd === '\0' ? beyond : rangeEnd || `${key}\0`;
 
-/** A range is covered if its first key is, and each key within it at which a permission ends. */
+/** A range is permitted if permissions cover its first key, and every key in it at which a permission ends. */
 export function isAllowed(state: Users, name: string, { key, rangeEnd, isWrite }: Need): boolean {
   if (isRoot(state, name)) return true;
   const granted = (state.users.get(name)?.roles ?? [])

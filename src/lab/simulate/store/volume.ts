@@ -32,7 +32,7 @@ export class Volume {
   capacityBytes: number = hugeBytes;
   /** Whether the volume is below the size for which docs/store/disk-space.md gives all guarantees. */
   isTiny = false;
-  /** When the volume last answered ENOSPC although it reported free space. */
+  /** When the volume last returned ENOSPC although it reported free space. */
   surprisedMs: number = Number.NEGATIVE_INFINITY;
   /** Until when another program has filled the volume. */
   takenMs: number = Number.NEGATIVE_INFINITY;
@@ -40,7 +40,10 @@ export class Volume {
   #isHidden = false;
   readonly #now: () => number;
   #options: SimulatedDiskOptions;
-  /** Null unless another program fills the disk. It leaves this much to the member's files, or takes each free byte. */
+  /**
+   * While another program fills the disk: the bytes left for the member's files, or 'nothing' if it takes all freed
+   * space.
+   */
   #left: number | 'nothing' | null = null;
   /** The folders by path. */
   readonly #folders = new Map<string, SimulatedDisk>();
@@ -68,7 +71,7 @@ export class Volume {
     return this.folder(join(this.dataDir, stateDirectory));
   }
 
-  /** A file with two names counts once. */
+  /** The total size of all files. Hard links count once. */
   get usedBytes(): number {
     const counted = new Set<SimulatedFile>();
     let bytes = 0;
@@ -109,7 +112,7 @@ export class Volume {
     return bytes;
   }
 
-  /** Lets another program take the last byte. A greedy one also takes each byte that the member frees. */
+  /** Simulates another program that fills the disk. If `isGreedy`, it also takes all space that the member frees. */
   fill(isGreedy: boolean, isHidden = false): void {
     this.#isHidden = isHidden;
     this.takenMs = Number.POSITIVE_INFINITY;
@@ -125,7 +128,7 @@ export class Volume {
 
   /**
    * Returns the result of a read, or injects a failure.
-   * @param path of a folder that is listed
+   * @param path the directory, if the read is a listing
    * @throws Error when the read fails
    */
   read<Result>(result: Result, path?: string): Result {
@@ -226,7 +229,8 @@ export class Volume {
     this.hasFailedRead = false;
     this.hasFailedWrite = false;
     for (const disk of this.#folders.values()) {
-      // A file system reuses blocks only when their release is durable. Otherwise files would return and not fit.
+      // A file system reuses blocks only once their release is durable. Otherwise deleted files could reappear and not
+      // fit.
       if (this.isLimited) disk.syncNames(disk.nameChanges);
       if (isPowerCut) disk.crash();
       else disk.kill();

@@ -24,7 +24,7 @@ interface Watch {
   readonly request: WatchCreateRequest;
   readonly from: number;
   readonly seen: StoreEvent[];
-  /** The member has said that the watch has all events up to this revision. */
+  /** The revision of the latest progress notification. */
   until: number;
   /** Whether the watch's last message was a fragment. */
   isInMessage: boolean;
@@ -104,7 +104,7 @@ export class WatchStream {
     const watch = this.#watches.get(id);
     if (id === -1) for (const each of this.#watches.values()) this.#judge(each, revision);
     else if (watch === undefined)
-      this.#break(`${this.client.name} hears of the unknown watch ${id}`);
+      this.#break(`${this.client.name} receives a response for the unknown watch ${id}`);
     else if (events.length > 0) this.#take(watch, response);
     else if (!canceled) this.#judge(watch, revision);
     else {
@@ -130,7 +130,7 @@ export class WatchStream {
     }
     const name = `${id} of ${client.name}`;
     if (!client.mayBePermitted({ isPermitted }, states))
-      this.#break(`the watch ${name} has no right to its keys`);
+      this.#break(`the watch ${name} lacks permission for its keys`);
     const { life, offer } = client.connection;
     const { compactRevision, sizes } = offer.machine.keyspace;
     const atFirst = {
@@ -148,13 +148,13 @@ export class WatchStream {
     const revisions = events.map(({ kv }) => kv?.modRevision ?? 0);
     const [first = 0] = revisions;
     if (first <= watch.until)
-      this.#break(`the watch ${name} gets revision ${first} after a progress notice`);
+      this.#break(`the watch ${name} gets revision ${first} after a progress notification`);
     if (first === seen.at(-1)?.revision && !watch.isInMessage)
       this.#break(`the watch ${name} gets revision ${first} in two messages`);
     if (revisions.some((revision) => revision > (header?.revision ?? 0)))
       this.#break(`the watch ${name} gets events that are newer than their message`);
     if (watch.from < atFirst.compactRevision)
-      this.#break(`the watch ${name} reads what was compacted`);
+      this.#break(`the watch ${name} receives compacted events`);
     if (!request.prevKv && events.some(({ prevKv }) => prevKv))
       this.#break(`the watch ${name} gets previous pairs that it has not asked for`);
     if (fragment) this.client.scene.world.reach('events come in fragments');
@@ -173,7 +173,7 @@ export class WatchStream {
     };
   }
 
-  /** @param until the member says that the watch has all events up to this revision */
+  /** @param until the revision of a progress notification, up to which the watch must have all events */
   #judge(watch: Watch, until?: number): void {
     const { events, timeline } = this.client.scene.ledger.model;
     const { name, request, from, seen } = watch;
@@ -183,7 +183,7 @@ export class WatchStream {
     watch.until = Math.max(watch.until, until ?? 0);
   }
 
-  /** A member may end a watch as compacted only if it cannot know, or cannot hold, the events that come next. */
+  /** A member may cancel a watch as compacted only if the next events are no longer available, or too large. */
   #judgeEnd({ name, request, from, atFirst }: Watch, compactRevision: number): void {
     const { world, ledger } = this.client.scene;
     const { life, offer } = this.client.connection;

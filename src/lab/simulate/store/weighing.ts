@@ -1,6 +1,6 @@
 /**
- * Checks the rule "a write takes no more than was set aside for it", by counting the bytes that go into the log and the
- * engine.
+ * Checks that a write uses no more disk space than the member estimated and reserved for it, by counting the bytes that
+ * it adds to the log and to the storage engine.
  */
 
 import { releasing } from '../../../store/mvcc/ordered-map.ts';
@@ -11,8 +11,8 @@ import type { Client } from './client.ts';
 import { authStatus, type Write } from './operations.ts';
 
 /**
- * Background work pauses for this long before the write, and for as long again. It claims its own space, so it must not
- * count.
+ * Garbage collection is paused for this long before the write, and for as long after it starts. It reserves its own
+ * space, so its writes must not be counted.
  */
 const pauseMs = 100;
 
@@ -49,16 +49,16 @@ export async function weigh(root: Client, write: Write): Promise<void> {
   await world.sleep(pauseMs - 1);
   versions.write = store;
   space.holdCollector = holdCollector;
-  // Another write, such as the end of a lease, would have counted too.
+  // Skip the check if another write, such as a lease expiry, was applied meanwhile: its bytes were counted too.
   if (ledger.now === before + 1) {
     world.reach('a write is weighed');
-    // Space for the end of a key's lease was set aside with its put.
+    // The space for deleting a leased key was already reserved when the key was put.
     const asideBytes = priceBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
     const isHasty = !isTight && counts.hastyCopies > hastyCopies;
-    const detail = `${root.name} sets ${asideBytes} bytes aside, and takes ${takenBytes} for ${write.text}`;
+    const detail = `${root.name} reserves ${asideBytes} bytes, but uses ${takenBytes} for ${write.text}`;
     if (takenBytes > asideBytes && isHasty) world.excuse('hastyCopies');
     else if (takenBytes > asideBytes)
-      world.break('a write takes no more than was set aside', detail);
+      world.break('a write uses no more space than was reserved', detail);
   }
   await writing;
 }

@@ -1,4 +1,4 @@
-/** Carries out the steps of a plan. */
+/** Executes the steps of a plan. */
 
 import { headerResponse } from '../../../store/api/kv.ts';
 import * as api from '../../../store/api/maintenance.ts';
@@ -29,7 +29,7 @@ import type { Reached } from './world.ts';
 const userNames = ['root', 'ann', 'bob'];
 const roleNames = ['root', 'ann', 'bob', 'shared'];
 
-/** The modes with which background work begins. */
+/** The modes that mark the start of background work. */
 const changes: readonly Reached[] = [
   'tables are purged',
   'a command waits between steps',
@@ -48,9 +48,9 @@ interface Means {
   readonly dice: Dice;
   readonly requests: Requests;
   readonly client: Client;
-  /** A client with all rights. */
+  /** A client with all permissions. */
   readonly root: Client;
-  /** The same client at any member. Null if none takes calls. */
+  /** Returns a client with the same credentials on a random member, or null if no member is serving. */
   readonly elsewhere: () => Client | null;
 }
 
@@ -93,7 +93,7 @@ export class Workload {
     if (connection === null) return;
     const [scene, step] = [this.#scene, `step ${number}`];
     const caller = this.#caller(dice);
-    const means = {
+    const means: Means = {
       dice,
       requests: new Requests(dice, this.#scene.plan, scene.ledger.model),
       client: new Client(scene, connection, caller, step),
@@ -106,7 +106,7 @@ export class Workload {
     this.#call(kind, means).catch((error: unknown) => scene.world.noteThrown(error));
   }
 
-  /** Takes a step just when some member is in the middle of a change, which a random moment would seldom hit. */
+  /** Runs a step just as some member starts background work, which a random time would rarely hit. */
   #lurk(number: number, dice: Dice): void {
     const kind = dice.one([
       'keepWriting',
@@ -123,7 +123,7 @@ export class Workload {
     });
   }
 
-  /** Null if no member takes calls. */
+  /** Returns a connection to a random member, or null if no member is serving. */
   #connect(dice: Dice): Connection | null {
     const serving = this.#cluster.machines.flatMap(({ life }) => (life?.offer ? [life] : []));
     const [life, at] = [dice.one(serving), dice.below(4)];
@@ -220,7 +220,7 @@ export class Workload {
     }
   }
 
-  /** Some clients renew their lease just when it ends. Others do so early, and then the leader changes. */
+  /** Grants a lease. Some clients renew it just as it expires. Others renew early, and then transfer leadership. */
   async #grant(means: Means): Promise<void> {
     const { dice, requests, client, root } = means;
     const { world } = this.#scene;
@@ -249,7 +249,7 @@ export class Workload {
     if (!this.#scene.world.isCalm) await this.locks[kind](client, wish, dice, elsewhere);
   }
 
-  /** Asks right after a write, which the member may not have applied yet. */
+  /** Sends a hash, alarm or lease request right after a write, which the member may not have applied yet. */
   async #inspect({ dice, requests, root }: Means): Promise<unknown> {
     const lease = requests.lease();
     await root.write(

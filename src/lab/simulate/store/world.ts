@@ -5,7 +5,7 @@ import { type Mode, modes } from '../../../store/tuning/modes.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
 import type { Exemption } from './exemptions.ts';
 
-/** The events that the simulator observes from outside a member. */
+/** Coverage points that the simulator observes from outside a member. They are also keys in the `--json` output. */
 const sights = [
   'a member installs a snapshot',
   'a member is added',
@@ -69,20 +69,20 @@ export class World {
   readonly clock: VirtualClock = new VirtualClock();
   /** The trace of the run, one line for each event. */
   readonly story: string[] = [];
-  /** How often each mode was reached. */
+  /** How often each mode (a coverage point for a rare code path) was reached. */
   readonly reached: Map<Reached, number> = new Map();
   /** How often each exemption was used. */
   readonly excused: Map<Exemption, number> = new Map();
   /** The first rule that was broken. */
   violation: Violation | null = null;
-  /** Whether the steps have ended. */
+  /** Whether the workload and fault phase has ended. */
   isCalm = false;
 
   #firstDayMs = Date.UTC(2026, 0);
   /** The action to run when each mode is next reached. */
   readonly #lurking = new Map<Reached, () => void>();
 
-  /** In milliseconds since 1970. */
+  /** The wall-clock time, in milliseconds since the Unix epoch. */
   get timeOfDayMs(): number {
     return this.#firstDayMs + this.clock.now();
   }
@@ -98,7 +98,7 @@ export class World {
     this.#lurking.set(mode, action);
   }
 
-  /** Ends the steps. */
+  /** Ends the workload and fault phase. */
   calmDown(): void {
     this.isCalm = true;
     this.#lurking.clear();
@@ -131,7 +131,7 @@ export class World {
     this.violation ??= { rule, detail: shown(detail) };
   }
 
-  /** Lets time pass until `isOver` holds, but at most `ms`. Resolves to whether it holds, or a rule is broken. */
+  /** Advances time by up to `ms`, until `isOver` holds or a rule is violated. Resolves to false on timeout. */
   async until(isOver: () => boolean, ms: number): Promise<boolean> {
     const endMs = this.clock.now() + ms;
     for (;;) {
@@ -176,7 +176,7 @@ const reactions = (): Promise<void> => new Promise((resolve) => process.nextTick
 const shown = (line: string): string =>
   escapeControls(line.length > longestLine ? `${line.slice(0, longestLine)}…` : line);
 
-/** A request or an answer, without its empty fields, and with long texts cut. */
+/** Formats a request or response, omitting empty fields and truncating long strings. */
 export function show(value: unknown): string {
   if (typeof value === 'string') {
     return JSON.stringify(value.slice(0, 24)) + (value.length > 24 ? `…${value.length}` : '');

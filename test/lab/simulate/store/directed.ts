@@ -1,4 +1,4 @@
-/** Plans that lead to one situation. They do not depend on what any seed draws. */
+/** Directed plans: fixed plans that each lead to one situation, independent of the plans that seeds generate. */
 
 import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
 import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
@@ -7,7 +7,7 @@ import { simulatePlan } from '../../../../src/lab/simulate/store/run.ts';
 import type { DrawnThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
 import { ownLevel } from '../../../../src/store/server/config/version.ts';
 
-/** How a plan differs from three members without steps and faults. */
+/** Overrides for the base plan, which has three members, no steps and no faults. */
 export interface Direction extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresholds'>> {
   readonly steps?: readonly StepKind[];
   /** The time between two steps. */
@@ -66,13 +66,13 @@ export async function brokenBy(direction: Direction, variants = 100): Promise<st
   return 'nothing';
 }
 
-/** Members that find damage soon, and heal. */
+/** Members that detect corruption quickly, and repair themselves. */
 export const healing: Direction = {
   flags: ['--rejoin', '--snapshot-count=10'],
   thresholds: { scrubPauseMs: 300, scrubBytesPerSecond: 1e7 },
 };
 
-/** Three members that fill disks of the promised size. The scale is small, so that this is quick. */
+/** Three members that fill disks of the minimum supported size, scaled down to keep the test fast. */
 export const filling: Direction = {
   capacities: [2_050_000, 2_050_000, 2_050_000],
   thresholds: { leastFileBytes: 500, reserveBytes: 512_000, stepBytes: 4000, apartBytes: 100 },

@@ -1,4 +1,4 @@
-/** The rules for damaged files. Each must notice a defect that breaks it. */
+/** Each check for corrupted files must detect an injected bug. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -7,15 +7,15 @@ import { Scrub } from '../../../../src/startup/scrub.ts';
 import { brokenBy, type Direction, healing, repeat } from './directed.ts';
 
 const twoOfThree: Direction = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };
-const ofConsent = /^only an intact majority consents to a healing/;
+const ofConsent = /^a repair needs the approval of an intact majority/;
 
-test('a consent without a check of the files is found', async (t) => {
+test('the store simulator detects a repair that is approved without verifying files', async (t) => {
   t.mock.method(Scrub.prototype, 'checkNow', async () => {});
-  // A long pause keeps the periodic scrub from finding the damage first.
+  // A long pause keeps the periodic scrub from finding the corruption first.
   assert.match(await brokenBy({ ...twoOfThree, thresholds: { scrubPauseMs: 1e9 } }), ofConsent);
 });
 
-test('a healing without a consent is found', async (t) => {
+test('the store simulator detects a repair without approval', async (t) => {
   const petition: Guard['petition'] = function (this: Guard, onConsent) {
     if (this.cluster !== null) onConsent({ damage: 'some damage', cluster: this.cluster });
   };
@@ -23,12 +23,12 @@ test('a healing without a consent is found', async (t) => {
   assert.match(await brokenBy(twoOfThree), ofConsent);
 });
 
-test('a scrub that leaves files out is found', async (t) => {
+test('the store simulator detects a scrub that skips files', async (t) => {
   const { begin } = Scrub.prototype;
   t.mock.method(Scrub.prototype, 'begin', function (this: Scrub) {
     begin.call(this, []);
   });
-  // After two scrubs without a finding, the member counts as intact. So a later finding shows the defect too.
-  const ofScrub = /^(a scrub finds all damage|no intact member is called damaged)/;
+  // After two clean scrubs, the member counts as intact, so a later corruption report also reveals the bug.
+  const ofScrub = /^(a scrub detects all corruption|no intact member reports corruption)/;
   assert.match(await brokenBy(twoOfThree), ofScrub);
 });

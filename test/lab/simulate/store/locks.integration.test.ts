@@ -1,4 +1,4 @@
-/** The rules for headers, locks and elections. Each must notice a defect that breaks it. */
+/** Each check for response headers, locks and elections must detect an injected bug. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -20,7 +20,7 @@ for (const [write, kind, method] of [
   ['proclaim', 'lead', '(Proclaim|Campaign)'],
   ['resign', 'lead', 'Resign'],
 ] as const) {
-  test(`a revision from before the write is found: ${write}`, async (t) => {
+  test(`the store simulator detects a stale revision returned by Locks.${write}`, async (t) => {
     const real = Locks.prototype[write] as (...all: unknown[]) => Promise<number>;
     t.mock.method(Locks.prototype, write, async function (this: Locks, ...all: unknown[]) {
       return (await real.apply(this, all)) - 1;
@@ -29,17 +29,20 @@ for (const [write, kind, method] of [
   });
 }
 
-test('a leader with the revision of another state is found', async (t) => {
+test('the store simulator detects an election leader that is returned with a wrong revision', async (t) => {
   const { first } = Locks.prototype;
   t.mock.method(Locks.prototype, 'first', async function (this: Locks, name: string) {
     const { kv, revision } = await first.call(this, name);
     return { kv, revision: kv ? kv.modRevision - 1 : revision };
   });
-  assert.match(await brokenWith('lead', 'askLeader'), /^(locks|each header).*Election\/Leader /);
+  assert.match(
+    await brokenWith('lead', 'askLeader'),
+    /^(locks|each response header).*Election\/Leader /,
+  );
   assert.match(await brokenWith('lead', 'observe'), /^locks and elections.* Observe /);
 });
 
-test('a lock that two clients hold is found', async (t) => {
+test('the store simulator detects a lock that two clients hold', async (t) => {
   const { win } = Locks.prototype;
   const hasty: typeof win = async function (this: Locks, name, lease, value, signal) {
     const owner = (await this.first(name)).kv;
@@ -57,7 +60,7 @@ test('a lock that two clients hold is found', async (t) => {
   assert.match(await brokenWith('lock'), ofLocks('Lock'));
 });
 
-test('a lock that is granted without its key is found', async (t) => {
+test('the store simulator detects a lock that is granted after its key was deleted', async (t) => {
   const { win } = Locks.prototype;
   const careless: typeof win = async function (this: Locks, name, lease, value, signal) {
     try {
@@ -75,19 +78,25 @@ test('a lock that is granted without its key is found', async (t) => {
   assert.match(await brokenWith('grant', 'lock', 'lock', 'delete'), ofLocks('Lock'));
 });
 
-test('a waiter that is not woken is found', async (t) => {
+test('the store simulator detects a lock waiter that is never woken', async (t) => {
   const { add } = WatchHub.prototype;
   t.mock.method(WatchHub.prototype, 'add', function (this: WatchHub, watch: Watch) {
     if (!watch.from.includes('/lock/')) add.call(this, watch);
   });
-  assert.match(await brokenWith('lock'), /^the cluster comes to rest: no answer to .*Lock\/Lock/);
+  assert.match(
+    await brokenWith('lock'),
+    /^the cluster recovers after the faults: no response to .*Lock\/Lock/,
+  );
 });
 
-test("a lease's TTL with an earlier revision is found", async (t) => {
+test('the store simulator detects a lease TTL response with a stale revision', async (t) => {
   const { ask } = LeaseTimes.prototype;
   const behind: typeof ask = function (this: LeaseTimes, isRenewal, id, answer, fail) {
     ask.call(this, isRenewal, id, (time) => answer({ ...time, revision: time.revision - 1 }), fail);
   };
   t.mock.method(LeaseTimes.prototype, 'ask', behind);
-  assert.match(await brokenWith('inspect'), /^(leases are those|each header is true).* Lease\//);
+  assert.match(
+    await brokenWith('inspect'),
+    /^(leases match|each response header has the correct revision).* Lease\//,
+  );
 });

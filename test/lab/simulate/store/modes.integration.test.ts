@@ -1,4 +1,4 @@
-/** The simulator reaches every mode. Any few seeds reach most, and each rare one has a directed plan. */
+/** The simulator reaches every mode (coverage point). A few seeds reach most, and each rare one has a directed plan. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -149,7 +149,7 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
 ];
 
 for (const [modes, direction] of rareModes)
-  test(`a directed plan leads to: ${modes.join('; ')}`, async () => {
+  test(`a directed store simulation covers: ${modes.join('; ')}`, async () => {
     let missed = modes;
     for (let variant = 1; missed.length > 0 && variant <= 30; variant++) {
       const { violation, reached } = await simulatePlan(directedPlan(direction, variant));
@@ -159,7 +159,7 @@ for (const [modes, direction] of rareModes)
     assert.deepEqual(missed, []);
   });
 
-test('every answer is that of the model, and the first seeds reach all other modes', async () => {
+test('the first store simulation seeds match the model, and reach all common coverage points', async () => {
   let missed = allModes.filter((mode) => !rareModes.some(([modes]) => modes.includes(mode)));
   // A longer search would look like a hang.
   for (let seed = 1; seed <= 20 || (missed.length > 0 && seed <= 120); seed++) {

@@ -1,4 +1,4 @@
-/** The rules for high-latency, low-bandwidth and lossy links. Each must notice a defect that breaks it. */
+/** Each check for high-latency, low-bandwidth and lossy links must detect an injected bug. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -25,7 +25,7 @@ function planWith(link: Partial<Link>, largeValueBytes = 30_000): Direction {
   };
 }
 
-test('the store passes the trial at 600 ms of round trip, 1 Mbit/s and 2 % of lost packets', async () => {
+test('the store makes progress with a 600 ms round trip, 1 Mbit/s and 2 % packet loss', async () => {
   const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
   const { violation, story, reached } = await simulatePlan(directedPlan(plan));
   assert.equal(violation, null);
@@ -33,7 +33,7 @@ test('the store passes the trial at 600 ms of round trip, 1 Mbit/s and 2 % of lo
   assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));
 });
 
-test('renewals that wait behind large values are found', async (t) => {
+test('the store simulator detects lease renewals that queue behind large values', async (t) => {
   const { send } = Connection.prototype;
   t.mock.method(Connection.prototype, 'send', function (this: Connection, message: Uint8Array) {
     return send.call(this, message, 'main');
@@ -42,17 +42,17 @@ test('renewals that wait behind large values are found', async (t) => {
   assert.match(await brokenBy(plan), /^the cluster makes progress: a (renewal|read) at n\d takes/);
 });
 
-test('a lease that expires although it is renewed is found', async (t) => {
+test('the store simulator detects a lease that expires although it is renewed', async (t) => {
   t.mock.method(LeaseClock.prototype, 'hold', () => () => {});
   // The leader reports the granted TTL, but does not restart its timer.
   t.mock.method(LeaseClock.prototype, 'renew', function (this: LeaseClock, id: bigint) {
     return this.remaining(id) > 2 ? 600 : 2;
   });
   const plan = planWith({ bitsPerSecond: 1e6 }, 100_000);
-  assert.match(await brokenBy(plan), /^no lease ends early/);
+  assert.match(await brokenBy(plan), /^no lease expires early/);
 });
 
-test('an election without a reason is found', async (t) => {
+test('the store simulator detects an unnecessary election', async (t) => {
   t.mock.method(SteadyClients.prototype, 'keepWorking', function (this: SteadyClients) {
     void this.root.connection.offer.member.replica.transferLeadership();
   });
@@ -68,18 +68,18 @@ function sendAppendsTwice(t: TestContext): void {
   t.mock.method(RelayingTransport.prototype, 'send', twice);
 }
 
-test('an entry that is sent twice is found', async (t) => {
+test('the store simulator detects a large entry that is sent twice', async (t) => {
   sendAppendsTwice(t);
   assert.match(await brokenBy(planWith({})), /^nothing large is sent twice: .* entry \d+/);
 });
 
-test('catching up that sends too much is found', async (t) => {
+test('the store simulator detects a follower catch-up that sends too many bytes', async (t) => {
   sendAppendsTwice(t);
   t.mock.method(Copies.prototype, 'follow', () => {});
   assert.match(await brokenBy(planWith({}, 100_000)), /^catching up sends little more than/);
 });
 
-test('seeds draw three and five members, timer flags, a remote member, and the worst links', () => {
+test('store simulation seeds cover 3 and 5 members, timer flags, a remote member and the worst links', () => {
   const plans = Array.from({ length: 200 }, (_, at) => drawPlan(at + 1));
   const slow = plans.filter(({ network }) => network.links.size > 0);
   const links = slow.flatMap(({ network }) => [...network.links.values()]);
@@ -94,7 +94,7 @@ test('seeds draw three and five members, timer flags, a remote member, and the w
   );
 });
 
-test('a failure is reduced to the links that it needs', async (t) => {
+test('a failing store simulation shrinks to the slow links that the failure needs', async (t) => {
   const { open } = Wire.prototype;
   const until = t.mock.method(World.prototype, 'until');
   const defective: typeof open = function (this: Wire, ...rest) {

@@ -1,10 +1,10 @@
-/** More seeds than modes.integration.test.ts has. The command spreads them over all processors. */
+/** More seeds than modes.integration.test.ts has. The command spreads them over all CPUs. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { repositoryFile, run } from '../../../support/process.ts';
 
-test('every answer is that of the model, up to seed 300', async () => {
+test('every response matches the model in store simulation seeds 21 to 300', async () => {
   const args = ['simulate', '--store', '--seeds', '21..300'];
   const { status, stdout, stderr } = await run(repositoryFile('bin/raftwright'), args);
   assert.equal(status, 0, stdout + stderr);

@@ -17,7 +17,7 @@ import { type Direction, directedPlan, healing, repeat } from './directed.ts';
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
 
-test('the store answers as the model does, through the faults of a seed', async () => {
+test('every response matches the model in store simulation seed 1', async () => {
   assert.equal((await simulateStore(1)).violation, null);
 });
 
@@ -31,35 +31,40 @@ async function needs(exemption: Exemption, direction: Direction): Promise<void> 
   assert.fail(`no variant has shown that ${exemptions[exemption]}`);
 }
 
-integrationTest('a member with other keys heals when the last member has started', () =>
-  needs('absentMember', {
-    ...healing,
-    victims: 'any',
-    comparesHashes: true,
-    flags: ['--rejoin', '--corrupt-check-time=500ms'],
-    // The kill loses the answer, so the added member is not started.
-    steps: ['addMember', 'kill'],
-    gapMs: 10,
-  }),
+integrationTest(
+  'a member with diverged keys repairs itself once an absent member has started',
+  () =>
+    needs('absentMember', {
+      ...healing,
+      victims: 'any',
+      comparesHashes: true,
+      flags: ['--rejoin', '--corrupt-check-time=500ms'],
+      // The kill loses the answer, so the added member is not started.
+      steps: ['addMember', 'kill'],
+      gapMs: 10,
+    }),
 );
 
-integrationTest('a new member that is damaged at once joins with an empty directory', (t) => {
-  const { startSpare } = Cluster.prototype;
-  // The new member is cut off as soon as it has files, so the cluster does not learn of its directory.
-  t.mock.method(Cluster.prototype, 'startSpare', function (this: Cluster) {
-    startSpare.call(this);
-    const { volume } = this.spare;
-    const stop = volume.clock.every(1, () => {
-      if (volume.log.files.size === 0) return;
-      stop();
-      volume.clock.after(2000, this.cutOff(this.spare));
+integrationTest(
+  'a member that is corrupted before it has joined can join with an empty directory',
+  (t) => {
+    const { startSpare } = Cluster.prototype;
+    // The new member is cut off as soon as it has files, so the cluster does not learn of its directory.
+    t.mock.method(Cluster.prototype, 'startSpare', function (this: Cluster) {
+      startSpare.call(this);
+      const { volume } = this.spare;
+      const stop = volume.clock.every(1, () => {
+        if (volume.log.files.size === 0) return;
+        stop();
+        volume.clock.after(2000, this.cutOff(this.spare));
+      });
     });
-  });
-  const steps = ['addMember' as const, ...repeat(3, 'corrupt')];
-  return needs('unknownDirectory', { ...healing, victims: 'any', steps, gapMs: 200 });
-});
+    const steps = ['addMember' as const, ...repeat(3, 'corrupt')];
+    return needs('unknownDirectory', { ...healing, victims: 'any', steps, gapMs: 200 });
+  },
+);
 
-integrationTest('a seed repeats exactly, also in another process', async () => {
+integrationTest('a store simulation seed gives the same trace in another process', async () => {
   for (const seed of [2, 3]) {
     const { story } = await simulateStore(seed);
     const { status, stdout } = await simulate('--seed', String(seed));
@@ -68,7 +73,7 @@ integrationTest('a seed repeats exactly, also in another process', async () => {
   }
 });
 
-test('members get different thresholds, except those that they must share', () => {
+test('simulated members get different thresholds, except for the cluster-wide ones', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const [one, other] = drawThresholds(new Dice(seed), 2);
     assert.notDeepEqual(one, other);
@@ -79,10 +84,10 @@ test('members get different thresholds, except those that they must share', () =
   }
 });
 
-test('a defect is found, and its run is reduced to a few steps that repeat it', async (t) => {
+test('the store simulator detects a size accounting bug, and shrinks the run to a few steps', async (t) => {
   t.mock.method(Sizes.prototype, 'add', () => {});
   let failed = await simulateStore(1);
-  const rule = 'the size is that of the model';
+  const rule = 'the database size matches the model';
   while (failed.violation?.rule !== rule && failed.seed < 20)
     failed = await simulateStore(failed.seed + 1);
   assert.equal(failed.violation?.rule, rule);
@@ -92,15 +97,18 @@ test('a defect is found, and its run is reduced to a few steps that repeat it', 
   assert.deepEqual(await simulateStore(failed.seed, selection), result);
 });
 
-integrationTest('the command runs seeds in threads, and counts modes and exemptions', async () => {
-  const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
-  const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);
-  assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
-  assert.deepEqual(Object.keys(used), Object.keys(exemptions));
-  assert.match(stderr, /^0 of 3 seeds, 0 failed\n/);
-});
+integrationTest(
+  'simulate --store runs seeds in threads, and reports coverage and exemption counts',
+  async () => {
+    const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
+    const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);
+    assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
+    assert.deepEqual(Object.keys(used), Object.keys(exemptions));
+    assert.match(stderr, /^0 of 3 seeds, 0 failed\n/);
+  },
+);
 
-integrationTest('wrong flags are named', async () => {
+integrationTest('simulate --store rejects invalid flags, and names them in the error', async () => {
   for (const [flags, message] of [
     [['--seeds', '3', '--steps', '1'], /for one --seed/],
     [['--seed', '1', '--steps', 'x'], /--steps/],

@@ -11,14 +11,17 @@ const stranding: Direction = {
   thresholds: { unreadBytes: 1000 },
 };
 
-test('a stalled watch holds up no other one after a snapshot', async () => {
+test('a stalled watch does not block other watches after a snapshot is installed', async () => {
   assert.equal(await brokenBy(stranding, 3), 'nothing');
 });
 
-test('history that is kept for watches and survives a snapshot is found', async (t) => {
+test('the store simulator detects retained watch history that survives a snapshot install', async (t) => {
   const { dropBefore } = KeptHistory.prototype;
   t.mock.method(KeptHistory.prototype, 'dropBefore', function (this: KeptHistory, first: number) {
     if (Number.isFinite(first)) dropBefore.call(this, first);
   });
-  assert.match(await brokenBy(stranding, 10), /^the cluster makes progress: a watch beside/);
+  assert.match(
+    await brokenBy(stranding, 10),
+    /^the cluster makes progress: a watch that shares its member/,
+  );
 });

@@ -1,6 +1,4 @@
-/**
- * Computes sums of a counter's adds up to any moment, without iterating over all adds each time.
- */
+/** Prefix sums over a counter's adds, so that the sum up to any event needs no full scan. */
 
 import { firstAbove } from '../../ground/collections.ts';
 import { endRank } from './calls.ts';
@@ -23,7 +21,7 @@ export class AddSums {
   /** Acknowledged adds, in the order of their ends. */
   readonly #ended: readonly CounterAdd[];
   readonly #untilEnded: readonly Sums[];
-  /** Adds with an unknown end, in the order of invocations. */
+  /** Adds with an unknown outcome, in the order of invocations. */
   readonly #uncertain: readonly CounterAdd[];
 
   /** @param adds in the order of invocations, without failed ones */
@@ -54,7 +52,7 @@ export class AddSums {
 
   /**
    * The adds that were invoked before one rank and not acknowledged before another; null when
-   * there are more than `most`.
+   * there are more than `max`.
    */
   open(invokedBefore: number, notEndedBefore: number, most: number): readonly CounterAdd[] | null {
     const all = this.invokedBefore(invokedBefore).count - this.endedBefore(notEndedBefore).count;
@@ -93,7 +91,7 @@ function running(adds: readonly CounterAdd[]): Sums[] {
   return sums;
 }
 
-/** The number of adds for which `isSo` holds; they must all come first. */
+/** Binary search: counts the adds that satisfy `predicate`, which must form a prefix of the array. */
 function placeOf(adds: readonly CounterAdd[], isSo: (add: CounterAdd) => boolean): number {
   return firstAbove(adds.length, (at) => {
     const add = adds[at];

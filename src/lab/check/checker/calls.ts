@@ -1,14 +1,12 @@
-/**
- * Calls: the operations of clients from invocation to end, for the checkers of weaker guarantees.
- */
+/** Generic client operations, from invocation to completion, for the set, counter and unique-ID checkers. */
 
 import type { Moment, Outcome } from './history.ts';
 
-/** One call of a client, of any kind. */
+/** A client operation of any type. */
 export interface Call {
   readonly process: number;
   readonly outcome: Outcome;
-  /** Invoked after the end of all faults and a quiet time. */
+  /** Whether this is a final operation: invoked after all faults have ended and a recovery period has passed. */
   readonly isFinal: boolean;
   readonly invoked: Moment;
   /** When its client got a reply or gave up; undefined while `open`. */
@@ -20,12 +18,12 @@ export interface AnsweredCall extends Call {
   readonly completed: Moment;
 }
 
-/** Whether the first call ended before the second began. An unknown end never counts. */
+/** Whether `first` completed before `second` was invoked. False if the outcome of `first` is unknown. */
 export function isBefore(first: Call, second: Call): boolean {
   return first.outcome === 'ok' && endRank(first) < second.invoked.rank;
 }
 
-/** The rank of the end. A call with an unknown end may take effect at any later time. */
+/** The rank of the completion. Infinity unless it is ok, because an indeterminate call may take effect at any time. */
 export function endRank({ outcome, completed }: Call): number {
   return outcome === 'ok' && completed !== undefined ? completed.rank : Number.POSITIVE_INFINITY;
 }

@@ -23,15 +23,15 @@ export type Verdict = 'valid' | 'invalid' | 'unknown';
 /** The strictness of the check, and its limit. */
 export interface CheckOptions extends RegisterRules {
   /**
-   * Roughly the most configurations to try for one key. Each takes a few microseconds, and a few
-   * hundred bytes while it is stored.
+   * The approximate maximum number of configurations (search states) to try per key. Each takes a few microseconds, and
+   * a few hundred bytes while it is stored.
    */
   readonly maxConfigurations?: number;
 }
 
 /**
- * A few seconds. This is enough for almost all histories. An exception is a proof that dozens of
- * unanswered operations are still too few to explain a history.
+ * Limits the search to a few seconds, which suffices for almost all histories. The exception is proving that dozens of
+ * indeterminate operations are still too few to explain a history.
  */
 const defaultMaxConfigurations = 4_000_000;
 
@@ -46,9 +46,9 @@ const optionKinds: OptionKinds<CheckOptions> = {
 export interface CheckResult {
   /** The worst verdict of all keys. */
   readonly verdict: Verdict;
-  /** As in the options. */
+  /** Whether the `strict` option was set. */
   readonly strict: boolean;
-  /** In the order of the history. */
+  /** The per-key results, in the history's key order. */
   readonly keys: readonly KeyResult[];
   /** The number of operations with each outcome. */
   readonly operations: Readonly<Record<Outcome, number>>;
@@ -80,8 +80,8 @@ export interface Counterexample {
   /** The operation that cannot be explained. */
   readonly operation: Operation;
   /**
-   * A valid order of all operations that completed before it, and of the others that must have
-   * happened.
+   * A valid linearization of all operations that completed before `operation`, and of any others that must have taken
+   * effect.
    */
   readonly ordering: readonly Placement[];
   /** All values that the register can have had when the operation completed, in any order. */
@@ -95,9 +95,9 @@ export interface Counterexample {
   readonly refused: readonly Operation[];
 }
 
-/** An operation in an order. */
+/** An operation in a linearization. */
 export interface Placement {
-  /** The operation at this place. */
+  /** The linearized operation. */
   readonly operation: Operation;
   /** The value of the register after it. */
   readonly leaves: Contents;
@@ -106,12 +106,12 @@ export interface Placement {
 /**
  * Decides whether a history is linearizable, key by key. Deterministic.
  *
- * @throws TypeError when it is no history, or an option is wrong
+ * @throws TypeError if `history` is not a History, or an option is invalid
  */
 export function checkHistory(history: History, options: CheckOptions = {}): CheckResult {
   if (typeof history?.keys?.map !== 'function') {
     throw new TypeError(
-      `checkHistory needs { keys }, as readHistory gives it, and not ${shown(history)}`,
+      `checkHistory needs { keys }, as returned by readHistory, but got ${shown(history)}`,
     );
   }
   checkOptionalsOf('checkHistory', options, optionKinds);
@@ -194,7 +194,7 @@ function withUnseen(possible: ReadonlySet<State>, unseen: readonly Step[]): read
   return [...states].sort((a, b) => a - b);
 }
 
-/** The rank at which an operation ends. It does not end when its client only gives up. */
+/** The rank of an operation's completion, or Infinity if its outcome is unknown. */
 function endOf({ outcome, completed }: Operation): number {
   const ended = outcome === 'ok' || outcome === 'fail' ? completed?.rank : undefined;
   return ended ?? Number.POSITIVE_INFINITY;

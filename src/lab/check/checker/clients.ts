@@ -27,7 +27,7 @@ export class Clients {
     if (plainWord(f) === 'kill') this.#hasKills = true;
   }
 
-  /** The number of events that are not of clients, by process name. */
+  /** The number of non-client events, by process name. */
   get others(): ReadonlyMap<string, number> {
     return this.#others;
   }

@@ -1,9 +1,9 @@
-/** The state of a partial order of a history, and a comparison of two such states. */
+/** Configurations: the search states of a partial linearization, and their dominance relation. */
 
 import { initialState, type State } from './register.ts';
 import type { Flight } from './segments.ts';
 
-/** The writes and cas steps of an order, the last one first. */
+/** A linked list of the linearized writes and cas steps, newest first. */
 export interface Trail {
   readonly before: Trail | undefined;
   readonly flight: Flight;
@@ -48,7 +48,7 @@ export interface Configuration {
   readonly trail: Trail | undefined;
 }
 
-/** Nothing has happened. */
+/** The configuration before any step. */
 export const initialConfiguration: Configuration = {
   state: initialState,
   done: 0n,
@@ -69,10 +69,7 @@ export function covers(a: Configuration, b: Configuration): boolean {
   return (a.done & b.done) === b.done && (a.spent & b.spent) === a.spent && a.shadow >= b.shadow;
 }
 
-/**
- * A copy with other completed steps. Written out because it runs very often, and a spread is
- * slow.
- */
+/** Copies a configuration with a different `done` set. Avoids object spread, which is too slow on this hot path. */
 export function withDone(it: Configuration, done: bigint): Configuration {
   const { state, spent, shadow, cost, idle, trail } = it;
   return { state, done, spent, shadow, cost, idle, trail };

@@ -11,17 +11,17 @@
  *
  * A history that passes may still not be linearizable: several reads can be possible
  * individually, but not together. But if the bounds show that a read is missing an acknowledged
- * add, or goes back, it is found. For a counter that only grows this is always the case when
- * every add has a known end.
+ * add, or regresses, it is found. For a counter that only grows this is always the case when
+ * every add has a known outcome.
  */
 
 import { AddSums } from './add-sums.ts';
 import type { CounterHistory, CounterRead } from './counter.ts';
 import { isReachable, type Range, reachableSums } from './reachable-sums.ts';
 
-/** Reads that no linearizable counter can return. */
+/** A linearizability violation of a counter. */
 export type CounterDisorder =
-  /** The sum of acknowledged adds, and the possible values. */
+  /** The read is outside the `possible` range. `acknowledged` is the sum of the adds acknowledged before it. */
   | {
       readonly kind: 'stale';
       readonly read: CounterRead;
@@ -43,7 +43,7 @@ const maxCompared = 16;
 /** With more uncertain adds than this, only bounds are checked. */
 const maxExact = 48;
 
-/** Null when there is none. */
+/** Returns the first linearizability violation found in a counter's history, or null. */
 export function findCounterDisorder(history: CounterHistory): CounterDisorder | null {
   const adds = new AddSums(history.adds.filter(({ outcome }) => outcome !== 'fail'));
   for (const read of history.reads) {

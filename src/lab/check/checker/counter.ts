@@ -1,9 +1,7 @@
 /**
- * Checks a counter by its reads. The guarantee is eventual: after all faults have ended and a
- * quiet time has passed, a read is the sum of all acknowledged adds, and of any of the adds with
- * an unknown end. Earlier reads may lack any adds, in any order. But no read may be outside of
- * the range of sums of the adds invoked until then. For linearizable counters see
- * counter-order.ts.
+ * Checks an eventually consistent counter. After all faults have ended and a recovery period has passed, a read must
+ * equal the sum of all acknowledged adds plus any subset of the indeterminate adds. Earlier reads may miss any adds,
+ * but must be within the range of sums of the adds invoked so far. For linearizable counters, see counter-order.ts.
  */
 
 import type { AnsweredCall, Call } from './calls.ts';
@@ -11,13 +9,13 @@ import { isReachable, type Range, reachableSums } from './reachable-sums.ts';
 
 /** A request to add a number. */
 export interface CounterAdd extends Call {
-  /** A whole number. */
+  /** The integer to add. */
   readonly delta: number;
 }
 
 /** A read with its result. */
 export interface CounterRead extends AnsweredCall {
-  /** A whole number. */
+  /** The integer that was read. */
   readonly value: number;
 }
 
@@ -42,11 +40,11 @@ export interface ImpossibleValue {
   readonly possible: Range;
 }
 
-/** The errors of a counter, and the limits of the check. */
+/** The anomalies found in a counter's history, and the precision of the check. */
 export interface CounterFindings {
   /** The sum of all adds that were acknowledged. */
   readonly acknowledged: number;
-  /** The number of adds with an unknown end. */
+  /** The number of adds with an unknown outcome. */
   readonly uncertain: number;
   /** The possible results of final reads, in order; only bounds when they are not exact. */
   readonly acceptable: readonly Range[];
@@ -54,7 +52,7 @@ export interface CounterFindings {
   readonly finalReads: readonly CounterRead[];
   readonly wrong: readonly WrongSum[];
   readonly impossible: readonly ImpossibleValue[];
-  /** Final reads return different values, each of them possible. */
+  /** Whether the final reads disagree, although each value is possible on its own. */
   readonly isDisputed: boolean;
 }
 

@@ -40,7 +40,7 @@ export function canonicalDecimal(numeral: string): string {
   return `${minus}${padded.slice(0, point)}.${padded.slice(point)}`;
 }
 
-/** In one pass, because a pattern such as /0+$/ starts again at each zero, which is quadratic. */
+/** Strips trailing zeros with a loop, because the pattern /0+$/ restarts at each zero, which is quadratic. */
 function withoutFinalZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end--;

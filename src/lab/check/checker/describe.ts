@@ -3,10 +3,7 @@
 import type { CheckResult, Counterexample, KeyResult, Placement } from './check.ts';
 import type { Contents, Moment, Operation, Value } from './history.ts';
 
-/**
- * The most keys, operations of a list, and values of a set that are shown. The others are only
- * counted.
- */
+/** The maximum numbers of keys, operations and values to print. The rest are only counted. */
 const maxKeys = 3;
 const maxOperations = 12;
 const maxValues = 12;
@@ -14,10 +11,7 @@ const maxValues = 12;
 /** Longer values are shortened. */
 const maxValueCharacters = 40;
 
-/**
- * A verdict and the reason for it, in lines of bounded length and number, without a newline at the
- * end.
- */
+/** Formats a verdict and its explanation. Line length and count are bounded, and there is no trailing newline. */
 export function describeResult(result: CheckResult): string {
   const paragraphs = [[summaryOf(result)]];
   for (const verdict of ['invalid', 'unknown'] as const) {
@@ -34,7 +28,7 @@ function summaryOf({ verdict, strict, keys, operations }: CheckResult): string {
   const count = operations.ok + operations.fail + operations.info + operations.open;
   const affected = keys.filter((it) => it.verdict === verdict).length;
   const every = plural(keys.length, 'key');
-  const all = `${plural(count, 'operation')}${strict ? ', and what failed ones saw' : ''}`;
+  const all = `${plural(count, 'operation')}${strict ? ', including the errors of failed ones' : ''}`;
   switch (verdict) {
     case 'valid':
       return `Linearizable: ${every}, ${all}.`;
@@ -72,7 +66,7 @@ function describeCounterexample(counterexample: Counterexample): readonly Paragr
   const { operation, ordering, possible, concurrent, refused } = counterexample;
   const paragraphs = [table([rowOf(operation)]), [whyNot(operation, possible)]];
   if (refused.length > 0) {
-    paragraphs.push(['Refused, but would have brought that about:'], latest(refused));
+    paragraphs.push(['Failed operations that would have written that value:'], latest(refused));
   }
   if (ordering.length > 0) {
     const shown = ordering.slice(-maxOperations);
@@ -80,7 +74,7 @@ function describeCounterexample(counterexample: Counterexample): readonly Paragr
       shown.length < ordering.length ? ` (the last ${shown.length} of ${ordering.length})` : '';
     paragraphs.push(
       [
-        'What completed before it can be put in order. One such order, and what the register holds',
+        'The operations that completed before it are linearizable. One valid order, with the value',
         `after each operation${part}:`,
       ],
       table(shown.map(rowOfPlacement)),
@@ -168,7 +162,7 @@ export function showContents(contents: Contents): string {
   return contents.kind === 'absent' ? 'nothing' : showValue(contents.value);
 }
 
-/** Cut, when it is long. */
+/** Formats a value, and truncates it if it is long. */
 export function showValue(value: Value): string {
   const text = value ?? 'null';
   if (text.length <= maxValueCharacters) return text;
@@ -179,7 +173,7 @@ function plural(count: number, thing: string): string {
   return `${count} ${thing}${count === 1 ? '' : 's'}`;
 }
 
-/** Rows in columns, indented. */
+/** Formats rows as an indented table. */
 function table(rows: readonly Row[]): Paragraph {
   const widths: number[] = [];
   for (const row of rows) {

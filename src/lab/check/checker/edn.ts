@@ -87,8 +87,8 @@ export function canonicalEdn(form: Edn): string {
 /** Deeper nesting is refused, because it could exhaust the stack. */
 const maxDepth = 200;
 
-// Matches long stretches, because a choice for each character would exhaust the stack after some
-// millions.
+// These patterns match runs of characters. A per-character alternation would overflow the regex stack after a few
+// million characters.
 const blankPattern = /[\s,]*(?:;[^\n]*[\s,]*)*/y;
 const stringPattern = /"([^"\\]*(?:\\[\s\S][^"\\]*)*)"/y;
 /** A backslash, any one character, and the rest of the word. */
@@ -144,9 +144,9 @@ class EdnReader {
         if (open !== null) throw new EdnError(open.at, `"${open.close}" is missing`);
         return;
       }
-      if (isOver) throw new EdnError(this.at, 'something follows the list, which must stand alone');
+      if (isOver) throw new EdnError(this.at, 'unexpected content after the top-level list');
       if (open === null && (next === '[' || next === '(')) {
-        if (!isFirst) throw new EdnError(this.at, 'a list follows, which must stand alone');
+        if (!isFirst) throw new EdnError(this.at, 'unexpected top-level list after other forms');
         this.at += 1;
         open = { at: this.at, close: next === '[' ? ']' : ')' };
       } else if (next === open?.close) {
@@ -292,7 +292,7 @@ class EdnReader {
   private string(): string {
     const { at } = this;
     const quoted = this.match(stringPattern);
-    if (quoted === '') throw new EdnError(at, 'a string without end');
+    if (quoted === '') throw new EdnError(at, 'unterminated string');
     return quoted
       .slice(1, -1)
       .replace(/\\(u[0-9a-fA-F]{4}|[0-3]?[0-7]{1,2}|[\s\S])/g, (_, code: string) => {

@@ -15,7 +15,7 @@ export type EventFields = ReadonlyMap<string, Edn>;
 export function fieldsOf({ form, line }: EdnEvent): EventFields {
   const map = form.kind === 'tagged' ? form.form : form;
   if (map.kind !== 'map') {
-    throw new MalformedHistory(line, `an event is a map, not ${showEdn(form)}`);
+    throw new MalformedHistory(line, `an event must be a map, not ${showEdn(form)}`);
   }
   const fields = new Map<string, Edn>();
   for (const [key, value] of map.entries) {
@@ -24,27 +24,29 @@ export function fieldsOf({ form, line }: EdnEvent): EventFields {
     if (local === name || !fields.has(local)) fields.set(local, value);
   }
   if (fields.has('valid?') && !fields.has('type')) {
-    throw new MalformedHistory(line, 'these are results; the history is in the history.edn beside');
+    throw new MalformedHistory(
+      line,
+      'this is a results file; use history.edn in the same directory',
+    );
   }
   return fields;
 }
 
 /**
- * Normalizes names of other recorders: `Type`, a field of a Go struct, or `":type"`, a keyword in
- * JSON.
+ * Normalizes field names written by other tools, such as `Type` (a Go struct field) or `":type"` (a keyword in JSON).
  */
 export function plainWord(word: string): string {
   return word.replace(/^:/, '').toLowerCase();
 }
 
-/** A word may be a keyword, a string, or a symbol. */
+/** Returns the text of a keyword, string or symbol. */
 export function wordIn(form: Edn | undefined): string | undefined {
   if (form?.kind === 'keyword') return form.name;
   if (form?.kind === 'string') return form.value;
   return form?.kind === 'atom' ? form.text : undefined;
 }
 
-/** @throws MalformedHistory when it is none of these words */
+/** @throws MalformedHistory when the field is missing or not one of `words` */
 export function fieldWord<Word extends string>(
   fields: EventFields,
   name: string,
@@ -61,7 +63,7 @@ export function fieldWord<Word extends string>(
 }
 
 /**
- * A number or a name; null when it is missing.
+ * Returns the `:process` field, a number or a name, or null if it is missing.
  *
  * @throws MalformedHistory when it is something else
  */
@@ -79,7 +81,7 @@ export function fieldNumber(fields: EventFields, name: string): number | undefin
   return form?.kind === 'integer' ? Number(form.text) : undefined;
 }
 
-/** A form for a message, with limited length. */
+/** Formats a form for an error message, truncated if it is long. */
 export function showEdn(form: Edn): string {
   const text = canonicalEdn(form);
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`;

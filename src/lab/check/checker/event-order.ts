@@ -24,18 +24,18 @@ interface Moment {
 const never: Moment = { line: 0, time: Number.NEGATIVE_INFINITY };
 
 /**
- * Clients may take the time some moments before they write an event, so the times of all events
- * need not increase. But those of one client must. And an operation must not end, by its times,
- * before the beginning of one that had ended before it by the order of lines.
+ * Clients may take a timestamp shortly before they write the event, so timestamps need not increase globally. They must
+ * increase per client. Also, if A completes before B is invoked in line order, B's completion timestamp must not
+ * precede A's invocation timestamp.
  */
 export class EventOrder {
   #lastIndex = Number.NEGATIVE_INFINITY;
-  /** The latest beginning among the operations that have ended. */
+  /** The latest invocation among the completed operations. */
   #latest = never;
   /** For each process, its last event, and `#latest` at the beginning of its last operation. */
   readonly #clients = new Map<number, { readonly last: Moment; readonly before: Moment }>();
 
-  /** @throws MalformedHistory when the event belongs before earlier ones */
+  /** @throws MalformedHistory when the event is out of order */
   add({ line, type, process, index, time }: OrderedEvent): void {
     if (index !== undefined) {
       if (index < this.#lastIndex) throw misplaced(line, `index ${index}`, `${this.#lastIndex}`);
@@ -59,6 +59,6 @@ export class EventOrder {
 function misplaced(line: number, what: string, before: string): MalformedHistory {
   return new MalformedHistory(
     line,
-    `${what} stands after ${before}; a history is one run, with its events in the order of time`,
+    `${what} appears after ${before}; a history must contain a single run, in chronological order`,
   );
 }

@@ -13,11 +13,11 @@ export type EventSource =
   | { readonly notation: 'edn'; readonly events: Iterable<EdnEvent> }
   | { readonly notation: 'json'; readonly events: Iterable<JsonEvent> };
 
-/** How other files in the directory of a run begin. */
+/** Recognizes files that are commonly mistaken for a history, by their first characters. */
 const others: readonly (readonly [beginning: RegExp, what: string])[] = [
   [/^\s*\{\s*"format"\s*:\s*"raftwright-trace"/, 'this is a trace; see raftwright trace --help'],
-  [/^\s*\{\s*"verdict"/, 'these are results; the history is in the history.jsonl beside'],
-  [/^\s*<(!doctype|html)/i, 'this is a page'],
+  [/^\s*\{\s*"verdict"/, 'this is a results file; use history.jsonl in the same directory'],
+  [/^\s*<(!doctype|html)/i, 'this is an HTML page, not a history'],
   [/^[\s[]*\{\s*'/, 'this is how Python prints a dict; write the events with json.dumps'],
 ];
 

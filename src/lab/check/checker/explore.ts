@@ -47,17 +47,17 @@ const ever = Number.POSITIVE_INFINITY;
 
 /** The limits of the search within a segment. */
 export interface Effort {
-  /** How many pending steps an order may use in one segment. */
+  /** The maximum number of pending steps that an order may use in one segment. */
   readonly pendingMax: number;
   /**
-   * Whether pending steps may be used again and again. Then more orders pass than are right, but
-   * all right ones do, and as no set of used ones has to be kept, there is far less to try: enough
-   * to show that there is no right order.
+   * Whether a pending step may be used repeatedly. This over-approximates: it accepts all valid orders and some invalid
+   * ones. Used steps need not be tracked, so the search is much smaller, and a failure still proves that no valid order
+   * exists.
    */
   readonly reusePending: boolean;
 }
 
-/** Counts the configurations that were made, and says when it is enough. */
+/** Counts the configurations created, against a limit. */
 export class Meter {
   readonly limit: number;
   count = 0;
@@ -71,13 +71,13 @@ export class Meter {
   }
 }
 
-/** How to go on from a configuration by cas steps. */
+/** Constraints on the cas steps that may extend a configuration. */
 interface Route {
-  /** Only steps invoked before this rank: in the shadow that of the shadow, in the open any. */
+  /** Steps must be invoked before this rank: the shadow's rank when inserting, and Infinity when appending. */
   readonly before: number;
-  /** Only as many pending steps as keep the cost within this. */
+  /** Pending steps may be used only while the cost stays within this limit. */
   readonly costMax: number;
-  /** Only to these states, except by the completing step itself; undefined for any. */
+  /** The allowed result states, except for the completing step. Undefined allows any state. */
   readonly towards: ReadonlySet<State> | undefined;
 }
 
@@ -101,8 +101,7 @@ export class Exploration {
   }
 
   /**
-   * Adds what can be found from a configuration, that with the fewest steps first; not all of it if
-   * the meter is exhausted on the way.
+   * Adds the successors of a configuration to `found`, shortest paths first. Stops early if the budget is exhausted.
    */
   from(configuration: Configuration, meter: Meter): void {
     this.meter = meter;
@@ -131,7 +130,7 @@ export class Exploration {
     }
   }
 
-  /** Looks for the completing observation or cas in the open. */
+  /** Tries to append the completing observation or cas to the end of the order ("in the open"). */
   private reach(start: Configuration): void {
     const { bit } = this.completes;
     const writes = this.writesTowardsGoal();
@@ -150,7 +149,7 @@ export class Exploration {
     }
   }
 
-  /** Looks for the completing step in the shadow, in an epoch that begins with a write. */
+  /** Tries to insert the completing step before the latest write ("in the shadow"), in an epoch that `write` starts. */
   private slipIn(start: Configuration, write: Flight): void {
     const route = {
       before: start.shadow,
@@ -159,7 +158,7 @@ export class Exploration {
     };
     const first = this.move(start, write, route.before);
     for (const it of this.chain(first, route)) {
-      // The epoch of the completing write alone is not in vain, though nothing else comes of it.
+      // An epoch that contains only the completing write is useful, even though no step observes it.
       const inVain = it.idle && !(it === first && write === this.completes);
       if ((it.done & this.completes.bit) !== 0n && !inVain) {
         this.found.add({ ...it, state: start.state });
@@ -167,9 +166,7 @@ export class Exploration {
     }
   }
 
-  /**
-   * All that can be reached by cas steps, the start included, those reached by fewer steps first.
-   */
+  /** Returns all configurations reachable by cas steps, including `start`, in breadth-first order. */
   private chain(start: Configuration, route: Route): readonly Configuration[] {
     const { bit, step } = this.completes;
     const open = route.before === ever;
@@ -177,7 +174,7 @@ export class Exploration {
     const seen = new Frontier();
     seen.add(start);
     for (const it of reached) {
-      // Just in time: in the open there is nothing to do after the completing step.
+      // When appending, stop at the completing step. Later steps are ordered just in time.
       if (open && step.kind !== 'write' && (it.done & bit) !== 0n) continue;
       for (const group of this.inFlight.cas) {
         if (!this.admits(group, it.state)) continue;
@@ -192,7 +189,7 @@ export class Exploration {
     return reached;
   }
 
-  /** Begins an epoch in the open. Every write in flight fits into its shadow. */
+  /** Appends a write, which starts a new epoch. All other in-flight writes can be inserted just before it. */
   private begin(before: Configuration, write: Flight): Configuration {
     const { state, done, spent, cost, idle, trail } = this.move(before, write, ever);
     const slipped = done | this.inFlight.dueWrites;
@@ -221,9 +218,8 @@ export class Exploration {
   }
 
   /**
-   * When pending steps may be used again and again, the states of a loop are as good as one, and
-   * going round it settles what any of them settles. If writes are in flight, that they are done is
-   * granted as well.
+   * Collapses a cycle of states when pending steps are reusable. The states of the cycle are then equivalent, so every
+   * step that one of them satisfies is marked done. So are all in-flight writes.
    */
   private loosened(it: Configuration): Configuration {
     if (!this.effort.reusePending) return it;
@@ -272,7 +268,7 @@ export class Exploration {
 
 type Room = Pick<Route, 'before' | 'costMax'>;
 
-/** The step of a group to use first. */
+/** Returns the first unused step of a group that meets the limits. */
 function firstLeft(group: Group, it: Configuration, room: Room, from = 0): Flight | undefined {
   return group.flights.find(
     ({ step, bit }) =>
@@ -283,15 +279,15 @@ function firstLeft(group: Group, it: Configuration, room: Room, from = 0): Fligh
   );
 }
 
-/** The cas steps of a group of which one is the best to use. */
+/** Returns the cas steps of a group that are worth trying. The best choice is always among them. */
 function choices(group: Group, it: Configuration, room: Room): readonly Flight[] {
   const first = firstLeft(group, it, room);
   if (first === undefined) return [];
-  // In the shadow all that fit are alike but for their completion. In the open it is as well to
-  // keep what fits there.
+  // When inserting, eligible steps differ only in their completion time. When appending, it may be better to save a
+  // step that could still be inserted before the latest write.
   if (room.before !== ever || first.step.invoked >= it.shadow) return [first];
   const misfit = firstLeft(group, it, room, it.shadow);
   if (misfit === undefined) return [first];
-  // Neither of two pending ones completes, so the one that does not fit is the worse to keep.
+  // Pending steps never complete, so use the one that cannot be inserted, and save the other.
   return isPending(first.step) ? [misfit] : [first, misfit];
 }

@@ -1,16 +1,15 @@
-/** Sets of configurations of one segment, without those that others cover. */
+/** Sets of configurations for one segment, pruned of dominated configurations (see `covers`). */
 
 import { type Configuration, covers } from './configuration.ts';
 import type { State } from './register.ts';
 
 /**
- * A configuration is compared with no more than this number of others that might cover it, so that
- * work grows with the number of configurations and not with its square. Keeping one that is covered
- * is a waste, not an error.
+ * The maximum number of dominance comparisons per configuration, which keeps the work linear instead of quadratic.
+ * Keeping a dominated configuration costs time, but does not affect correctness.
  */
 const maxRivals = 128;
 
-/** As many bits of a set as fit into a small integer. */
+/** The number of bits of a bitset that fit into a small integer. */
 const lowBits = 30;
 
 /** A set of configurations of one segment. It drops those that it finds covered by another. */
@@ -23,7 +22,7 @@ export class Frontier {
     return others.length === 0 ? first.all : first.all.concat(...others.map((it) => it.all));
   }
 
-  /** Adds a configuration, unless it is in already or covered; says whether it did. */
+  /** Adds a configuration unless it is a duplicate or dominated. Returns whether it was added. */
   add(configuration: Configuration): boolean {
     let rivals = this.#byState.get(configuration.state);
     if (rivals === undefined) {
@@ -38,8 +37,8 @@ export class Frontier {
 class Rivals {
   readonly all: Configuration[] = [];
   /**
-   * The low bits of the sets of the first few. Steps in flight have low bits, so these tell most
-   * pairs apart at a small part of the cost of comparing the sets.
+   * The low bits of `done` and `spent` for the first `maxComparisons` configurations. In-flight steps use low bits, so
+   * these rule out most pairs much faster than a bigint comparison.
    */
   readonly #done: number[] = [];
   readonly #spent: number[] = [];

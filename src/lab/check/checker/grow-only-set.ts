@@ -1,6 +1,6 @@
 /**
  * Checks a grow-only set by its reads. The guarantee is eventual: an added element must become
- * visible at some time. So the final reads decide, after all faults have ended and a quiet time
+ * visible at some time. So the final reads decide, after all faults have ended and a recovery period
  * has passed.
  *
  * An element is *known* once its add was acknowledged, or a read returned it. It is
@@ -13,69 +13,69 @@
  *   failed;
  * - *duplicated* when one read has it more than once;
  * - *disputed* when some final reads have it and others do not, but none of them is wrong for
- *   certain, because the end of its add is unknown.
+ *   certain, because the outcome of its add is unknown.
  */
 
 import { countByName } from '../../ground/collections.ts';
 import type { AnsweredCall, Call } from './calls.ts';
 
-/** Elements are compared as texts: equal elements are equal texts. */
+/** An add operation. Elements are canonical strings, so equal elements have equal strings. */
 export interface SetAdd extends Call {
   readonly element: string;
 }
 
-/** Was answered with all elements. */
+/** A successful read of the whole set. */
 export interface SetRead extends AnsweredCall {
-  /** As they were returned. */
+  /** The elements, in the order returned. */
   readonly elements: readonly string[];
 }
 
-/** All that clients asked of one set. */
+/** All operations on one set. */
 export interface SetHistory {
-  /** In the order of invocations, whatever became of them. */
+  /** All adds, with any outcome, in invocation order. */
   readonly adds: readonly SetAdd[];
   /** The reads that were answered, in the order of invocations. */
   readonly reads: readonly SetRead[];
 }
 
-/** Was acknowledged, or seen, and is missing in the end. */
+/** An element that was acknowledged or read, but is missing from a final read. */
 export interface LostElement {
   readonly element: string;
   readonly adds: readonly SetAdd[];
   /** The read that was the first to have it; null when none did. */
   readonly firstSeen: SetRead | null;
-  /** The final reads that began when it was known, and do not have it. */
+  /** The final reads that lack the element, although they began after it was acknowledged or read. */
   readonly missingIn: readonly SetRead[];
   /** The final reads that have it. */
   readonly presentIn: readonly SetRead[];
 }
 
-/** Was known, and a later read did not have it. */
+/** An element that was acknowledged or read, but was missing from a later, non-final read. */
 export interface StaleElement {
   readonly element: string;
   readonly adds: readonly SetAdd[];
-  /** From when it was known until the last read without it began. */
+  /** The time from the element's first acknowledgement or read until the start of the last read without it. */
   readonly latencyMs: number;
   readonly lastWithout: SetRead;
 }
 
-/** Was read, and cannot have been there. */
+/** An element that was read, although no add can explain it. */
 export interface UnexpectedElement {
   readonly element: string;
-  /** `failed`: all adds were refused for good; `early`: the first add was asked for later. */
+  /** `failed`: all adds of the element definitely failed. `early`: the first add was invoked after the read. */
   readonly why: 'never-added' | 'failed' | 'early';
   readonly adds: readonly SetAdd[];
   readonly read: SetRead;
 }
 
-/** Stood several times in one read. */
+/** An element that occurred more than once in a single read. */
 export interface DuplicatedElement {
   readonly element: string;
   readonly times: number;
   readonly read: SetRead;
 }
 
-/** Some final reads have it and others do not, and the outcome of its add is unknown. */
+/** An element whose add has an unknown outcome, and that only some of the final reads contain. */
 export interface DisputedElement {
   readonly element: string;
   readonly adds: readonly SetAdd[];
@@ -89,9 +89,9 @@ export interface SetFindings {
   readonly acknowledged: number;
   readonly finalReads: number;
   readonly lost: readonly LostElement[];
-  /** The slowest first. */
+  /** The stale elements, highest latency first. */
   readonly stale: readonly StaleElement[];
-  /** Known elements, and no read began afterwards. */
+  /** Acknowledged elements after which no read began. */
   readonly neverRead: readonly string[];
   readonly unexpected: readonly UnexpectedElement[];
   readonly duplicated: readonly DuplicatedElement[];
@@ -103,7 +103,7 @@ export interface SetFindings {
 interface Element {
   readonly element: string;
   readonly adds: SetAdd[];
-  /** When it became known: rank and nanoseconds. */
+  /** When the element was first acknowledged or read, as a rank and in nanoseconds. */
   knownRank: number;
   knownNs: number;
   firstSeen: SetRead | null;
@@ -115,7 +115,7 @@ interface Element {
   presentIn: SetRead[];
 }
 
-/** Judges by what is promised in the end; `findSetDisorder` also by the order in time. */
+/** Checks a set for eventual consistency. Use `findSetDisorder` to check linearizability. */
 export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
   const elements = new Map<string, Element>();
   for (const add of adds) noteAdd(elementOf(elements, add.element), add);
@@ -240,7 +240,7 @@ function disputeOf(reads: readonly SetRead[]): (it: Element) => DisputedElement 
   };
 }
 
-/** The worst of each. */
+/** Keeps the finding with the most duplicates for each element. */
 function onePerElement(duplicated: readonly DuplicatedElement[]): DuplicatedElement[] {
   const worst = new Map<string, DuplicatedElement>();
   for (const it of duplicated) {

@@ -1,6 +1,6 @@
 /**
- * Reads the columns in which Jepsen prints events for people, in `history.txt` and, behind the name
- * of a logger, in its log: process, type, function, value, and the error if there is one.
+ * Parses Jepsen's human-readable event format, used in `history.txt` and, after the logger name, in its log. The
+ * columns are process, type, function, value and an optional error.
  *
  *     0	:invoke	:write	7
  *     0	:info	:write	7	:timed-out
@@ -22,9 +22,9 @@ export function isHistoryTxt(text: string): boolean {
 }
 
 /**
- * Errors are printed as they are, and may go on for some lines; a log has other lines as well.
+ * Parses the events. Skips the continuation lines of multi-line errors, and unrelated lines in a log.
  *
- * @throws MalformedHistory on any other line that is no event
+ * @throws MalformedHistory on any other line that is not an event
  */
 export function* readHistoryTxt(text: string): Generator<EdnEvent, void, undefined> {
   let mayBeOther = /^\S.*\bjepsen\./.test(text);

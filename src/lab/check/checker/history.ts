@@ -11,8 +11,7 @@ import type { Observation } from '../../ground/workload/observation.ts';
 /**
  * A key or a value of the store: `null`, or the canonical text of anything else.
  *
- * Readers of histories write equal values as equal texts and different values as different texts,
- * so that comparing texts is comparing values, exactly, and the text can be shown as it is.
+ * History parsers produce equal strings exactly for equal values, so values can be compared and printed as strings.
  */
 export type Value = string | null;
 
@@ -21,7 +20,7 @@ export type Contents =
   | { readonly kind: 'absent' }
   | { readonly kind: 'value'; readonly value: Value };
 
-/** Where an event stands in the history. */
+/** The position of an event in the history. */
 export interface Moment {
   /** Rank among all events of clients, from 0. The order of ranks is the order in real time. */
   readonly rank: number;
@@ -35,22 +34,22 @@ export interface Moment {
 
 /**
  * How an operation ended. `ok`: it took effect. `fail`: it did not and never will. `info`: its
- * client does not know. `open`: the history has no end of it.
+ * client does not know. `open`: the history has no completion for it.
  */
 export type Outcome = 'ok' | 'fail' | 'info' | 'open';
 
 interface OperationBase {
   /** Position among the operations of its key, in order of invocation, from 0. */
   readonly id: number;
-  /** The client, as the history numbers it: a client does one thing at a time. */
+  /** The client's process number. A process has at most one operation in flight. */
   readonly process: number;
-  /** When its client asked. */
+  /** The invocation event. */
   readonly invoked: Moment;
-  /** When its client was answered or gave up; undefined while `open`. */
+  /** The completion event (a response or a timeout); undefined while `open`. */
   readonly completed: Moment | undefined;
-  /** How it ended. */
+  /** How the operation ended. */
   readonly outcome: Outcome;
-  /** Only a failed operation observes. */
+  /** What a failed operation's error reveals about the register. Undefined for other outcomes. */
   readonly observation: Observation | undefined;
 }
 
@@ -92,11 +91,9 @@ export interface History {
   readonly keys: readonly KeyHistory[];
 }
 
-/**
- * A history that cannot be understood. It is never judged: there is no verdict on half a history.
- */
+/** Thrown when a history cannot be parsed. A partly parsed history is never checked. */
 export class MalformedHistory extends Error {
-  /** Line of the file, from 1; undefined when the fault is not of one line. */
+  /** The 1-based line number, or undefined if the error does not concern a single line. */
   readonly line: number | undefined;
 
   constructor(line: number | undefined, problem: string) {

@@ -1,5 +1,5 @@
 /**
- * Does a history keep what was promised, and why not? Pure: what was seen goes in, findings come out.
+ * Checks histories against consistency models, and explains violations. All functions are pure.
  *
  * ```ts
  * import { readFileSync } from 'node:fs';

@@ -18,7 +18,7 @@ export class InFlight {
   private readonly pending = new Set<Flight>();
   private readonly writesByGroup = new Map<number, Group>();
   private readonly casByGroup = new Map<number, Group>();
-  /** What each state settles, until a step enters or leaves. */
+  /** Caches the result of `settled` for each state. Cleared when a step enters or leaves. */
   private readonly settledBy = new Map<State, bigint>();
   private writeBits = 0n;
 
@@ -75,10 +75,7 @@ export class InFlight {
     else groups.delete(step.group);
   }
 
-  /**
-   * The bits of the steps that the register settles by being in a state, among those invoked before
-   * a rank.
-   */
+  /** Returns the bitset of the steps invoked before rank `before` that `state` satisfies: see `settledAmong`. */
   settled(state: State, before: number): bigint {
     if (before !== Number.POSITIVE_INFINITY) return settledAmong(this.due, state, before);
     let bits = this.settledBy.get(state);
@@ -90,8 +87,8 @@ export class InFlight {
   }
 
   /**
-   * The least rank that separates the same steps in flight as a given one. Of two ranks that make
-   * no difference any more, none must keep configurations apart.
+   * Normalizes a rank to the lowest one that splits the in-flight steps in the same way, so that equivalent
+   * configurations compare as equal.
    */
   leastRank(rank: number): number {
     let least = 0;
@@ -103,7 +100,7 @@ export class InFlight {
     return least;
   }
 
-  /** The states from which cas steps in flight may lead to one of some states, those included. */
+  /** Returns `goals`, and all states from which in-flight cas steps can reach one of them. */
   leadingTo(goals: readonly State[]): ReadonlySet<State> {
     const states = new Set(goals);
     // A set that grows while it is iterated over has its new members visited too.
@@ -115,17 +112,12 @@ export class InFlight {
     return states;
   }
 
-  /**
-   * The states to which steps in flight lead from some states, if they may be used again and again.
-   */
+  /** Returns the states reachable from `starts` if in-flight steps are reusable. */
   reachable(starts: Iterable<State>): ReadonlySet<State> {
     return reachable(starts, [...this.writes], [...this.cas]);
   }
 
-  /**
-   * The states to which pending steps alone lead and lead back, if they may be used again and
-   * again.
-   */
+  /** Returns the states on a cycle through `state` that uses only pending steps, if these are reusable. */
   loop(state: State): ReadonlySet<State> {
     const writes = [...this.writes].filter(hasPending);
     const cas = [...this.cas].filter(hasPending);
@@ -156,9 +148,9 @@ function reachable(
 }
 
 /**
- * The bits of those flights that a state settles, among those invoked before a rank. An observation
- * that admits the state can happen at once, because it changes nothing. So can a write of what
- * is there already. A cas changes the state, and a pending step owes nothing.
+ * Returns the bitset of the steps invoked before rank `before` that can be linearized in `state` without changing it:
+ * observations that accept the state, and writes of the same value. Excludes cas steps, which change the state, and
+ * pending steps, which need not happen.
  */
 export function settledAmong(flights: Iterable<Flight>, state: State, before: number): bigint {
   let bits = 0n;

@@ -1,4 +1,4 @@
-/** Reads the histories that Jepsen, Maelstrom and Knossos leave behind: `history.edn`. */
+/** Parses `history.edn`, as written by Jepsen, Maelstrom and Knossos. */
 
 import { type Observation, observationOf } from '../../ground/workload/observation.ts';
 import { Clients } from './clients.ts';
@@ -8,9 +8,9 @@ import { fieldNumber, fieldsOf, fieldWord, processIn, showEdn, wordIn } from './
 import { type History, MalformedHistory, type Value } from './history.ts';
 import { demandOperations, type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
 
-/** An event of a client, before it is known what its value means. */
+/** A client event whose value has not been interpreted yet. */
 interface Op extends Omit<HistoryEvent, 'key' | 'value'> {
-  /** Jepsen has none, but other recorders do. */
+  /** An explicit key. Jepsen does not write one, but other tools do. */
   readonly key: Edn | undefined;
   readonly value: Edn | undefined;
 }
@@ -20,7 +20,7 @@ interface Op extends Omit<HistoryEvent, 'key' | 'value'> {
  *
  *     {:process 0, :type :invoke, :f :write, :value [3 1], :time 1234, :index 0}
  *
- * Maps may be tagged as records. Events of `:nemesis` are skipped. Events may say their `:key`. If
+ * Maps may be tagged as records. Events of `:nemesis` are skipped. Events may have a `:key`. If
  * none does, and the value of every event is a pair, and the second half of every cas too, then
  * values are Jepsen's independent tuples `[key value]`; otherwise the history is of a single register
  * without a key. Values are compared exactly, as Clojure compares them.
@@ -31,7 +31,7 @@ export function readJepsenHistory(text: string): History {
   return demandOperations(historyOfOps(readEdnEvents(text), new Clients()));
 }
 
-/** @throws MalformedHistory where the events tell no story of registers */
+/** @throws MalformedHistory if the events are not a well-formed register history */
 export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): History {
   const ops: Op[] = [];
   for (const event of events) {
@@ -60,7 +60,7 @@ export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): Hist
 const types = ['invoke', 'ok', 'fail', 'info'] as const;
 const functions = ['read', 'write', 'cas'] as const;
 
-/** Undefined for an event that is not of a client. */
+/** Parses a client event. Returns undefined for other events, such as those of the nemesis. */
 function opOf(event: EdnEvent, clients: Clients): Op | undefined {
   const { line } = event;
   const fields = fieldsOf(event);
@@ -84,8 +84,8 @@ function opOf(event: EdnEvent, clients: Clients): Op | undefined {
 }
 
 /**
- * Whether an event can be of a history with keys. Invocations decide; a completion may have lost
- * its value.
+ * Whether an event fits the `[key value]` tuple format. Only invocations count, because a completion may omit its
+ * value.
  */
 function mayBeKeyed({ type, f, value }: Op): boolean {
   if (value === undefined || type !== 'invoke') return true;
@@ -116,7 +116,7 @@ function toValue(form: Edn): Value {
   return form.kind === 'nil' ? null : canonicalEdn(form);
 }
 
-/** The halves of a pair, be it a plain vector or a tagged tuple. */
+/** Returns the two elements of a plain vector or a tagged tuple. */
 function pairOf(form: Edn): readonly [Edn, Edn] | undefined {
   const sequence = form.kind === 'tagged' && form.tag.includes('uple') ? form.form : form;
   if (sequence.kind !== 'sequence' || sequence.items.length !== 2) return undefined;
@@ -124,7 +124,7 @@ function pairOf(form: Edn): readonly [Edn, Edn] | undefined {
   return first === undefined || second === undefined ? undefined : [first, second];
 }
 
-/** The code or name of an error may stand alone, lead a list, or be under `:code`. */
+/** Parses an error code or name, given on its own, as the first item of a list, or under `:code`. */
 function errorOf(form: Edn | undefined): Observation | undefined {
   switch (form?.kind) {
     case 'sequence':

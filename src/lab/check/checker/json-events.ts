@@ -13,9 +13,9 @@ export interface JsonEvent {
 }
 
 /**
- * Cuts out the objects of a text. What is in them is not looked at.
+ * Splits a string into its top-level objects, without parsing them.
  *
- * @throws MalformedHistory where something else stands between them
+ * @throws MalformedHistory on unexpected content between the objects
  */
 export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefined> {
   const lineOf = lineCounter(text);
@@ -33,7 +33,10 @@ export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefi
     }
   };
   const another = (at: number): MalformedHistory =>
-    new MalformedHistory(lineOf(at), 'another history begins; an array of events must stand alone');
+    new MalformedHistory(
+      lineOf(at),
+      'a second history begins here; an array of events must be the only content',
+    );
   let depth = 0;
   let start = 0;
   let end = 0;
@@ -54,5 +57,5 @@ export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefi
   }
   if (depth > 0) yield { text: text.slice(start), line: lineOf(start) };
   else pass(end, text.length);
-  if (isInArray) throw new MalformedHistory(lineOf(text.length), 'the array of events has no end');
+  if (isInArray) throw new MalformedHistory(lineOf(text.length), 'unterminated array of events');
 }

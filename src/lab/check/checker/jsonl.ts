@@ -1,4 +1,4 @@
-/** Reads this project's own history format: one JSON event a line. */
+/** Reads this project's own history format: one JSON event per line. */
 
 import { type Observation, observationOf } from '../../ground/workload/observation.ts';
 import { Clients } from './clients.ts';
@@ -11,7 +11,7 @@ import { demandOperations, type EventValue, type HistoryEvent, Pairing } from '.
 type Members = ReadonlyMap<string, LosslessJson>;
 
 /**
- * Reads a history of JSON events, one a line, lines in the order of real time:
+ * Reads a history of JSON events, one per line, in real-time order:
  *
  *     {"process":0,"type":"invoke","f":"write","key":3,"value":1,"time":1500000}
  *     {"process":0,"type":"ok","f":"write","key":3,"value":1,"time":2750000}
@@ -37,7 +37,7 @@ function* eventsOfLines(lines: Iterable<string>): Generator<JsonEvent, void, und
   }
 }
 
-/** @throws MalformedHistory where the events tell no story of registers */
+/** @throws MalformedHistory if the events are not a well-formed register history */
 export function historyOfJson(events: Iterable<JsonEvent>, clients: Clients): History {
   const pairing = new Pairing();
   for (const { text, line } of events) {
@@ -47,7 +47,7 @@ export function historyOfJson(events: Iterable<JsonEvent>, clients: Clients): Hi
   return pairing.finishAny();
 }
 
-/** @throws MalformedHistory when the text is no JSON object */
+/** @throws MalformedHistory when the text is not a JSON object */
 export function membersOf(text: string, line: number): Members {
   let json: LosslessJson;
   try {
@@ -57,13 +57,13 @@ export function membersOf(text: string, line: number): Members {
     throw error;
   }
   if (json.kind !== 'object')
-    throw new MalformedHistory(line, `an event is an object, not ${show(json)}`);
+    throw new MalformedHistory(line, `an event must be an object, not ${show(json)}`);
   const { members } = json;
   if (members.has('type')) return members;
   return new Map([...members].map(([name, value]) => [plainWord(name), value]));
 }
 
-/** Undefined for an event that is not of a client. */
+/** Parses a client event. Returns undefined for other events, such as those of the nemesis. */
 function eventOf(members: Members, clients: Clients, line: number): HistoryEvent | undefined {
   const type = wordOf(members, 'type', types, line);
   const process = clients.numberOf(processOf(members, line), type === 'info', line);
@@ -115,7 +115,7 @@ function processOf(members: Members, line: number): string | null {
   throw new MalformedHistory(line, `process is ${show(json)}, neither a number nor a name`);
 }
 
-/** Time is for display, so a strange one is no reason to refuse a verdict. */
+/** Timestamps are only for display, so a non-numeric one is ignored. */
 function timeOf(json: LosslessJson | undefined): number | undefined {
   return json?.kind === 'number' ? Number(json.text) : undefined;
 }
@@ -131,7 +131,7 @@ function toValue(json: LosslessJson): Value {
   return json.kind === 'null' ? null : canonicalLosslessJson(json);
 }
 
-/** The code or name of an error may stand alone, lead a list, or be the member `code`. */
+/** Parses an error code or name, given on its own, as the first item of an array, or in the `code` field. */
 function errorOf(json: LosslessJson | undefined): Observation | undefined {
   if (json === undefined) return undefined;
   if (json.kind === 'array') return errorOf(json.items[0]);
@@ -140,7 +140,7 @@ function errorOf(json: LosslessJson | undefined): Observation | undefined {
   return json.kind === 'string' ? observationOf(json.value) : undefined;
 }
 
-/** A JSON value in a message, bounded. */
+/** Formats a JSON value for an error message, truncated if it is long. */
 function show(json: LosslessJson): string {
   const text = canonicalLosslessJson(json);
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`;

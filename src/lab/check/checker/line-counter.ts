@@ -1,4 +1,4 @@
-/** Lines of a text, from 1, by offset. Offsets that are asked for must not become smaller. */
+/** Returns a function that maps an offset in `text` to its 1-based line number. Offsets must not decrease. */
 export function lineCounter(text: string): (at: number) => number {
   let line = 1;
   let next = text.indexOf('\n');

@@ -18,14 +18,14 @@ export type LosslessJson =
 const maxDepth = 200;
 
 /**
- * A string is matched in stretches: a choice for each of its characters would exhaust the pattern's
- * stack after some millions of them.
+ * Matches runs of characters. A per-character alternation would overflow the regex stack after a few million
+ * characters.
  */
 const stringPattern = /"[^"\\]*(?:\\.[^"\\]*)*"/y;
 const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordPattern = /(?:true|false|null)\b/y;
 
-/** A numeral of no more digits than this is not worth a pattern. */
+/** Integers with at most this many digits take a fast path without a regex. */
 const plainDigitsMax = 15;
 
 /** Reads one JSON text. Throws `SyntaxError` saying what is wrong and at which column. */
@@ -84,8 +84,8 @@ const code = {
 } as const;
 
 /**
- * Goes from character to character, and has patterns only for what is unusual: reading a long
- * history takes about as long as judging it, and was most of the wait when each token was matched.
+ * Scans character by character, and uses regexes only for rare cases. Parsing a long history takes about as long as
+ * checking it, and would dominate with a regex per token.
  */
 class JsonReader {
   private readonly text: string;
@@ -147,7 +147,7 @@ class JsonReader {
     }
   }
 
-  /** Goes to the next token, and tells what it begins with. */
+  /** Skips whitespace, and returns the first code unit of the next token. */
   private next(): number {
     for (;;) {
       const unit = this.text.charCodeAt(this.at);
@@ -173,7 +173,7 @@ class JsonReader {
         this.at = end + 1;
         return this.text.slice(start, end);
       }
-      // Escapes, and what may not stand in a string.
+      // Escapes and control characters take the slow path.
       if (!(unit >= code.space) || unit === code.backslash) return this.unquoted();
     }
   }
@@ -227,7 +227,7 @@ function isDigit(unit: number): boolean {
   return unit >= code.zero && unit <= code.nine;
 }
 
-/** Whether a number that has digits so far has a fraction or an exponent as well. */
+/** Whether this character continues an integer with a fraction or an exponent. */
 function goesOnNumber(unit: number): boolean {
   return unit === code.point || unit === code.smallE || unit === code.largeE;
 }

@@ -1,33 +1,29 @@
 /**
- * Makes a counterexample small: leaves out operations for as long as the rest alone is still not
- * linearizable.
+ * Minimizes a counterexample by removing operations as long as the rest is still not linearizable.
  *
- * To leave out any operation at all would be wrong: without a write, a read of its value cannot be
- * explained, which says nothing of the whole history. So only such are left out that take no
- * explanation with them; whatever the rest then contradicts, the whole history contradicts as well.
- * Let L be any right order of the whole:
+ * Removing arbitrary operations would be unsound: without a write, a read of its value becomes invalid, which proves
+ * nothing about the full history. So only removals that preserve linearizability are used. If the rest is invalid, so
+ * is the full history. Let L be any linearization of the full history:
  *
- * - **What comes later.** What was invoked after the impossible operation had completed, and what
- *   failed, is not in question. What had not completed by then may have happened, or not.
- * - **What only looks.** L without an observation is a right order of what is left.
- * - **What nobody saw.** When no operation that is left sees the value that another one leaves
- *   behind, L without that one is a right order: between it and the next change nobody looks. The
- *   same holds of operations that may not have happened and are seen by each other alone.
- * - **What was overwritten.** Let a write have ended ok. L without all that had completed before the
- *   write was invoked, and without what stands before it in L, is a right order that begins with the
- *   write. Which of the operations that overlap with it stand before it is not known: those that
- *   look are left out, and the others may have happened or not.
+ * - **Later operations.** Failed operations, and those invoked after the impossible operation completed, are
+ *   irrelevant. Operations still in flight at that point become indeterminate.
+ * - **Read-only operations.** L without an observation is a linearization of the rest.
+ * - **Unobserved writes.** If no remaining operation observes the value that an operation wrote, L stays valid without
+ *   that operation. The same holds for indeterminate operations that only observe each other.
+ * - **Overwritten history.** For a successful write, the suffix of L that starts at the write is valid. So all
+ *   operations that completed before its invocation can be removed. Concurrent operations may be on either side of it:
+ *   read-only ones are removed, and the others become indeterminate.
  */
 
 import { type Counterexample, checkHistory } from './check.ts';
 import type { KeyHistory, Operation, Value } from './history.ts';
 import type { RegisterRules } from './register.ts';
 
-/** How the history was judged, and how much work making it small may be. */
+/** The rules under which the history was checked, and the work limit for minimization. */
 export interface MinimizeOptions extends RegisterRules {
-  /** As in the check. */
+  /** Must equal the `strict` option of the original check. */
   readonly strict: boolean;
-  /** How many operations may be checked, over all parts of the history that are. */
+  /** The maximum total number of operations to check, summed over all candidate histories. */
   readonly maxWork?: number;
 }
 
@@ -37,26 +33,26 @@ export interface MinimalPart {
   readonly history: KeyHistory;
   /** Why the part is not linearizable. */
   readonly counterexample: Counterexample;
-  /** How many operations are not in it. */
+  /** The number of operations removed. */
   readonly leftOut: number;
   /** The write before which everything was left out; null when there is none. */
   readonly overwrites: Operation | null;
-  /** Operations that were answered, of which the part says only that they may have happened. */
+  /** Successful operations that the minimized history treats as indeterminate. */
   readonly loosened: ReadonlySet<Operation>;
-  /** Whether all that can be left out was. */
+  /** Whether minimization finished, so that no further operation can be removed. */
   readonly isMinimal: boolean;
 }
 
-/** Some seconds at most, and mostly some milliseconds. */
+/** Limits minimization to a few seconds. It usually takes milliseconds. */
 const defaultMaxWork = 400_000;
 
-/** For each operation of a part. One that takes more is not worth its while: most take one or two. */
+/** The search budget per operation of a candidate. Most need one or two, so costlier candidates are skipped. */
 const configurationsPerOperation = 100;
 
-/** How many writes are tried to begin with. */
+/** The maximum number of writes to try as the start of the minimized history. */
 const maxBeginnings = 200;
 
-/** @param counterexample of `history` */
+/** Shrinks `history` to a small part that is not linearizable. `counterexample` must come from checking it. */
 export function minimize(
   history: KeyHistory,
   counterexample: Counterexample,
@@ -117,7 +113,7 @@ class Minimizer {
         return isOver && this.#rules.strict === true && it.observation !== undefined ? [it] : [];
       }
       if (isOver && it.outcome !== 'info') return [it];
-      // A read that was not answered says nothing.
+      // A read without a response imposes no constraint.
       return it.f === 'read' ? [] : [asPending(it)];
     });
   }
@@ -126,7 +122,7 @@ class Minimizer {
     return this.#original.operation.completed?.rank ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Looks for the last write with which the part can begin, and says whether there is one. */
+  /** Drops the history before the latest write for which the rest stays invalid. Returns whether it found one. */
   #begins(inQuestion: readonly Operation[]): boolean {
     const { operation } = this.#original;
     const writes = inQuestion.filter(
@@ -142,9 +138,8 @@ class Minimizer {
   }
 
   /**
-   * Puts back, for people, the last write of what the impossible operation saw, when that was before
-   * the write with which the part begins. A write asks nothing of what is before it, so with it the
-   * rest is as impossible as without.
+   * For readability, restores the last write of the value that the impossible operation saw, if that write precedes the
+   * minimized history. A write has no precondition, so the history remains invalid.
    */
   #showOverwritten(): void {
     const from = this.#overwrites?.invoked.rank;
@@ -182,7 +177,7 @@ class Minimizer {
     }
   }
 
-  /** Takes a smaller part, if that alone is still not linearizable. */
+  /** Adopts a candidate if it is still not linearizable. Returns whether it did. */
   #accepts(operations: readonly Operation[]): boolean {
     if (this.#workLeft <= 0 || operations.length === 0) return false;
     this.#workLeft -= operations.length;
@@ -196,7 +191,7 @@ class Minimizer {
   }
 }
 
-/** A read, a compare-and-set that changes nothing, and a failure that tells what it found. */
+/** Whether an operation is read-only: a read, a cas that changes nothing, or a failure that reveals the value. */
 function isObservation(it: Operation): boolean {
   if (it.f === 'read' || it.outcome === 'fail') return true;
   return it.f === 'cas' && it.from === it.to && it.from !== null;
@@ -218,15 +213,15 @@ function sees(it: Operation, value: Value | undefined): boolean {
   return (it.f === 'read' ? it.value : it.from) === value;
 }
 
-/** Whether another operation may have seen what this one leaves behind. */
+/** Whether another operation may have observed the value that this one writes. */
 function isSeen(it: Operation, rest: readonly Operation[]): boolean {
   const left = leavesBehind(it);
   return rest.some((other) => other !== it && sees(other, left));
 }
 
 /**
- * The operations that may explain one that has happened, be it by way of others that may have.
- * Pending ones that are not among them see only each other, if anything: L without them is right.
+ * Returns the operations that a completed operation may depend on, directly or through indeterminate ones. All other
+ * indeterminate operations are observed at most by each other, so they can be removed.
  */
 function mayMatter(operations: readonly Operation[]): ReadonlySet<Operation> {
   const found = new Set<Operation>();
@@ -241,7 +236,7 @@ function mayMatter(operations: readonly Operation[]): ReadonlySet<Operation> {
   return found;
 }
 
-/** A write, what overlaps with it as far as that may count, and all that was invoked later. */
+/** Returns the history from `write` on: the write, concurrent updates as indeterminate, and all later operations. */
 function beginningWith(write: Operation, operations: readonly Operation[]): readonly Operation[] {
   const from = write.invoked.rank;
   const to = write.completed?.rank ?? 0;

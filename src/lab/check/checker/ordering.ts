@@ -1,4 +1,4 @@
-/** Reconstructs the order that a configuration stands for. */
+/** Reconstructs the linearization that a configuration represents. */
 
 import type { Configuration, Trail } from './configuration.ts';
 import { settledAmong } from './inflight.ts';
@@ -30,7 +30,7 @@ export function orderingOf(
   return replay.order;
 }
 
-/** The moves of a trail, first one first. */
+/** The moves of a trail, oldest first. */
 function movesOf(trail: Trail | undefined): readonly Trail[] {
   const moves: Trail[] = [];
   for (let move = trail; move !== undefined; move = move.before) moves.push(move);
@@ -38,10 +38,10 @@ function movesOf(trail: Trail | undefined): readonly Trail[] {
 }
 
 class Replay {
-  /** Steps that are put in order by a move. */
+  /** The steps that the search linearized explicitly. */
   private readonly moved: ReadonlySet<Flight>;
   private readonly lastRank: number;
-  /** The last epoch is the present one. An epoch that is slipped in comes right before it. */
+  /** The last epoch is the current one. Inserted epochs go directly before it: see `explore.ts`. */
   private readonly epochs: Step[][] = [[]];
   private slipped: Step[] = [];
   private state: State = initialState;
@@ -67,7 +67,7 @@ class Replay {
   }
 
   move({ flight: { step }, place, rank }: Trail): void {
-    if (step.result === undefined) throw new Error('an observation is no move');
+    if (step.result === undefined) throw new Error('a trail must not contain an observation');
     const begins = step.kind === 'write';
     if (place === 'open') {
       if (begins) this.begin(rank);
@@ -90,11 +90,11 @@ class Replay {
 
   private get present(): Step[] {
     const present = this.epochs.at(-1);
-    if (present === undefined) throw new Error('there is always an epoch');
+    if (present === undefined) throw new Error('the list of epochs is empty');
     return present;
   }
 
-  /** Begins an epoch, with the writes in flight that are never seen in its shadow. */
+  /** Starts an epoch, and inserts the unobserved in-flight writes just before it. */
   private begin(rank: number): void {
     this.epochs.push([]);
     this.shadow = rank;
@@ -111,7 +111,7 @@ class Replay {
     return epoch;
   }
 
-  /** Appends to an epoch what its state settles. */
+  /** Appends to an epoch the waiting steps that its state satisfies. */
   private settle(epoch: Step[], state: State, before: number): void {
     for (const flight of this.waiting) {
       if (isPending(flight.step) || settledAmong([flight], state, before) === 0n) continue;

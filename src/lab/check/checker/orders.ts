@@ -1,6 +1,6 @@
 /**
  * Tries all orders of a few operations, and shows where each one fails. `search.ts` decides the
- * verdict; this explains it to people.
+ * verdict; this module only explains it.
  */
 
 import type { Contents, Operation } from './history.ts';
@@ -23,7 +23,7 @@ export interface DeadEnd {
   readonly stuck: readonly Operation[];
 }
 
-/** More operations have too many orders to be shown. */
+/** Larger histories have too many orders to display. */
 const maxOperations = 10;
 
 const maxDeadEnds = 2000;
@@ -32,10 +32,10 @@ const maxDeadEnds = 2000;
 const maxTries = 100_000;
 
 /**
- * All orders of operations that are not linearizable, each as far as it goes; those that go
- * farthest first. Null when there are too many.
+ * Enumerates all orders of a non-linearizable history, each up to the point where it fails, longest first. Returns null
+ * if there are too many.
  *
- * @param rules the other rules by which they were judged
+ * @param rules the other rules under which the history was checked
  */
 export function deadEndsOf(
   operations: readonly Operation[],

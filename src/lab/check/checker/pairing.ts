@@ -21,7 +21,7 @@ export interface EventValue {
   readonly pair: readonly [Value, Value] | undefined;
 }
 
-/** One event of a client, as a reader of some format found it. */
+/** A parsed client event, independent of the file format. */
 export interface HistoryEvent {
   /** Line of the file, from 1; for messages. */
   readonly line: number;
@@ -64,8 +64,8 @@ interface Running {
 }
 
 /**
- * Collects events in the order of real time and checks that they tell one story: a process does one
- * thing at a time, and an answer agrees with its question.
+ * Pairs events, given in real-time order, into operations. Verifies that each process has at most one operation in
+ * flight, and that each completion matches its invocation.
  */
 export class Pairing {
   /** The operation each process is in the middle of. */
@@ -86,14 +86,14 @@ export class Pairing {
   }
 
   /**
-   * Ends the history. What still runs stays open for ever. Throws `MalformedHistory` if nothing
-   * ever ran.
+   * Returns the history. Operations still in flight remain `open`. Throws `MalformedHistory` if there are no
+   * operations.
    */
   finish(): History {
     return demandOperations(this.finishAny());
   }
 
-  /** Like `finish`, but a history without operations is one without keys. */
+  /** Like `finish`, but returns a history without keys if there are no operations. */
   finishAny(): History {
     this.running.clear();
     return { keys: [...this.keys].map(([key, operations]): KeyHistory => ({ key, operations })) };
@@ -148,9 +148,8 @@ export class Pairing {
     if (f === 'read' && outcome === 'ok' && event.value === undefined) {
       throw new MalformedHistory(line, 'an ok read without a value');
     }
-    // Only an ok completion tells a value: some clients put a null or an error in its place
-    // otherwise. And what a read returned need not have been known when it was invoked; what is
-    // written must have been.
+    // Only an ok completion has a reliable value; otherwise some clients write null or an error there. A read's
+    // invocation need not have the result, but a write's invocation must have the value.
     const known = outcome === 'ok' && (f !== 'read' || (asked.value?.value ?? null) !== null);
     const agrees = event.value === undefined || event.value.value === asked.value?.value;
     if (known && !agrees) {
@@ -167,13 +166,13 @@ export class Pairing {
   }
 }
 
-/** @throws MalformedHistory if there are none */
+/** @throws MalformedHistory if the history has no operations */
 export function demandOperations(history: History): History {
   if (history.keys.length > 0) return history;
   throw new MalformedHistory(undefined, 'no operations');
 }
 
-/** The operation of an invocation, open for as long as it does not complete. */
+/** Creates an `open` operation from an invocation. */
 function begun({ process, f, value }: HistoryEvent, invoked: Moment, id: number): Begun {
   const completed = undefined;
   const outcome = 'open';

@@ -1,6 +1,6 @@
 /** Computes the possible sums of some numbers when each of them may be left out. */
 
-/** Whole numbers from `from` to `to`, both included. */
+/** An inclusive range of integers. */
 export interface Range {
   readonly from: number;
   readonly to: number;
@@ -10,13 +10,13 @@ export interface Range {
 const maxRanges = 4096;
 
 export interface ReachableSums {
-  /** In order, without overlaps, and with gaps between them. */
+  /** Sorted, disjoint and non-adjacent. */
   readonly ranges: readonly Range[];
   /** Whether every number in the ranges can be reached. */
   readonly isExact: boolean;
 }
 
-/** Sums of `base` and any of the optional numbers: small ones soon run together into one range. */
+/** Returns the sums of `base` and any subset of `optional`. For small numbers, these soon merge into one range. */
 export function reachableSums(base: number, optional: readonly number[]): ReachableSums {
   let ranges: readonly Range[] = [{ from: base, to: base }];
   for (const [place, number] of optional.entries()) {
@@ -34,14 +34,14 @@ export function isReachable({ ranges }: ReachableSums, sum: number): boolean {
   return ranges.some(({ from, to }) => from <= sum && sum <= to);
 }
 
-/** All from the least sum to the greatest. */
+/** Returns the range from the minimum to the maximum sum. */
 function boundsOf(ranges: readonly Range[], optional: readonly number[]): Range {
   const least = optional.reduce((sum, number) => sum + Math.min(0, number), 0);
   const greatest = optional.reduce((sum, number) => sum + Math.max(0, number), 0);
   return { from: (ranges[0]?.from ?? 0) + least, to: (ranges.at(-1)?.to ?? 0) + greatest };
 }
 
-/** Both are in order. */
+/** Returns the union of two sorted lists of ranges. */
 function merged(a: readonly Range[], b: readonly Range[]): Range[] {
   const all = [...a, ...b].sort((one, other) => one.from - other.from);
   const ranges: { from: number; to: number }[] = [];

@@ -12,12 +12,11 @@ import { historyOfJson, membersOf } from './jsonl.ts';
 import type { LosslessJson } from './lossless-json.ts';
 
 /**
- * Reads a history as `readJsonlHistory` or `readJepsenHistory` do, whichever the text is for. It may
- * also be Jepsen's `history.txt`, or one JSON array. Events in JSON of which none has a `key` follow
- * the rules of Jepsen: the value is a pair of key and value, or there is a single register. A text
- * without operations is a history without keys.
+ * Parses a history, and detects its format: that of `readJsonlHistory` or `readJepsenHistory`, Jepsen's `history.txt`,
+ * or a JSON array. If no JSON event has a `key`, Jepsen's rules apply: values are `[key, value]` pairs, or there is a
+ * single register. Input without operations gives a history without keys.
  *
- * @param clients receives the names of the clients, and what was skipped
+ * @param clients collects the client names and the counts of skipped events
  * @throws MalformedHistory on anything else, naming the line.
  */
 export function readHistory(text: string, clients: Clients = new Clients()): History {
@@ -28,7 +27,7 @@ export function readHistory(text: string, clients: Clients = new Clients()): His
     : historyOfOps(inEdn(source.events), clients);
 }
 
-/** The first event of a client is an invocation, which has a key if any has. */
+/** Whether the events have explicit keys. The first invocation decides. */
 function haveKeys(events: Iterable<JsonEvent>): boolean {
   for (const { text, line } of events) {
     const members = membersOf(text, line);
@@ -44,7 +43,7 @@ function* inEdn(events: Iterable<JsonEvent>): Generator<EdnEvent, void, undefine
   }
 }
 
-/** The same value in EDN. Equal values stay equal, and others different. */
+/** Converts JSON to EDN, preserving equality and inequality. */
 function ednOf(json: LosslessJson): Edn {
   const at = 0;
   switch (json.kind) {

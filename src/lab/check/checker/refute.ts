@@ -1,4 +1,4 @@
-/** Proves that a segment is impossible, without the history long before it. */
+/** Proves from nearby history alone that a segment cannot be linearized. */
 
 import { initialConfiguration } from './configuration.ts';
 import type { Meter } from './explore.ts';
@@ -10,7 +10,7 @@ import { Walk } from './walk.ts';
 export interface Attempt {
   /** How many segments before the invocation of the completing step to begin. */
   readonly segmentsBefore: number;
-  /** See `Effort`. */
+  /** See `SearchLimits`. */
   readonly reusePending: boolean;
   readonly meter: Meter;
 }
@@ -53,8 +53,7 @@ export function refute(
 }
 
 /**
- * The steps in flight before a segment, with what is assumed of them, and those invoked up to another
- * segment.
+ * Returns the steps in flight at segment `begin`, with permissive assumptions, and those invoked up to segment `end`.
  */
 function stepsBetween(
   segments: readonly HistorySegment[],

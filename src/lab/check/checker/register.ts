@@ -23,27 +23,24 @@ export interface RegisterRules {
    * key-does-not-exist found none. Off by default, as in Jepsen's checker.
    */
   readonly strict?: boolean;
-  /** What each key holds at first, as the history writes it. Without it, no key exists at first. */
+  /** The initial value of every key, in the history's notation. By default, keys are initially absent. */
   readonly initialValue?: Value;
   /**
-   * Whether a read of null tells nothing, as in the models of Knossos, where it stands for a read
-   * whose result is not known. Off by default: it found no value, or null.
+   * Whether to ignore reads of null, as Knossos does, where null means that the result is unknown. By default, such a
+   * read means that the key was absent or null.
    */
   readonly ignoreNullReads?: boolean;
 }
 
 /**
- * An operation as the search sees it. An observation finds the register in a state that it admits
- * and leaves it so; a write or cas sets it to `result`.
+ * An operation as represented in the search. An observation requires a state that it `admits`, and leaves it unchanged.
+ * A write or cas sets the state to `result`.
  */
 export interface Step {
   readonly operation: Operation;
   readonly kind: 'observation' | 'write' | 'cas';
   readonly admits: (state: State) => boolean;
-  /**
-   * The states that are seen when the step happens: none by a write, `any` by a cas that found the
-   * wrong value.
-   */
+  /** The states that the step can observe: none for a write, and `any` for a cas that failed its precondition. */
   readonly sees: readonly State[] | 'any';
   /** Undefined for an observation. */
   readonly result: State | undefined;
@@ -65,9 +62,7 @@ export function isPending(step: Step): boolean {
   return step.completed === Number.POSITIVE_INFINITY;
 }
 
-/**
- * Turns the operations on one key into steps, leaving out what neither happened nor tells anything.
- */
+/** Converts the operations on one key to steps. Omits those that neither change nor constrain the register. */
 export function registerOf(operations: readonly Operation[], rules: RegisterRules): Register {
   const states = new States(rules.initialValue);
   const steps: Step[] = [];
@@ -84,7 +79,7 @@ type Sight = Pick<Step, 'sees' | 'admits'>;
 /** A write works with any current value. */
 const anything: Sight = { sees: [], admits: () => true };
 
-/** Numbers the values of one register, and the effects on it. */
+/** Assigns small integer IDs to a register's values and to the effects of its steps. */
 class States {
   readonly contents: Contents[] = [];
   readonly absent: State;
@@ -135,7 +130,7 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
   if (outcome === 'fail') return rules.strict === true ? failureOf(operation, states) : undefined;
   switch (operation.f) {
     case 'read':
-      // A read without an answer changes nothing and says nothing.
+      // A read without a response has no effect and imposes no constraint.
       if (outcome !== 'ok') return undefined;
       if (operation.value === null && rules.ignoreNullReads === true) return undefined;
       return observationOf(operation, states.sightOf(operation.value));
@@ -146,7 +141,7 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
     }
     case 'cas': {
       const sight = states.sightOf(operation.from);
-      // A cas from a value to itself only looks; from null to null it may turn absent into null.
+      // A cas from a value to itself is read-only; from null to null it may turn absent into null.
       if (operation.from === operation.to && operation.from !== null) {
         return outcome === 'ok' ? observationOf(operation, sight) : undefined;
       }

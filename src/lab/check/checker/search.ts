@@ -1,19 +1,16 @@
 /**
- * Decides whether the steps of a register can be put into a right order.
+ * Decides whether the steps of a register are linearizable.
  *
- * A walk that leaves nothing out decides it, but with many steps in flight, pending ones above all,
- * it may have to carry along more configurations than there is room for. Three things keep the cost
- * near that of the easy cases:
+ * An exhaustive walk decides this, but with many steps in flight, especially pending ones, its configurations may not
+ * fit in memory. Three techniques keep the cost close to that of the easy cases:
  *
- * - **Narrow first.** A walk that keeps few configurations (see `selection.ts`) and uses pending
- *   steps only where there is no other way can miss a right order, but what it finds is one.
- * - **Refute nearby.** Where walks get stuck, a contradiction is mostly a local one: see
- *   `refute.ts`.
- * - **Widen nearby.** If neither helps, walk again with more room from a little before the place;
- *   once past it, narrow again. In the end walk from the beginning and leave nothing out.
+ * - **Beam search first.** A walk that keeps few configurations (see `selection.ts`) and uses pending steps only when
+ *   necessary can miss a linearization, but any that it finds is valid.
+ * - **Local refutation.** When a walk gets stuck, the contradiction is usually local: see `refute.ts`.
+ * - **Local widening.** If neither works, backtrack a little and retry with a wider beam, then narrow it again after
+ *   the difficult segment. As a last resort, search exhaustively from the start.
  *
- * A history is found wrong only by a refutation or by a walk that left nothing out, and right only
- * by an order.
+ * A history is declared invalid only by a refutation or an exhaustive walk, and valid only by finding a linearization.
  */
 
 import { type Configuration, initialConfiguration } from './configuration.ts';
@@ -31,25 +28,23 @@ export type Finding =
       readonly segment: HistorySegment;
       /** One such order. */
       readonly before: Configuration;
-      /**
-       * All that the register can hold when the step completes, though perhaps not each of these.
-       */
+      /** A superset of the states that the register can have when the step completes. */
       readonly possible: ReadonlySet<State>;
       readonly configurations: number;
     }
   | {
       readonly kind: 'exhausted';
-      /** The segment that could be neither taken nor refuted. */
+      /** The segment that could be neither linearized nor refuted. */
       readonly segment: HistorySegment;
       readonly configurations: number;
     };
 
 /**
- * How much is tried before more is tried. It decides how long a search takes, never what it finds.
- * Each level of trouble gives a walk more room, and looks farther back, than the one before.
+ * Search parameters, which affect the running time but never the result. Each retry level widens the beam and
+ * backtracks further.
  */
 export interface Tuning {
-  /** At this level a walk starts from the beginning and leaves nothing out. */
+  /** The level at which the search becomes exhaustive, and restarts from the beginning. */
   readonly levels: number;
   /** How many configurations are kept after a segment, and the factor by which that grows at each level. */
   readonly width: number;
@@ -58,18 +53,17 @@ export interface Tuning {
   readonly vicinity: number;
   readonly vicinityFactor: number;
   /**
-   * How many configurations a refutation may make, and how many times as many at the next level. Of
-   * the many that are tried where a walk got stuck, few show anything if there is a right order, so
-   * each must cost little beside the walk.
+   * The configuration budget of a refutation, and its growth factor per level. Many refutations are tried when a walk
+   * gets stuck, and they are wasted on a valid history, so each must be cheap compared to the walk.
    */
   readonly refutation: number;
   readonly refutationFactor: number;
-  /** How many configurations are kept of each segment, to walk again from there. */
+  /** The number of configurations saved per segment for backtracking. */
   readonly saved: number;
 }
 
 /**
- * Found by trial, on histories of 20,000 operations by 10 to 50 clients with up to 1,000 pending
+ * Tuned empirically on histories of 20,000 operations by 10 to 50 clients with up to 1,000 pending
  * ones, and of 2,000 operations by 100 clients, nearly all of them cas of 5 values.
  */
 const defaultTuning: Tuning = {
@@ -181,7 +175,7 @@ class Search {
     return undefined;
   }
 
-  /** Walks again towards a segment, at the next level. */
+  /** Backtracks, and retries a segment at the next level. */
   private retry(stuck: number): void {
     const back = Math.max(0, stuck - Math.ceil(this.vicinity));
     this.level += 1;

@@ -6,7 +6,7 @@
 import { addToGroup } from '../../ground/collections.ts';
 import { isPending, type State, type Step } from './register.ts';
 
-/** A step with its place in sets of steps in flight. */
+/** A step, with its bit in the bitsets of in-flight steps. */
 export interface Flight {
   readonly step: Step;
   /** One bit. Steps that are never in flight together may share a bit. */
@@ -28,8 +28,8 @@ export interface HistorySegment {
 export interface Schedule {
   readonly segments: readonly HistorySegment[];
   /**
-   * Pending steps whose effect nobody can have seen. A linearization with such a step is one
-   * without it as well, so the search never meets them.
+   * Pending steps whose effect cannot have been observed. Any linearization stays valid without them, so the search
+   * skips them.
    */
   readonly unseen: readonly Step[];
 }
@@ -84,9 +84,8 @@ function eventsOf(steps: readonly Step[]): readonly { step: Step; rank: number }
 }
 
 /**
- * Finds, for a step, the last rank at which its effect can have been seen: by a step that is known
- * to have happened, or by way of pending cas steps that build on it and are seen in turn. It may be
- * too late, never too early; -1 is never.
+ * Returns a function that gives an upper bound on the last rank at which a step's effect can be observed, or -1 if it
+ * never can. The observer is a completed step, either directly or through a chain of pending cas steps.
  */
 function lastSights(steps: readonly Step[]): (step: Step) => number {
   const sights = new Map<State, number>();
@@ -120,7 +119,7 @@ function lastSights(steps: readonly Step[]): (step: Step) => number {
   return (step) => Math.max(sightOf(step), sightOfAny);
 }
 
-/** Hands out bits, and those given back again first, so that sets stay small. */
+/** Allocates bits, reusing freed ones first so that the bitsets stay small. */
 class Places {
   private readonly free: bigint[] = [];
   private next = 1n;

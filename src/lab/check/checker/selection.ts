@@ -4,7 +4,7 @@ import type { Configuration } from './configuration.ts';
 import type { State } from './register.ts';
 import type { Flight } from './segments.ts';
 
-/** How many of the steps that complete next are looked at. */
+/** The number of upcoming completions that the heuristic considers. */
 const horizon = 32;
 
 /**
@@ -14,7 +14,7 @@ const horizon = 32;
  * - **Least cost first.** An order that has used few pending steps has more of them left.
  * - **Least urgent first.** All completion times are known. A configuration that still lacks steps that complete soon
  *   has few ways to reach them. So the sooner a step completes, the higher its weight.
- * - **Some of every state.** Configurations of the same state tend to get stuck together, so the states take turns.
+ * - **Diverse states.** Configurations of the same state tend to get stuck together, so the states take turns.
  */
 export function mostPromising(
   configurations: readonly Configuration[],

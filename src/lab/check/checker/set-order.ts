@@ -1,12 +1,11 @@
 /**
  * Decides exactly whether a grow-only set is linearizable.
  *
- * Reads of one order of everything can only grow, so what they returned must be a chain: of any two,
- * one has all that the other has. That gives every call a level: a read the place of what it returned
- * in the chain; an add that of the first read that has its element; an acknowledged add that no read
- * has comes last of all; an add that nobody has seen and nobody has acknowledged need not have
- * happened. Calls of one level can stand in any order, adds before reads. So there is an order of
- * everything exactly if no call that had ended before another began has a higher level than it.
+ * In any linearization the set only grows, so the read results must form a chain under inclusion. This assigns a level
+ * to every operation. A read's level is the position of its result in the chain. An add gets the level of the first
+ * read that contains its element. An acknowledged add that no read contains comes last, and an add that was neither
+ * read nor acknowledged is ignored. Within a level, adds precede reads, and the order is otherwise free. So the history
+ * is linearizable if and only if no operation completes before one with a lower level begins.
  *
  * If an element is added several times, this holds for the add that began first. The others change
  * nothing, so they may come at any later level.
@@ -15,7 +14,7 @@
 import { type Call, endRank, isBefore } from './calls.ts';
 import type { SetAdd, SetHistory, SetRead } from './grow-only-set.ts';
 
-/** Why there is no order. */
+/** A linearizability violation of a grow-only set. */
 export type SetDisorder =
   /** Each of two reads has an element that the other has not. */
   | {
@@ -26,25 +25,25 @@ export type SetDisorder =
     }
   /** The add was acknowledged before the read began, and the read does not have the element. */
   | { readonly kind: 'stale'; readonly add: SetAdd; readonly read: SetRead }
-  /** The first read had ended before the second began, which does not have this element of it. */
+  /** The first read completed before the second began, but only the first contains `element`. */
   | {
       readonly kind: 'back';
       readonly reads: readonly [SetRead, SetRead];
       readonly element: string;
     }
-  /** One add was acknowledged before the other began; the read has the other's element only. */
+  /** The first add was acknowledged before the second began, but the read contains only the second element. */
   | {
       readonly kind: 'overtaken';
       readonly adds: readonly [SetAdd, SetAdd];
       readonly read: SetRead;
     }
-  /** The add began only when the read had ended that has its element. */
+  /** The read contains an element whose add began after the read had completed. */
   | { readonly kind: 'early'; readonly add: SetAdd; readonly read: SetRead };
 
 interface Levelled {
   readonly call: Call;
   readonly level: number;
-  /** Adds an element again. `level` is the lowest possible one. */
+  /** Whether the element was already added. If so, `level` is only a lower bound. */
   readonly isRepeated: boolean;
   readonly what:
     | { readonly kind: 'add'; readonly add: SetAdd }
@@ -52,8 +51,8 @@ interface Levelled {
 }
 
 /**
- * Null when it is linearizable. Adds that failed are taken not to have happened; that a read has
- * their element, or one that nobody added, is not found here.
+ * Returns a linearizability violation, or null if there is none. Failed adds are ignored. Reads of failed or
+ * never-added elements are detected by `checkGrowOnlySet` instead.
  */
 export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null {
   const chain = reads
@@ -114,7 +113,7 @@ function findApart(chain: readonly SetRead[]): SetDisorder | null {
   return null;
 }
 
-/** A call that had ended before another of a lower level began. */
+/** Finds an operation that completed before another one with a lower level began. */
 function findTurned(
   calls: readonly Levelled[],
   firstWith: ReadonlyMap<string, SetRead>,
@@ -151,7 +150,8 @@ function explain(
   }
   const add = after.kind === 'add' ? after.add : undefined;
   const read = add === undefined ? undefined : firstWith.get(add.element);
-  if (add === undefined || read === undefined) throw new Error('a call of a lower level was seen');
+  if (add === undefined || read === undefined)
+    throw new Error('expected an add whose element was read');
   return before.kind === 'read'
     ? { kind: 'early', add, read: before.read }
     : { kind: 'overtaken', adds: [before.add, add], read };

@@ -1,20 +1,20 @@
-/** Whether what was given out was given out once only. */
+/** Checks that generated IDs are unique. */
 
 import type { AnsweredCall } from './calls.ts';
 
-/** Ids are compared as texts: equal ids are equal texts. */
+/** An operation that returned an ID. IDs are canonical strings, so equal IDs have equal strings. */
 export interface GivenId extends AnsweredCall {
   readonly id: string;
 }
 
-/** An id that was given out more than once. */
+/** An ID that was returned more than once. */
 export interface RepeatedId {
   readonly id: string;
-  /** All that were given it, in the order of their answers. */
+  /** The operations that returned this ID, in completion order. */
   readonly calls: readonly GivenId[];
 }
 
-/** In the order in which an id was given out for the second time. */
+/** Returns the duplicate IDs, in the order of their second occurrence. */
 export function findRepeatedIds(given: readonly GivenId[]): RepeatedId[] {
   const byId = new Map<string, GivenId[]>();
   const repeated: { readonly id: string; readonly calls: GivenId[] }[] = [];

@@ -1,6 +1,4 @@
-/**
- * A walk through the segments of a register with a set of configurations, one segment after the other.
- */
+/** A walk: a beam search that advances a set of configurations through a register's segments. */
 
 import { type Configuration, withDone } from './configuration.ts';
 import { type Effort, Exploration, Meter } from './explore.ts';
@@ -17,15 +15,12 @@ export interface Pace extends Effort {
 }
 
 /**
- * How many more pending steps than the pace allows may be used when there is no way with fewer.
- * Most segments need none, some need one, and a segment that needs more than that is better tried again
- * at another pace.
+ * The number of extra pending steps allowed when a segment fails within the limit. Most segments need none and some
+ * need one. A segment that needs more is better retried with wider limits.
  */
 const maxPendingMore = 2;
 
-/**
- * How many configurations may be made in one segment from each one, and for each one that is kept.
- */
+/** The budget of new configurations in a segment, per start configuration and per unit of beam width. */
 const triesPerPlace = 64;
 
 export class Walk {
@@ -37,10 +32,7 @@ export class Walk {
   private nothingLeftOut: boolean;
   private statesWhenStuck: ReadonlySet<State> = new Set();
 
-  /**
-   * Starts before a segment, with configurations of that segment; `complete` says whether they stand for
-   * all there are.
-   */
+  /** Starts before segment `at`. `complete` is true if `configurations` covers every valid order up to there. */
   constructor(
     segments: readonly HistorySegment[],
     at: number,
@@ -71,7 +63,7 @@ export class Walk {
     return mostPromising(this.configurations, count, this.inFlight.completing);
   }
 
-  /** Whether every right order of what has completed so far is covered by the frontier. */
+  /** Whether the frontier covers every linearization of the steps completed so far. */
   get complete(): boolean {
     return this.nothingLeftOut;
   }
@@ -135,7 +127,7 @@ export class Walk {
     const unlimited = pace.width === Number.POSITIVE_INFINITY;
     let left = Math.min(this.meter.limit - this.meter.count, pace.width * triesPerPlace);
     for (const start of starts) {
-      // None may use up what the others need: short ways of all come before long ones of any.
+      // Limit the budget per start, so that long paths from one do not starve short paths from the others.
       const meter = new Meter(unlimited ? left : Math.min(left, triesPerPlace));
       exploration.from(start, meter);
       this.meter.count += meter.count;

@@ -52,7 +52,7 @@ export class ClusterInvariants {
     return this.#committed.entries;
   }
 
-  /** A node starts with the content of its disk. */
+  /** Called when a node has loaded its state from disk. */
   loaded(name: string, view: RaftView): void {
     const node = this.#node(name);
     const { disk } = node;
@@ -80,7 +80,7 @@ export class ClusterInvariants {
     this.#node(name).view = null;
   }
 
-  /** A write is on the disk. */
+  /** Called when a write has become durable. */
   durable(name: string, write: StoreWrite<unknown>): void {
     const { disk } = this.#node(name);
     disk.note(write);
@@ -167,7 +167,7 @@ export class ClusterInvariants {
     }
   }
 
-  /** A message has left a node. */
+  /** Called when a node sends a message. */
   sent(message: AnyMessage): void {
     const node = this.#node(message.from);
     const { disk } = node;
@@ -222,7 +222,7 @@ export class ClusterInvariants {
     this.#expect(node.disk.currentTerm >= term, 'a term is durable before it is answered in', node);
   }
 
-  /** A reply to the leader of an older term is about the log before it was truncated. */
+  /** Checks an acknowledgement. Skips replies from an older term, because the log may have been truncated since. */
   #expectDurable(node: NodeWatch, messageTerm: number, index: number): void {
     if (messageTerm < node.disk.currentTerm) return;
     const term = messageTerm === node.term ? node.entryAt(index)?.term : undefined;
@@ -232,7 +232,7 @@ export class ClusterInvariants {
       isDurable,
       'what is acknowledged is durable',
       node,
-      () => `it says ${index}, its disk ends at ${node.disk.lastIndex}`,
+      () => `it acknowledges ${index}, its disk ends at ${node.disk.lastIndex}`,
     );
   }
 
@@ -263,10 +263,7 @@ export class ClusterInvariants {
     return node.entryAt(index - 1)?.term ?? 0;
   }
 
-  /**
-   * The membership in effect is the last one in the log, or that of the snapshot, or the first
-   * one.
-   */
+  /** Checks that the active membership is the last one in the log, or else the snapshot's, or else the initial one. */
   #lookAtMembership(node: NodeWatch, view: RaftView): void {
     const actual = view.memberships.at(-1);
     if (actual === undefined) return;

@@ -1,7 +1,4 @@
-/**
- * Every entry that was ever in a log, and the committed ones, even if no node knows that they
- * are.
- */
+/** Tracks every entry that was ever in a log, and which entries are committed, even if no node knows that yet. */
 
 import type { LogEntry, NodeWatch } from './node-watch.ts';
 import { isSameValue } from './same-value.ts';
@@ -21,14 +18,14 @@ export class CommittedLog {
   /** The term in which each entry was committed, which may be later than the entry's own term. */
   readonly #terms: number[] = [];
   readonly #memberships: MembershipEntry[] = [];
-  /** Entries whose proposers were told that they will never take effect: index, then terms. */
+  /** The entries whose proposals were definitely rejected, as a map from index to terms. */
   readonly #refused = new Map<number, Set<number>>();
 
   constructor(onBroken: (rule: string, detail: string) => void) {
     this.#onBroken = onBroken;
   }
 
-  /** In order, from index 1. */
+  /** The committed entries, starting at index 1. */
   get entries(): readonly LogEntry[] {
     return this.#committed;
   }
@@ -37,7 +34,7 @@ export class CommittedLog {
     return this.#committed[index - 1]?.term === term;
   }
 
-  /** The last membership that is committed up to an index, or null when it is the first one. */
+  /** The last membership that is committed up to an index, or null for the initial membership. */
   membershipAt(index: number): MembershipEntry | null {
     return this.#memberships.findLast((entry) => entry.index <= index) ?? null;
   }
@@ -65,7 +62,7 @@ export class CommittedLog {
     return this.#committed[this.#terms.findLastIndex((committedIn) => committedIn < term)];
   }
 
-  /** The log of the leader of `term` is committed up to this index. */
+  /** Marks the log of the leader of `term` as committed up to `upTo`. */
   extend(leader: NodeWatch, upTo: number, term: number): void {
     for (let index = this.#committed.length + 1; index <= upTo; index++) {
       const entry = leader.entryAt(index);
@@ -79,7 +76,7 @@ export class CommittedLog {
     }
   }
 
-  /** The proposer of an entry was told that it will never take effect. */
+  /** Records that an entry's proposal was definitely rejected, so it must never be committed. */
   refuse(entry: LogEntry): void {
     const terms = this.#refused.get(entry.index) ?? new Set();
     this.#refused.set(entry.index, terms.add(entry.term));

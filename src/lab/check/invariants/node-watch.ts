@@ -18,7 +18,7 @@ const noChange: LogChange = { removed: null, added: [] };
 export class NodeWatch {
   readonly name: string;
   readonly disk: DurableLog = new DurableLog();
-  /** The memory of the core, or null while the node is down. */
+  /** The core's in-memory state, or null while the node is down. */
   view: RaftView | null = null;
   /** The log at the last check; the same entry objects, not copies. */
   #baseIndex = 0;
@@ -41,7 +41,7 @@ export class NodeWatch {
     this.name = name;
   }
 
-  /** A new life starts without the old memory. */
+  /** Resets the volatile state when the node starts or restarts. */
   begin(view: RaftView): void {
     this.view = view;
     this.#baseIndex = view.log.baseIndex;

@@ -1,6 +1,6 @@
 import { isDate, isMap, isSet } from '../../../common/realm.ts';
 
-/** Whether two plain values are equal: numbers, texts, arrays, objects, bytes, dates, maps and sets. */
+/** Whether two plain values are equal: numbers, strings, arrays, objects, bytes, dates, maps and sets. */
 export function isSameValue(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;

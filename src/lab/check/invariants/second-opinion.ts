@@ -17,7 +17,7 @@ export class SecondOpinion {
   /** The nodes that have started. A node that crashes during its start is not among them. */
   readonly #running = new Set<string>();
 
-  /** @param voters the first voters; empty means all nodes */
+  /** @param voters the initial voters; empty means all nodes */
   constructor(
     nodes: readonly string[],
     { leaseReads, electionTimeoutTicks }: Pick<Settings, 'leaseReads'> & Partial<Settings>,

@@ -20,7 +20,7 @@ import { ClusterInvariants } from './cluster-invariants.ts';
 import { DurableLog } from './durable-log.ts';
 import { SecondOpinion } from './second-opinion.ts';
 
-/** A broken rule, or a place where a replayed core behaves differently from the trace. */
+/** A rule violation, or a divergence between a replayed core and the trace. */
 export interface TraceBreach {
   /** `FILE:LINE` of the event. */
   readonly place: string;
@@ -32,7 +32,7 @@ export interface TraceBreach {
 }
 
 export interface TraceJudgement {
-  /** The first breach; later ones may only be its consequences. */
+  /** The first violation; later ones may only be its consequences. */
   readonly breach: TraceBreach | null;
   readonly steps: number;
   readonly drains: number;
@@ -47,7 +47,7 @@ export interface TraceJudgement {
 }
 
 /**
- * Reads the trace once.
+ * Replays and checks a trace in a single pass.
  *
  * @param isWhole whether the trace has all nodes; if not, cores are only replayed, and no rule is
  *   checked
@@ -60,15 +60,12 @@ export function checkTrace(
   return new TraceCheck(trace, isWhole).run();
 }
 
-/**
- * A limit, because the specification stores every index up to the end of a snapshot that it
- * accepts.
- */
+/** The maximum index of a snapshot from before the trace. The specification needs memory for every index up to it. */
 const maxBelievedIndex = 20_000_000;
 
 type EventOf<K extends NodeEvent['kind']> = Extract<NodeEvent, { readonly kind: K }>;
 
-/** A node, running or down. */
+/** The replay state of one node, which may be running or down. */
 interface Watched {
   replay: CoreReplay | null;
   /** The content of its disk, as far as the trace shows. */
@@ -81,9 +78,9 @@ class TraceCheck {
   readonly #trace: PlacedTrace;
   readonly #nodes = new Map<string, Watched>();
   readonly #allInvariants: ClusterInvariants;
-  /** Null until the first membership of the nodes is known. */
+  /** Null until the initial membership of the nodes is known. */
   #specification: SecondOpinion | null = null;
-  /** The trace has events for durable writes. */
+  /** Whether the trace has `durable` events. */
   readonly #hasDurableEvents: boolean;
   readonly #isWhole: boolean;
   #hasInvariants: boolean;
@@ -107,7 +104,9 @@ class TraceCheck {
     let breach: TraceBreach | null = null;
     for (const { event, place } of this.#trace.events) {
       if (event.kind === 'start' && event.core === null) {
-        throw new TraceFault(`${place}: ${event.node} has written down its roles alone, not all`);
+        throw new TraceFault(
+          `${place}: ${event.node} recorded only role changes, not a full trace`,
+        );
       }
       this.#take(event);
       if (this.#found === null) continue;
@@ -184,7 +183,9 @@ class TraceCheck {
   /** Data that a node has at its first start comes from before the trace. */
   #firstSeen({ hardState, snapshot, entries, membership, settings }: CoreStart): void {
     if ((snapshot?.index ?? 0) > maxBelievedIndex) {
-      throw new TraceFault(`a node begins with a snapshot to ${snapshot?.index}: too far to judge`);
+      throw new TraceFault(
+        `a node starts with a snapshot at index ${snapshot?.index}, which is too large to check`,
+      );
     }
     if (hardState.currentTerm > 0 || snapshot !== null || entries.length > 0) {
       this.#hasInvariants = false;
@@ -232,7 +233,7 @@ class TraceCheck {
   #running(node: string): Watched & { readonly replay: CoreReplay } {
     const watched = this.#nodes.get(node);
     if (watched === undefined || watched.replay === null) {
-      throw new ReplayDifference(`${node} does something, and has not started`);
+      throw new ReplayDifference(`${node} has an event while it is not running`);
     }
     return watched as Watched & { readonly replay: CoreReplay };
   }

@@ -1,5 +1,5 @@
 /**
- * How far a commit index may move, and what is applied. (Paper 5.3, 5.4.2, Figure 2; in the
+ * The rules for committing and applying entries. (Paper 5.3, 5.4.2, Figure 2; in the
  * published TLA+ specification: AdvanceCommitIndex)
  */
 
@@ -102,7 +102,7 @@ function mostToCommit(node: Node, input: InputView): number {
   }
 }
 
-/** The leader of the term has announced its commit index. */
+/** Records the commit index announced by the current term's leader. */
 export function noteAnnounced(node: Node, message: MessageView): void {
   if (message.term === node.term) node.announced = Math.max(node.announced, announcedBy(message));
 }
@@ -147,7 +147,7 @@ export function judgeRestore(node: Node, { index, term }: SnapshotView): void {
   node.applied = index;
 }
 
-/** Bytes that a node has read of its own snapshot. */
+/** Whether `data` equals one of the chunks that the node has read from its snapshot. */
 export function isAmong(data: Uint8Array, chunks: readonly Uint8Array[]): boolean {
   if (chunks.includes(data)) return true;
   const fingerprint = fingerprintOfData(data);

@@ -9,7 +9,7 @@ import type { ChunkView, SnapshotView } from './view.ts';
 interface Parts {
   readonly snapshot: SnapshotView;
   readonly nextOffset: number;
-  /** The term of the leader that sent the parts. */
+  /** The term of the leader that sent the chunks. */
   readonly source: number;
 }
 
@@ -19,7 +19,7 @@ export class Disk {
   snapshot: SnapshotView | null;
   readonly log: Log;
   parts: Parts | null = null;
-  /** The term of the leader whose part is written next. */
+  /** The term of the leader whose snapshot chunk is written next. */
   source = 0;
   /** Up to this index, disk and memory are known to agree; see `agreesUpTo`. */
   #agreed = 0;
@@ -35,7 +35,7 @@ export class Disk {
     return new Disk(this.term, this.votedFor, this.snapshot, this.log.copy());
   }
 
-  /** Whether a node that restarts from this disk could give no other vote in this term. */
+  /** Whether the persisted term and vote prevent a different vote in `term` after a restart. */
   remembersVote(term: number, votedFor: string): boolean {
     return this.term > term || (this.term === term && this.votedFor === votedFor);
   }
@@ -53,7 +53,7 @@ export class Disk {
     return Math.min(this.#agreed, memory.lastIndex);
   }
 
-  /** The log in memory has changed after this index. */
+  /** Invalidates the cached agreement after `index`, because the in-memory log has changed there. */
   distrustAfter(index: number): void {
     this.#agreed = Math.min(this.#agreed, index);
   }

@@ -24,7 +24,7 @@ export function noteVotes(node: Node, message: MessageView): void {
     const isOfThisCampaign = node.role === 'candidate' && message.term === node.term;
     if (isOfThisCampaign && message.granted) node.votes.add(message.from);
   } else if (message.kind === 'preVoteResponse' && node.role === 'preCandidate') {
-    // A reply counts only for the current pre-vote, not for one of an earlier life.
+    // A reply counts only for the current pre-vote, not for one of an earlier incarnation.
     const { round } = message;
     const isOfThisPreVote = round >= node.firstPreVoteRound && round <= node.lastPreVoteRound;
     if (message.granted && isOfThisPreVote) node.preVotes.add(message.from);

@@ -2,7 +2,7 @@
  * Fingerprints: one 32-bit number for the content of an entry or a message. They allow comparing
  * what arrives with everything that was ever sent, without storing it.
  *
- * Two contents have the same fingerprint with a probability of 2^-32. A forgery can then go
+ * Two contents have the same fingerprint with a probability of 2^-32. A modification can then go
  * unnoticed, but there are no false alarms.
  */
 
@@ -12,7 +12,7 @@ import type { EntryView, MembershipView, SnapshotView } from './view.ts';
 class Mixer {
   #hash = 0;
 
-  /** Takes in 32 bits, as MurmurHash3 does. */
+  /** Mixes in 32 bits, as MurmurHash3 does. */
   #mix(word: number): void {
     const scrambled = Math.imul(word, 0xcc9e2d51);
     const spread = Math.imul((scrambled << 15) | (scrambled >>> 17), 0x1b873593);
@@ -20,7 +20,7 @@ class Mixer {
     this.#hash = (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
   }
 
-  /** A whole number, or any other. */
+  /** Mixes in any number, including fractions and values beyond 32 bits. */
   number(value: number): void {
     this.#mix(value | 0);
     if (value > 0x7fffffff || value < 0 || value !== Math.floor(value)) {
@@ -34,7 +34,7 @@ class Mixer {
     for (let i = 0; i < value.length; i++) this.#mix(value.charCodeAt(i));
   }
 
-  /** A text that occurs often, such as the name of a node or a field. */
+  /** Mixes in a frequent string, such as a node or field name, using a cached digest. */
   name(value: string): void {
     let digest = digests.get(value);
     if (digest === undefined) {
@@ -94,14 +94,14 @@ class Mixer {
     this.membership(membership.membership);
   }
 
-  /** 32 bits. */
+  /** The final 32-bit hash. */
   get digest(): number {
     const folded = Math.imul(this.#hash ^ (this.#hash >>> 16), 0x85ebca6b);
     return folded ^ (folded >>> 13);
   }
 }
 
-/** The digests of texts that occur often. */
+/** The cached digests of frequent strings. */
 const digests = new Map<string, number>();
 const maxDigests = 10_000;
 

@@ -9,7 +9,7 @@ import type { Log } from './log.ts';
 import type { EntryView, MembershipAtView } from './view.ts';
 import { demand } from './violation.ts';
 
-/** For an entry that was already in a snapshot when observation began. */
+/** The placeholder term of entries that were already in a snapshot when observation began. */
 const unknownTerm = -1;
 
 export class History {
@@ -22,7 +22,7 @@ export class History {
   readonly #committed: number[] = [0];
   /** The term of the leader that committed each entry. These never decrease. */
   readonly #committedIn: number[] = [0];
-  /** The committed entries that set a membership, after the first membership. */
+  /** The initial membership, followed by all committed membership entries. */
   readonly #memberships: MembershipAtView[];
 
   constructor(first: MembershipAtView) {
@@ -49,7 +49,7 @@ export class History {
     votes.set(node, candidate);
   }
 
-  /** A leader has created an entry. */
+  /** Records an entry that a leader has created. */
   noteCreated(node: string, entry: EntryView): void {
     const { term, index } = entry;
     const ofTerm = this.#created.get(term) ?? new Map<number, number>();
@@ -88,7 +88,7 @@ export class History {
     return this.#committedIn.findLastIndex((committedIn) => committedIn < term);
   }
 
-  /** The leader of `term` has committed its log up to `to`. */
+  /** Records that the leader of `term` has committed its log up to `to`. */
   commit(node: string, term: number, log: Log, from: number, to: number): void {
     this.checkCommitted(node, log, from, Math.min(to, this.committedIndex));
     for (let index = this.committedIndex + 1; index <= to; index++) {

@@ -68,7 +68,7 @@ export class Log {
   }
 }
 
-/** Whether a log that ends there may win a vote of this one. (5.4.1) */
+/** Whether a log that ends at `end` is at least as up-to-date as `log`. (5.4.1) */
 export function isAtLeastAsUpToDate(
   end: { readonly lastLogIndex: number; readonly lastLogTerm: number },
   log: Log,

@@ -27,7 +27,7 @@ export function judgeLog(world: World, node: Node, input: InputView, view: NodeV
   demandSameLog(node, view);
 }
 
-/** The log in memory equals the expected one. */
+/** Asserts that the node's in-memory log equals the expected log. */
 export function demandSameLog(node: Node, { log: seen, memberships }: NodeView): void {
   const { id, log } = node;
   demand(seen.baseIndex === log.baseIndex, id, 'only a snapshot shortens a log', seen.baseIndex);
@@ -36,7 +36,7 @@ export function demandSameLog(node: Node, { log: seen, memberships }: NodeView):
   const last = seen.entries.at(-1) ?? null;
   const isSame = last === log.entryAt(log.lastIndex) && seen.baseTerm === log.baseTerm;
   demand(isSame, id, 'the log ends in what it should', lastIndex);
-  // Each step also checks one older entry, so that all are checked in time.
+  // Each step also checks one older entry, so that all are checked eventually.
   if (seen.entries.length > 0) {
     node.patrol = (node.patrol + 1) % seen.entries.length;
     const isUntouched = seen.entries[node.patrol] === log.entryAt(log.baseIndex + 1 + node.patrol);
@@ -149,7 +149,7 @@ function appendLeaders(
   node.verified = Math.max(node.verified, prevIndex + entries.length);
 }
 
-/** The receiver's side of InstallSnapshot, after the last part. (Figure 13) */
+/** The receiver's side of InstallSnapshot, after the last chunk. (Figure 13) */
 function installSnapshot(
   node: Node,
   { snapshot, isLast }: SnapshotRequestView,
@@ -158,7 +158,7 @@ function installSnapshot(
   const { log, disk, written, memberships, window } = node;
   const { index, term } = snapshot;
   if (index <= node.commit || (index > log.baseIndex && log.termAt(index) === term)) {
-    // The log has all of it, by log matching, so the entries after it are kept. (Step 6.
+    // The log already covers the snapshot, by log matching, so the entries after it are kept. (Step 6.
     // Divergence: the snapshot is not installed then, because it would add nothing.)
     node.verified = Math.max(node.verified, index);
     return;

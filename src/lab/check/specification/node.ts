@@ -12,14 +12,11 @@ import type { SentMessages } from './sent-messages.ts';
 import type { WriteView } from './step-view.ts';
 import type { MembershipAtView, MembershipView, RoleName, SnapshotView } from './view.ts';
 
-/** The state outside of a node that rules depend on. */
+/** The cluster-wide state that the rules depend on. */
 export interface World {
   readonly history: History;
   readonly network: SentMessages;
-  /**
-   * The commit index of the cluster when each follower's question was first sent, by sender and
-   * number.
-   */
+  /** The cluster's commit index when each ReadIndex request was first sent, by sender and sequence number. */
   readonly questions: Questions<number>;
   /** Clocks run at the same speed, so that lease reads must be linearizable, too. */
   readonly doClocksAgree: boolean;
@@ -35,24 +32,21 @@ export interface Campaign {
   readonly isTransfer: boolean;
 }
 
-/** A read, or a follower's question for a read index, that is not confirmed yet. */
+/** A pending local read, or a follower's pending ReadIndex request. */
 export interface Read {
-  /**
-   * The commit index of the cluster when the read arrived or the question was sent. Its answer
-   * must not be below it.
-   */
+  /** The cluster's commit index when the read arrived or the request was sent: the lowest valid read index. */
   readonly askedAt: number;
-  /** The follower that has sent the question; null for a read of this node. */
+  /** The follower that sent the ReadIndex request; null for a local read. */
   readonly asker: string | null;
-  /** At a leader: the latest round before it arrived. At a follower: null. */
+  /** On a leader: the last round sent before the read arrived. On a follower: null. */
   readonly roundBefore: number | null;
   /** The read may be answered without a confirmation by a quorum. */
   readonly isByLease: boolean;
-  /** The leader has heard from a quorum since it arrived. */
+  /** Whether the leader has heard from a quorum since the read arrived. */
   isConfirmed: boolean;
-  /** At a follower: the first question that was sent after the read arrived. */
+  /** On a follower: the sequence number of the first ReadIndex request sent after the read arrived. */
   sequence: number | null;
-  /** At a follower: the leaders' answers to such questions. */
+  /** On a follower: the read indexes received for that request or later ones. */
   readonly answers: number[];
 }
 
@@ -72,15 +66,15 @@ export interface Leading {
   sentRound: number;
   /** When the latest rounds were first sent, oldest first. */
   readonly roundStarts: { readonly round: number; readonly ticks: number }[];
-  /** The nodes that were asked to campaign. */
+  /** The nodes to which this leader has sent TimeoutNow. */
   readonly told: Set<string>;
-  /** Unconfirmed reads of this node and questions of followers, in order of arrival. */
+  /** Unconfirmed local reads and ReadIndex requests, in arrival order. */
   unconfirmed: Read[];
-  /** Questions of followers, by sender and number. */
+  /** The followers' ReadIndex requests, by sender and sequence number. */
   readonly questions: Questions<Read>;
 }
 
-/** The facts of a term that the node has left since its last drain. */
+/** The final state of a term that ended on this node since its last drain. */
 export interface LeftTerm {
   readonly term: number;
   readonly verified: number;
@@ -88,8 +82,8 @@ export interface LeftTerm {
 }
 
 /**
- * A node may take many steps between two drains. An effect must have been true at one of them, so
- * this remembers the facts that effects may refer to.
+ * The state accumulated since the last drain. A node may take many steps between two drains, and each effect must have
+ * been valid at one of those steps.
  */
 export interface Window {
   readonly leftTerms: LeftTerm[];
@@ -106,7 +100,7 @@ export interface Window {
   readonly parts: SnapshotRequestView[];
   /** Bytes of a snapshot that were read for sending. */
   readonly chunks: Uint8Array[];
-  /** The log has kept its entries up to here. */
+  /** The log has not been truncated at or below this index since the last drain. */
   keptUpTo: number;
   /** The end of the log at the last drain. */
   lastIndexBefore: number;
@@ -133,7 +127,7 @@ export interface Node {
   announced: number;
   /** The latest round received from that leader. */
   roundHeard: number;
-  /** The nodes that granted a pre-vote, and the pre-vote rounds of this life that count. */
+  /** The nodes that granted a pre-vote, and the pre-vote rounds of this incarnation that count. */
   readonly preVotes: Set<string>;
   firstPreVoteRound: number;
   lastPreVoteRound: number;
@@ -154,7 +148,7 @@ export interface Node {
   /** Snapshots that were reported as failed. They may be on disk nevertheless. */
   readonly notTaken: SnapshotView[];
   readonly window: Window;
-  /** The position of the check that goes through the log step by step. */
+  /** The cursor of the incremental check that verifies one older log entry per step. */
   patrol: number;
 }
 
@@ -249,10 +243,10 @@ export function durableUpTo(world: World, node: Node, disk: Disk): number {
   return disk.agreesUpTo(node.log, world.history);
 }
 
-/** At most this many questions of one follower wait at the same time. */
+/** The maximum number of ReadIndex requests tracked per follower. */
 const maxQuestions = 1 << 17;
 
-/** A fact about each recent question for a read index. */
+/** A bounded map from recent ReadIndex requests, by sender and sequence number, to values. */
 export class Questions<Fact> {
   readonly #byAsker = new Map<string, Map<number, Fact>>();
 

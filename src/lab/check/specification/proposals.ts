@@ -1,14 +1,13 @@
 /**
- * Checks the answers to requests. Raft's papers leave them to the implementation, but an answer
- * is a statement about the log and must be true: "done" if the entry is committed, "refused" if
- * it never will be.
+ * Checks the responses to proposals. The Raft papers leave them to the implementation, but they must be correct:
+ * success only if the entry is committed, and a definite rejection only if it never will be.
  */
 
 import type { Node, World } from './node.ts';
 import type { EntryView } from './view.ts';
 import { demand } from './violation.ts';
 
-/** The requests of applied entries: `requestIds[i]` belongs to `entries[i]`, or is null. */
+/** Checks the requests completed by applied entries. `requestIds[i]` belongs to `entries[i]`, or is null. */
 export function judgeAnswered(
   { id, proposals }: Node,
   entries: readonly EntryView[],
@@ -37,7 +36,7 @@ export function judgeRefusal(
   proposals.delete(requestId);
   const { index, term } = proposed;
   const { committedIndex } = history;
-  // No entry follows one of a later term.
+  // Terms never decrease along the log, so the entry cannot be committed after one from a later term.
   const isPassed = (history.committedTerm(committedIndex) ?? 0) > term;
   const isLost = index <= committedIndex ? history.committedTerm(index) !== term : isPassed;
   demand(isLost || !definite, id, 'what may still be committed is not refused', requestId, kind);

@@ -1,8 +1,8 @@
-/** Majorities, by counting. (Paper 5.2; joint: paper 6) */
+/** Quorum checks. (Paper 5.2; joint consensus: paper 6) */
 
 import type { MembershipView } from './view.ts';
 
-/** Whether a majority agrees. In a joint membership: one of the old and one of the new voters. */
+/** Whether a majority agrees. A joint membership needs majorities of both the old and the new voters. */
 export function isQuorum(
   { voters, outgoing }: MembershipView,
   saysYes: (voter: string) => boolean,

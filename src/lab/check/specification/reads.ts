@@ -1,16 +1,14 @@
 /**
  * When a read may be answered, and at which index. (Dissertation 6.4)
  *
- * There are two demands. One is the algorithm: a leader that has committed an entry of its own
- * term must hear from a quorum, in replies to messages that were sent after the read arrived. The
- * other is its purpose: the index must cover everything that was committed anywhere when the read
- * arrived.
+ * There are two requirements. The first is the ReadIndex algorithm: a leader that has committed an entry of its own
+ * term must hear from a quorum, in replies to messages sent after the read arrived. The second is linearizability: the
+ * index must cover everything that was committed anywhere when the read arrived.
  *
- * (Divergence: a follower that asks for a read index counts as having replied. In dissertation
- * 6.4 the leader must hear from a quorum after the question arrived. But it is enough that, after
- * the reads arrived, no member of a quorum was in a later term, and the question was sent after
- * its reads arrived, in the leader's term. So the index for a question covers everything that was
- * committed when the question was first sent.)
+ * (Divergence: a follower that requests a read index counts as having replied. In dissertation 6.4, the leader must
+ * hear from a quorum after the request arrived. But it is enough that no member of a quorum was in a later term after
+ * the reads arrived, and the follower sent its request after its reads arrived, in the leader's term. So the returned
+ * index covers everything that was committed when the request was first sent.)
  *
  * A lease read needs no new reply from a quorum, but relies on clocks. (6.4.1) Its index is
  * checked only if the clocks are declared to agree.
@@ -40,7 +38,7 @@ function createRead(
   return read;
 }
 
-/** A client of this node requests a read. */
+/** Records a read requested by a client of this node. */
 export function noteRead(
   world: World,
   node: Node,
@@ -70,7 +68,7 @@ function hasLease({ leaseTicks }: World, { id, ticks, leading, memberships }: No
 /** A lease considers at most this many rounds, whatever its duration. */
 const maxRoundStarts = 4096;
 
-/** The leader has sent a message of this round. */
+/** Records that the leader has sent a message in this round. */
 export function noteRoundSent(
   { leaseTicks }: World,
   node: Node,
@@ -117,14 +115,14 @@ function noteQuestion(
 ): void {
   if (leading === null) return;
   const { questions } = leading;
-  // A repeated question may be answered again. The confirmation of the first answer came after the
-  // question was sent, so it confirms the second answer as well.
+  // A retransmitted request may be answered again. The first confirmation happened after the request was first sent, so
+  // it also covers the second response.
   if (questions.get(from, sequence) !== undefined) return;
   const askedAt = world.questions.get(from, sequence) ?? 0;
   questions.set(from, sequence, createRead(leading, askedAt, { asker: from }));
 }
 
-/** An answer is valid for all reads that arrived before its question was sent. */
+/** A ReadIndex response is valid for all reads that arrived before its request was sent. */
 function noteAnswer(node: Node, { sequence, index }: ReadIndexResponseView): void {
   if (index === null) return;
   for (const read of node.reads.values()) {
@@ -133,12 +131,12 @@ function noteAnswer(node: Node, { sequence, index }: ReadIndexResponseView): voi
 }
 
 /**
- * Confirms reads once a quorum has answered rounds that began after they arrived, or has sent
- * questions itself.
+ * Confirms each read once a quorum has acknowledged a round that began after it arrived. The follower that requested
+ * the read index counts towards that quorum.
  */
 export function confirmReads(node: Node): void {
   const { id, term, window } = node;
-  // A node that stops leading during a drain has answered these reads before.
+  // A node that stepped down since the last drain may have answered these reads while it was still leader.
   const leading = node.leading ?? window.led;
   if (leading?.term !== term) return;
   const { unconfirmed, acked } = leading;
@@ -154,8 +152,8 @@ export function confirmReads(node: Node): void {
 }
 
 /**
- * A follower's question was sent. It covers all reads that arrived before. A question of a term
- * that the node has left does not cover reads that arrived after that.
+ * Records that a follower has sent a ReadIndex request, which covers all reads that arrived earlier. A request from an
+ * earlier term does not cover reads that arrived after the term change.
  */
 export function noteQuestionSent(
   { history, questions }: World,
@@ -200,7 +198,7 @@ function judgeTermStart(node: Node, index: number): void {
   if (leading !== null) demand(index >= leading.termStart, node.id, rule, index);
 }
 
-/** Checks the answer to a follower's question. */
+/** Checks a leader's response to a ReadIndex request. */
 export function judgeAnswer(node: Node, leading: Leading, message: ReadIndexResponseView): void {
   const { id } = node;
   const { to, sequence, index } = message;

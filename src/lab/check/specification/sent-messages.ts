@@ -16,10 +16,7 @@ export class SentMessages {
   /** Messages up to this term may have been dropped from memory, so they are accepted. */
   #forgottenTerm = -1;
 
-  /**
-   * @param generationSize the least number of messages that are remembered; the most is twice
-   *   that
-   */
+  /** @param generationSize the minimum number of messages retained; up to twice as many may be */
   constructor(generationSize: number = 1 << 19) {
     this.#generationSize = generationSize;
   }

@@ -29,7 +29,7 @@ export function judgeTaking(world: World, node: Node, snapshot: SnapshotView): v
   node.taking.push(snapshot);
 }
 
-/** The snapshot is on disk. */
+/** Records that a snapshot has become durable. */
 export function noteTaken(node: Node, index: number): void {
   const at = node.taking.findIndex((snapshot) => snapshot.index === index);
   const [snapshot] = at === -1 ? [] : node.taking.splice(at, 1);
@@ -45,7 +45,7 @@ export function noteNotTaken(node: Node, index: number): void {
 }
 
 /**
- * Parts arrive in order, without a gap, and from a single leader, because another leader's
+ * Chunks arrive in order, without a gap, and from a single leader, because another leader's
  * snapshot of the same entries may have different bytes. (Figure 13, steps 2 to 4)
  */
 export function judgeChunk(node: Node, chunk: ChunkView): void {

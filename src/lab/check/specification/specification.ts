@@ -4,7 +4,7 @@
  * A *next-state relation* says which states may follow which. It does not say what happens, only
  * what may: an action may come at any time, or never. Ongaro's TLA+ specification of Raft is such
  * a relation, a disjunction of a dozen short actions (Restart, Timeout, BecomeLeader,
- * ClientRequest, and so on). An implementation is right if every transition that it ever makes is
+ * ClientRequest, and so on). An implementation is correct if every transition that it ever makes is
  * one of these. So each step is checked on its own: from an allowed state, does some action lead
  * to the new state? If not, the step was wrong, whatever comes later.
  *
@@ -18,7 +18,7 @@
  * - proposals.ts: answers to requests
  * - reads.ts: when a read may be answered
  * - writes.ts: what is written to disk, and what a node finds there when it restarts
- * - truth.ts: the messages of a node
+ * - outgoing-messages.ts: the messages that a node sends
  * - history.ts: facts about the whole cluster that must never change
  * - sent-messages.ts: all messages that were ever sent
  *
@@ -61,7 +61,7 @@ export { SpecificationViolation };
 export interface SpecificationOptions {
   /** All nodes that may ever take part. */
   readonly nodes: readonly string[];
-  /** The first membership. */
+  /** The initial membership. */
   readonly voters: readonly string[];
   readonly learners?: readonly string[];
   /** All nodes' clocks run at the same speed, so that lease reads are checked as well. */
@@ -142,7 +142,7 @@ export class Specification {
     return first;
   }
 
-  /** The node has processed an input; `view` is its memory afterwards. */
+  /** Checks the transition caused by an input. `view` is the node's state afterwards. */
   stepped(name: string, input: InputView, view: NodeView): void {
     const node = this.#running(name);
     const message = input.kind === 'receive' ? input.message : null;
@@ -193,8 +193,8 @@ export class Specification {
   }
 
   /**
-   * The node has handed over effects: messages to send at once, and `persist` with the messages
-   * that must wait for its write.
+   * Checks the effects drained from a node, including messages to send immediately, and `persist` effects with the
+   * messages that must wait for the write.
    */
   drained(name: string, effects: readonly EffectView[], view: NodeView): void {
     const node = this.#running(name);
@@ -264,7 +264,7 @@ export class Specification {
   }
 }
 
-/** A round of the leader was received, in the node's current term. */
+/** Records the latest round received from the leader of the node's current term. */
 function noteRound(node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
   switch (message.kind) {

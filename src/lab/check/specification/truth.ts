@@ -1,5 +1,5 @@
 /**
- * Checks that every message of a node is true, and stays true after a crash if others rely on it.
+ * Checks that every message matches its sender's state, and stays valid after a crash if others rely on it.
  * (Figure 2: "updated on stable storage before responding to RPCs")
  *
  * When a message is sent, to which node, and how often, is not checked, because safety does not
@@ -131,7 +131,7 @@ function judgeVote(node: Node, message: VoteResponseView, disk: Disk): void {
   demand(disk.remembersVote(term, to), id, 'a vote is durable before it is told', to, term);
 }
 
-/** A vote was sent, so it must hold for ever, even after a crash. */
+/** Records a granted vote when it is sent. From then on it is binding, even across a crash. */
 export function noteLeft({ history }: World, message: MessageView): void {
   if (message.kind !== 'voteResponse' || !message.granted) return;
   history.noteVote(message.from, message.term, message.to);
@@ -195,7 +195,7 @@ function judgePlace({ id, log, window }: Node, index: number, term: number): voi
   demand(isTrue, id, 'a conflict hint names a place in the log', index, term);
 }
 
-/** Messages that only a leader may send. */
+/** Checks the messages that only a leader may send. */
 function judgeLeaders(world: World, node: Node, message: LeadersMessage): void {
   const { id } = node;
   const leading = node.window.led;
@@ -231,7 +231,7 @@ function demandCommitted({ id, commit }: Node, index: number): void {
   demand(index <= commit, id, 'a leader announces what it has committed', index, commit);
 }
 
-/** A part of the leader's log, and the position before it. (Figure 2) */
+/** Checks that an append request's entries and previous position match the leader's log. (Figure 2) */
 function judgeAppend(node: Node, message: AppendRequestView): void {
   const { id, log, window } = node;
   const { prevIndex, prevTerm, entries, commitIndex } = message;

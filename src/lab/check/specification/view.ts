@@ -13,7 +13,7 @@ export interface MembershipView {
   readonly learners: readonly string[];
 }
 
-/** A membership and the index of the entry that set it; 0 for the first. */
+/** A membership and the index of the entry that set it; 0 for the initial membership. */
 export interface MembershipAtView {
   readonly index: number;
   readonly membership: MembershipView;
@@ -49,7 +49,7 @@ export interface ChunkView {
   readonly isLast: boolean;
 }
 
-/** A node's memory: the variables of Figure 2, and its membership. */
+/** A node's in-memory state: the variables of Figure 2, and its membership. */
 export interface NodeView {
   readonly currentTerm: number;
   readonly votedFor: string | null;

@@ -2,7 +2,7 @@
 
 export type Fact = string | number | boolean | null | undefined;
 
-/** A node, its disk or the network did what the published algorithm does not allow. */
+/** Thrown when a node, its disk or the network violates the published algorithm. */
 export class SpecificationViolation extends Error {
   override readonly name: string = 'SpecificationViolation';
   /** The rule that was broken, as a sentence. */
@@ -20,8 +20,8 @@ export class SpecificationViolation extends Error {
 }
 
 /**
- * The facts are the observed value and the expected one. They are formatted only on failure,
- * because this is called many times in each step.
+ * Asserts a rule. `fact` and `other` are the observed and expected values. They are formatted only on failure, because
+ * this runs many times per step.
  *
  * @throws SpecificationViolation when the condition does not hold
  */

@@ -12,7 +12,7 @@ import { noteLeft } from './truth.ts';
 import type { NodeView } from './view.ts';
 import { demand } from './violation.ts';
 
-/** After a write, the disk must have the content of the memory. */
+/** Checks that a write makes the disk match the node's in-memory state. */
 export function judgeWrite(world: World, node: Node, write: WriteView): void {
   const { id, log, written } = node;
   const { token, hardState, snapshotChunk, truncateFrom, entries } = write;
@@ -25,7 +25,7 @@ export function judgeWrite(world: World, node: Node, write: WriteView): void {
   }
   if (snapshotChunk !== null) judgeChunk(node, snapshotChunk);
   if (truncateFrom !== null) {
-    // Of what the disk has as memory does, only what memory had lost and has got again.
+    // Entries that match memory may be truncated on disk only if memory truncated and re-appended them.
     const agreed = Math.min(durableUpTo(world, node, written), node.window.keptUpTo);
     demand(truncateFrom > agreed, id, 'only a conflict is deleted', truncateFrom, agreed);
   }
@@ -48,7 +48,7 @@ function nextIndexAfter({ log }: Disk, { snapshotChunk, truncateFrom }: WriteVie
   return Math.min(last + 1, truncateFrom ?? Number.POSITIVE_INFINITY);
 }
 
-/** The write with this token is durable, and so are all earlier ones. */
+/** Records that the write with this token is durable, and so are all earlier ones. */
 export function noteDurable(world: World, node: Node, token: number): void {
   const count = node.pending.findIndex((write) => write.token === token) + 1;
   demand(count > 0, node.id, 'the disk reports a write that is under way', token);

@@ -20,7 +20,7 @@ import { drawRange, type Known } from './ranges.ts';
 const keyCount = 256;
 /** How many of the keys most transactions use. */
 const usedKeys = 12;
-/** The most puts of a large transaction, and the size of its largest value. */
+/** The maximum number of puts and the maximum value size in a large transaction. */
 const largest = { puts: 100, valueBytes: 300 };
 
 /** The keys that only these transactions write. */
@@ -30,12 +30,12 @@ export const drawnKey = (prefix: string, at: number): string =>
 export const anyDrawnKey = (random: Random, prefix: string): string =>
   drawnKey(prefix, nextInteger(random, 0, keyCount));
 
-/** Whether a transaction only reads, and says that what it reads may be old. */
+/** Whether a transaction consists only of serializable reads, whose results may be stale. */
 export const mayBeOld = ({ success, failure }: TxnRequest): boolean =>
   [...success, ...failure].every(({ requestRange }) => requestRange?.serializable === true);
 
 /**
- * If it writes, then at least one value that begins with `id`.
+ * Generates a random transaction. If it writes, at least one of its values begins with `id`.
  *
  * @param id the number of the call
  */
@@ -49,7 +49,7 @@ export function drawTransaction(
   const isLarge = draw(12) === 0;
   const from = isLarge || draw(4) > 0 ? 0 : draw(keyCount - usedKeys);
   const to = isLarge ? keyCount : from + usedKeys;
-  // A key may be written only once, so one part of them is put, and the other one is deleted.
+  // A transaction may write a key only once, so split the keys into a range for puts and one for deletions.
   const border = from + 4 + draw(to - from - 7);
   const isFirstPut = draw(2) === 0;
   const [putFrom, putTo] = isFirstPut ? [from, border] : [border, to];
@@ -89,7 +89,7 @@ export function drawTransaction(
   };
   const operation = (isWriting: boolean, depth: number): RequestOp => {
     const kind = draw(8);
-    // Some puts are kept for those that each branch must have.
+    // Reserve two keys for the put that each branch must have.
     if (isWriting && kind < 3 && left.length > 2) return put(draw(10) === 0);
     if (isWriting && kind < 5) return deletion();
     if (kind < 7 || depth === 2) {

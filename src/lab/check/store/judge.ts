@@ -1,7 +1,7 @@
 /**
- * Judges what clients of a store were answered. The store says itself in which order things happened:
- * each answer has a revision, and the history of the store says what each revision has changed. So it
- * is enough to check that both agree, and that the order respects time.
+ * Checks the responses that a store's clients received. No search is needed, because the store reports its own order:
+ * each response has a revision, and the event history lists each revision's changes. It is enough to check that both
+ * agree, and that the order respects real time.
  */
 
 import type { TxnRequest, TxnResponse } from '../../../store/api/kv.ts';
@@ -28,7 +28,7 @@ export type Answer =
       readonly values: readonly (string | null)[];
       /** How many keys were deleted. Default: 0 */
       readonly deleted?: number;
-      /** To a drawn transaction. */
+      /** The full response, for a transaction from `drawTransaction`. */
       readonly response?: TxnResponse;
     }
   /** The call had no effect, and will have none. */
@@ -38,7 +38,7 @@ export type Answer =
 
 /** The value that a key must have; null if there must be no such key. */
 export interface Condition extends Write {
-  /** The revision that has put this value, if that is what is compared. */
+  /** The mod revision of this value, if the transaction compares that instead of the value. */
   readonly revision?: number;
 }
 
@@ -49,10 +49,10 @@ export interface Call {
   readonly endMs: number;
   readonly condition: Condition | null;
   readonly reads: readonly string[];
-  /** Each that writes puts at least one value. */
+  /** Either empty, or contains at least one put. */
   readonly writes: readonly Write[];
   readonly answer: Answer;
-  /** A transaction that has none of the above, but what the API has: see drawn-transactions.ts. */
+  /** A raw transaction, used instead of `condition`, `reads` and `writes`: see random-transactions.ts. */
   readonly drawn?: TxnRequest;
 }
 
@@ -60,7 +60,7 @@ export interface Call {
 export interface Watched {
   readonly name: string;
   readonly from: number;
-  /** The store has said that the watch has seen everything up to this revision. */
+  /** The revision of the progress notification, up to which the watch must have all events. */
   readonly until?: number;
   readonly seen: readonly StoreEvent[];
   /** The watch's request. Default: all keys. */
@@ -70,7 +70,7 @@ export interface Watched {
 /** The number of the call that has written a value. */
 export const callOf = (value: string): number => Number.parseInt(value, 10);
 
-/** @returns a sentence for each fault, with the calls that show it */
+/** @returns one message per violation, naming the calls involved */
 export function judgeCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   const byId = new Map(calls.map((call) => [call.id, call]));
@@ -133,9 +133,7 @@ function judgeCall(call: Call, timeline: Timeline, effect: number | undefined): 
     return [`${said} was acknowledged with revision ${revision}, and ${where}`];
   }
   if (!hasWritten && effect !== undefined) {
-    return [
-      `${said} was told that its condition did not hold, and took effect in revision ${effect}`,
-    ];
+    return [`${said} reported a failed comparison, but took effect in revision ${effect}`];
   }
   const seen = hasWritten ? revision - 1 : revision;
   const told = hasWritten ? [...reads, ...writes.map(({ key }) => key)] : reads;
@@ -143,24 +141,20 @@ function judgeCall(call: Call, timeline: Timeline, effect: number | undefined): 
     const right = timeline.valueAt(key, seen);
     return values[at] === right
       ? []
-      : [`${said} read ${key} = ${values[at]} at revision ${seen}, and it was ${right}`];
+      : [`${said} read ${key} = ${values[at]} at revision ${seen}, expected ${right}`];
   });
   const gone = writes.filter(({ key, value }) => value === null && timeline.valueAt(key, seen));
   if (hasWritten && gone.length !== deleted) {
-    faults.push(
-      `${said} was told that it has deleted ${deleted} keys, and there were ${gone.length}`,
-    );
+    faults.push(`${said} reported ${deleted} deleted keys, expected ${gone.length}`);
   }
   const holds = condition === null || timeline.valueAt(condition.key, seen) === condition.value;
   if (holds !== succeeded) {
-    faults.push(
-      `${said} was told ${succeeded} of its condition at revision ${seen}, and it was ${holds}`,
-    );
+    faults.push(`${said} returned succeeded=${succeeded} at revision ${seen}, expected ${holds}`);
   }
   return faults;
 }
 
-/** The whole answer must be what the plain model says. */
+/** Compares the full response with that of the reference model. */
 function judgeDrawn(
   request: TxnRequest,
   said: string,
@@ -168,7 +162,7 @@ function judgeDrawn(
   timeline: Timeline,
   effect: number | undefined,
 ): string[] {
-  // If it has changed nothing, it has seen the revision that it was told.
+  // A transaction that wrote nothing read the state at the revision in its response.
   const right = transact(request, timeline, effect ?? revision + 1);
   if ((effect !== undefined || right.writes.length > 0) && effect !== revision) {
     const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
@@ -178,7 +172,7 @@ function judgeDrawn(
   const answers = showOperations(right.response);
   const at = answers.findIndex((answer, at) => answer !== told[at]);
   if (at < 0 && told.length === answers.length) return [];
-  return [`${said} was told ${told[at]} at revision ${revision}, and it was ${answers[at]}`];
+  return [`${said} reported ${told[at]} at revision ${revision}, expected ${answers[at]}`];
 }
 
 /** A call that began after another had ended must not be ordered before it. */
@@ -203,29 +197,29 @@ function judgeTime(calls: readonly Call[], effects: ReadonlyMap<number, number>)
     const isLate = effect === undefined ? revision < last.revision : revision <= last.revision;
     if (!isLate) continue;
     faults.push(
-      `${showCall(call)} is of revision ${revision}, although it began after ` +
+      `${showCall(call)} has revision ${revision}, although it began after ` +
         `${showCall(last.call)} had ended with revision ${last.revision}`,
     );
   }
   return faults;
 }
 
-/** Each revision must have changed something, of which a watch was told. */
+/** Checks that some watch received an event for every revision. */
 export function judgeRevisions(events: readonly StoreEvent[], last: number): string[] {
   const known = new Set(events.map(({ revision }) => revision));
   const all = Array.from({ length: Math.max(0, last - 1) }, (_, at) => at + 2);
   return all
     .filter((revision) => !known.has(revision))
-    .map((revision) => `no watch was told of any change in revision ${revision}`);
+    .map((revision) => `no watch received an event for revision ${revision}`);
 }
 
-/** Each watch must have each event once and in order, from where it began, with the value before. */
+/** Checks that each watch received every event from its start revision once, in order, with the previous value. */
 export function judgeWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   return watches.flatMap((watched) => judgeWatch(watched, events, timeline) ?? []);
 }
 
-/** The first fault of one watch, or null. @param timeline of these events */
+/** Returns a watch's first violation, or null. `timeline` must be built from `events`. */
 export function judgeWatch(
   { name, from, until, seen, request }: Watched,
   events: readonly StoreEvent[],
@@ -239,7 +233,8 @@ export function judgeWatch(
   for (let at = 0; at < Math.max(count, seen.length); at++) {
     const [event, right] = [seen[at], wanted[at]];
     if (event === undefined || right === undefined || showEvent(event) !== showEvent(right)) {
-      const known = until === undefined ? '' : `, and was told that it knows all until ${until}`;
+      const known =
+        until === undefined ? '' : `, despite a progress notification for revision ${until}`;
       return `${where} got ${showEvent(event)} where ${showEvent(right)} comes next${known}`;
     }
     const fault = faultOfPairs(event, right, timeline);
@@ -248,22 +243,22 @@ export function judgeWatch(
   return null;
 }
 
-/** Checks the key-value pairs of an otherwise correct event. Returns the fault, or null. */
+/** Checks the key-value pairs of an otherwise correct event. Returns the violation, or null. */
 function faultOfPairs(event: StoreEvent, right: StoreEvent, timeline: Timeline): string | null {
   const { key, revision, before, previous } = event;
   // If the same transaction deleted the pair, the timeline lacks it, and only the event has it.
   const pair = event.pair && (timeline.pairAt(key, revision) ?? right.pair);
   if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
-    return `got ${showPair(event.pair)}, and it was ${showPair(pair)}`;
+    return `got ${showPair(event.pair)}, expected ${showPair(pair)}`;
   }
-  // A put that creates its key has no pair before it, even if its transaction has just deleted one.
+  // A put that creates its key has no previous key-value, even if its transaction has just deleted one.
   const earlier = event.pair?.version === 1 ? null : timeline.pairAt(key, revision - 1);
   const [told, was] =
     previous === undefined
       ? [before, earlier?.value ?? null]
       : [previous && showPair(previous), earlier && showPair(earlier)];
   if (told === undefined || told === was) return null;
-  return `was told that ${key} was ${told} before revision ${revision}, and it was ${was}`;
+  return `got the previous value ${told} for ${key} at revision ${revision}, expected ${was}`;
 }
 
 function isWanted(event: Write, request: WatchCreateRequest): boolean {
@@ -286,7 +281,7 @@ export function judgeBackups(backups: readonly Backup[], events: readonly StoreE
     const [surplus, missing] = [without(found, right), without(right, found)];
     if (surplus.length + missing.length === 0) return [];
     const [has, was] = [surplus, missing].map((some) => some.join(', ') || 'nothing');
-    return [`a backup of revision ${revision} has ${has}, and there was ${was}`];
+    return [`a backup of revision ${revision} has ${has}, expected ${was}`];
   });
 }
 

@@ -1,4 +1,4 @@
-/** A model of the API's ranges and transactions, as a plain program over a list of pairs. */
+/** A reference model of the API's ranges and transactions, over a plain list of key-value pairs. */
 
 import {
   type Compare,
@@ -77,7 +77,7 @@ export function readRange(state: readonly Pair[], request: RangeRequest): Found 
 
 const none: Pair = { key: '', value: '', createRevision: 0, modRevision: 0, version: 0 };
 
-/** A key that is not there has no value to compare, and 0 for all numbers. */
+/** Evaluates a comparison. For a missing key, value comparisons fail, and all numeric fields are 0. */
 function holds(state: readonly Pair[], comparison: Compare): boolean {
   const { target, result, version, createRevision, modRevision, value, lease = 0n } = comparison;
   const wanted = [version, createRevision, modRevision, value, lease][target] ?? 0;
@@ -96,7 +96,7 @@ export interface Outcome {
   readonly taken: readonly RequestOp[];
 }
 
-/** @param revision the one that the transaction makes, if it writes */
+/** @param revision the revision that the transaction creates if it writes */
 export function transact(request: TxnRequest, timeline: Timeline, revision: number): Outcome {
   const before = timeline.stateAt(revision - 1);
   const pairs = new Map(before.map((pair) => [pair.key, pair]));

@@ -1,4 +1,4 @@
-/** Reads of ranges with all that a request can ask for. A plain list of pairs says what is right. */
+/** Generates range requests that use all options, and checks the responses against the reference model. */
 
 import { nextInteger, type Random } from '../../../raft/index.ts';
 import { codes } from '../../../rpc/grpc/status.ts';
@@ -21,7 +21,7 @@ export interface RangeRead {
 
 /** The revisions of interest. */
 export interface Known {
-  /** The last one that was to be compacted. */
+  /** The highest revision for which a compaction was requested. */
   readonly compacted: number;
   readonly newest: number;
 }
@@ -37,7 +37,7 @@ const timeoutMs = 2000;
 
 /**
  * @param keys the ends of the range
- * @param isLong whether it may have many keys. Then etcd sorts those with equal numbers in any order
+ * @param isLong whether the range may have many keys. It is then sorted only by key, because etcd's sort is unstable
  */
 export function drawRange(
   random: Random,
@@ -79,16 +79,16 @@ export async function readRange(
   }
 }
 
-/** Only what was to be compacted may be refused; and by a member that is behind, what is new to it. */
+/** Checks a rejected read. Only compacted revisions may be rejected, or future ones in a serializable read. */
 export function judgeRefusal(request: RangeRequest, reason: string, compacted: number): string[] {
   const { revision, serializable } = request;
   if (revision < compacted || (serializable && !/compacted/.test(reason))) return [];
   return [
-    `a range (${showRequest(request)}) was refused: ${reason}, and only what is before ${compacted} was compacted`,
+    `a range (${showRequest(request)}) was refused: ${reason}, but only revisions before ${compacted} were compacted`,
   ];
 }
 
-/** Each answer must be that of its revision. */
+/** Checks each response against the state at its revision. */
 export function judgeRanges(reads: readonly RangeRead[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   return reads.flatMap(({ request, response }) => {
@@ -96,7 +96,7 @@ export function judgeRanges(reads: readonly RangeRead[], events: readonly StoreE
     const [told, right] = [response, readPlain(timeline.stateAt(revision), request)].map(showFound);
     if (told === right) return [];
     const asked = `a range (${showRequest(request)}) of revision ${revision}`;
-    return [`${asked} was answered with ${told}, and it was ${right}`];
+    return [`${asked} returned ${told}, expected ${right}`];
   });
 }
 
@@ -110,7 +110,7 @@ export function showFound({ kvs, more, count }: Found): string {
   return `[${kvs.map(showPair).join(', ')}${more ? ', and more' : ''}] of ${count}`;
 }
 
-/** The parts of an answer, without what is different at each member. */
+/** Formats the parts of a transaction response, omitting member-specific fields. */
 export const showOperations = (response: TxnResponse | undefined): readonly string[] =>
   response === undefined
     ? []

@@ -1,4 +1,4 @@
-/** The history of a store, and the state that each revision has left: the plain model of the judge. */
+/** The reference model of a store's history: the state after each revision. */
 
 import { addToGroup, firstAbove } from '../../ground/collections.ts';
 
@@ -12,15 +12,15 @@ export interface Write {
 
 export interface StoreEvent extends Write {
   readonly revision: number;
-  /** The value before, as the watch was told; null for none. Left out if it may be compacted. */
+  /** The previous value reported by the watch, or null for none. Omitted if it may have been compacted. */
   readonly before?: string | null;
   /** Like `before`, with all fields of the pair. */
   readonly previous?: Pair | null;
-  /** All that the watch was told of a key that was put. */
+  /** The full key-value that the watch received for a put. */
   readonly pair?: Pair;
 }
 
-/** A key with its value, and how it came to that. */
+/** A key-value pair with its MVCC metadata. */
 export interface Pair {
   readonly key: string;
   readonly value: string;
@@ -40,7 +40,7 @@ export const showPair = ({
   version,
   lease,
 }: Pair): string =>
-  `${key} = ${value} (version ${version}, of ${createRevision} and ${modRevision}${lease ? `, lease ${lease}` : ''})`;
+  `${key} = ${value} (version ${version}, created ${createRevision}, modified ${modRevision}${lease ? `, lease ${lease}` : ''})`;
 
 export class Timeline {
   /** The events of each revision. */
@@ -55,7 +55,7 @@ export class Timeline {
     for (const event of events) this.add(event);
   }
 
-  /** Adds the next event. Returns the pair that it leaves, or null. */
+  /** Adds the next event. Returns the resulting pair, or null for a deletion. */
   add(event: StoreEvent): Pair | null {
     const { key, value, lease, revision } = event;
     addToGroup(this.revisions, revision, event);
@@ -90,7 +90,7 @@ export class Timeline {
   }
 }
 
-/** The place of the first that is not before a revision. */
+/** Returns the index of the first element whose revision is at least `revision`. */
 export function firstFrom(
   sorted: readonly { readonly revision: number }[],
   revision: number,

@@ -1,5 +1,5 @@
 /**
- * The interface of a workload for the bench: how to draw operations, how to convert them to
+ * The interface of a workload for the test harness: how to generate operations, how to convert them to
  * requests and replies, and how to check the results. Each workload is one file in this
  * directory; `index.ts` lists them.
  */
@@ -21,7 +21,7 @@ export type { ClientOperation, Completion } from '../../ground/workload/client-o
 export interface WorkloadOptions {
   /** `--key-count`: the number of keys that transactions use at a time. */
   readonly keyCount: number;
-  /** `--max-txn-length`: the most micro-operations in a transaction. */
+  /** `--max-txn-length`: the maximum number of micro-operations in a transaction. */
   readonly maxTxnLength: number;
   /** `--max-writes-per-key`: after this many writes, a new key replaces the key. */
   readonly maxWritesPerKey: number;
@@ -71,11 +71,9 @@ export interface JudgeContext {
 
 export interface Judgement {
   readonly verdict: 'valid' | 'invalid' | 'unknown';
-  /**
-   * Reasons for people, worst first; empty when valid. Each names the anomaly and its operations.
-   */
+  /** Human-readable reasons, most severe first; empty when valid. Each names the anomaly and its operations. */
   readonly reasons: readonly string[];
-  /** Figures to print and to store in results.json, by name. */
+  /** Statistics to print and to store in results.json, by name. */
   readonly figures: { readonly [name: string]: Json };
   /** The data for the counterexample page, for registers. */
   readonly linearizability?: CheckResult;
@@ -98,10 +96,10 @@ export interface BenchWorkload {
   readonly claim: (context: Pick<JudgeContext, 'consistencyModels'>) => string;
   /** The word for a valid run in the report; default: "valid". */
   readonly validWord?: string;
-  /** Omitted when a node must always ask a majority. */
+  /** Whether a node may respond without a quorum under these models. Omitted if it never may. */
   readonly answersAlone?: (consistencyModels: readonly string[]) => AnswersAlone;
   /**
-   * Whether Maelstrom's clients stay in the network after an operation with an unknown end, and
+   * Whether Maelstrom's clients stay in the network after an operation with an unknown outcome, and
    * ignore late replies. Omitted when a new client replaces such a client.
    */
   readonly reusesClients?: true;
@@ -110,14 +108,14 @@ export interface BenchWorkload {
   /** Sent to every node, one after the other, before clients begin. */
   readonly setUp?: (setup: WorkloadSetup) => (node: string) => SetUpRequest;
   /**
-   * The final operations of each client, in order, after the faults and a quiet time. Omitted
-   * when the workload has none. The bench marks them as final. Each is drawn after the previous
-   * one has ended and the workload, which is passed in, has received its result.
+   * The final operations of each client, in order, run after the faults and a recovery period. Omitted if the workload
+   * has none. The harness marks them as final. Each is generated after the previous one has completed and `workload`
+   * has received its result.
    */
   readonly final?: (
     setup: WorkloadSetup,
     workload: Workload<ClientOperation, Completion>,
   ) => (client: number) => Iterable<ClientOperation>;
-  /** Checks the history alone. The events are in the order of time. */
+  /** Checks a history. The events are in chronological order. */
   readonly judge: (events: readonly ClientEvent[], context: JudgeContext) => Judgement;
 }

@@ -1,6 +1,6 @@
 /**
  * The broadcast workload as in Maelstrom. Nodes first get a topology, which they may ignore. Then
- * clients send as many broadcasts as reads, of whole numbers from 0 on, and at the end every
+ * clients send as many broadcasts as reads, of consecutive integers, and at the end every
  * client reads. The messages form a grow-only set, and are checked as one.
  */
 

@@ -4,7 +4,7 @@ import type { Call } from '../checker/index.ts';
 import type { JudgeContext } from './bench-workload.ts';
 import type { TracedCall } from './calls-of.ts';
 
-/** The most findings of a kind that are described; the others are only counted. */
+/** The maximum number of findings of a kind that are described; the others are only counted. */
 export const maxTold = 5;
 
 /** `process 3 at n1 (lines 120–125)` */

@@ -1,4 +1,4 @@
-/** Pairs each invocation in a history with its end. */
+/** Pairs each invocation in a history with its completion. */
 
 import type { Json } from '../../../machine/json.ts';
 import { type Call, MalformedHistory } from '../checker/index.ts';
@@ -10,7 +10,7 @@ export interface TracedCall extends Call {
   /** Null where the workload has no keys. */
   readonly key: Json;
   readonly asked: Json;
-  /** Null unless it ended ok. */
+  /** The result; null unless the outcome is `ok`. */
   readonly result: Json;
 }
 
@@ -19,7 +19,7 @@ export interface TracedAnswer extends TracedCall {
 }
 
 /**
- * In the order of invocations.
+ * Returns the operations in invocation order.
  *
  * @throws MalformedHistory when a process has two open operations, or ends one that it has not
  *   begun
@@ -37,7 +37,7 @@ export function callsOf(
     const place = open.get(process);
     const asked = place === undefined ? undefined : calls[place];
     if (type === 'invoke') {
-      if (asked !== undefined) throw misplaced(moment.line, event, 'is busy');
+      if (asked !== undefined) throw misplaced(moment.line, event, 'already has an open operation');
       const isFinal = event.final === true;
       const call = { process, f, key, isFinal, asked: value, result: null, invoked: moment };
       open.set(process, calls.push({ outcome: 'open', completed: undefined, ...call }) - 1);

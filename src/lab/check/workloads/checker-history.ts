@@ -12,7 +12,7 @@ const functions = ['read', 'write', 'cas'] as const;
 
 /**
  * @param lineOf the line of an event in a file; default: events are numbered
- * @throws MalformedHistory when the events contradict each other, or no event is of a client
+ * @throws MalformedHistory when the events contradict each other, or there are no client events
  */
 export function asCheckerHistory(
   events: readonly HistoryEvent[],
@@ -38,7 +38,8 @@ export function asCheckerHistory(
 
 function functionOf(f: string, position: number): (typeof functions)[number] {
   const known = functions.find((it) => it === f);
-  if (known === undefined) throw new MalformedHistory(position + 1, `${f} is not of a register`);
+  if (known === undefined)
+    throw new MalformedHistory(position + 1, `${f} is not a register operation`);
   return known;
 }
 

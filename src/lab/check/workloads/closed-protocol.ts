@@ -18,7 +18,7 @@ export interface Exchange {
   readonly result?: string;
   /** Returns the error in a result, or null when it is valid. */
   readonly faultOf?: (result: Json, operation: ClientOperation) => string | null;
-  /** The request only reads, so without a reply it has certainly changed nothing. */
+  /** Whether the request is read-only, so that a timeout counts as a definite failure. */
   readonly isHarmless?: boolean;
 }
 
@@ -74,15 +74,12 @@ function errorCompletion(reply: Body, isHarmless: boolean): Completion {
   return { type: isHarmless || isDefiniteCode(code) ? 'fail' : 'info', error: [code, text] };
 }
 
-/**
- * Checks that a result is a list. As in Maelstrom, null is an empty list, because Go writes it
- * so.
- */
+/** Checks that a result is a list. As in Maelstrom, null counts as empty, because Go encodes nil slices as null. */
 export function faultOfList(result: Json): string | null {
   return Array.isArray(result) || result === null ? null : 'must be a list';
 }
 
-/** Checks that a result is a whole number. */
+/** Checks that a result is an integer. */
 export function faultOfInteger(result: Json): string | null {
-  return Number.isSafeInteger(result) ? null : 'must be a whole number';
+  return Number.isSafeInteger(result) ? null : 'must be an integer';
 }

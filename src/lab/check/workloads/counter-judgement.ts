@@ -47,7 +47,7 @@ function numberIn(value: Json, { line }: Moment): number {
   if (value === null) return 0;
   if (typeof value === 'number') return value;
   if (value instanceof ExactNumber) return Number(value.text);
-  throw new MalformedHistory(line, `a counter holds numbers, not ${short(textOf(value))}`);
+  throw new MalformedHistory(line, `a counter value must be a number, not ${short(textOf(value))}`);
 }
 
 /** The meaning of a valid verdict. */
@@ -55,7 +55,7 @@ export function counterClaim({
   consistencyModels,
 }: Pick<JudgeContext, 'consistencyModels'>): string {
   const sums =
-    'every final read is the sum of all acknowledged adds and of some whose end is unknown';
+    'every final read is the sum of all acknowledged adds and of some whose outcome is unknown';
   return consistencyModels.includes('linearizable') ? `${sums}; and no read was found stale` : sums;
 }
 
@@ -63,18 +63,18 @@ function wrongReasons(findings: CounterFindings, context: JudgeContext): string[
   const { wrong, impossible, acceptable, isExact, uncertain } = findings;
   const sums = `${isExact ? '' : 'something from '}${showRanges(acceptable)}`;
   const unknown =
-    uncertain === 0 ? '' : `, since nobody knows whether ${plural(uncertain, 'add')} happened`;
+    uncertain === 0 ? '' : `, since it is unknown whether ${plural(uncertain, 'add')} happened`;
   return [
     ...told(
       wrong,
       ({ read, acknowledged }) =>
-        `Wrong sum: ${read.value} in the final read of ${whoAsked(read, context)}. Acknowledged adds come to ${acknowledged}; a final read must be ${sums}${unknown}.`,
+        `Wrong sum: ${read.value} in the final read of ${whoAsked(read, context)}. Acknowledged adds sum to ${acknowledged}; a final read must be ${sums}${unknown}.`,
       'final reads with a wrong sum',
     ),
     ...told(
       impossible,
       ({ read, possible }) =>
-        `Impossible: ${read.value} in the read of ${whoAsked(read, context)}. All that had been asked for until then comes to ${showRange(possible)}, whatever part of it is left out.`,
+        `Impossible: ${read.value} in the read of ${whoAsked(read, context)}. The adds invoked until then allow only ${showRange(possible)}.`,
       'impossible reads',
     ),
   ];
@@ -84,16 +84,16 @@ function describeDisorder(disorder: CounterDisorder, context: JudgeContext): str
   switch (disorder.kind) {
     case 'stale': {
       const { read, acknowledged, possible } = disorder;
-      return `Not linearizable: ${read.value} in the read of ${whoAsked(read, context)}. Adds that were acknowledged before it began come to ${acknowledged}; with those that ran meanwhile, or whose end is unknown, it must be ${showRange(possible)}.`;
+      return `Not linearizable: ${read.value} in the read of ${whoAsked(read, context)}. Adds that were acknowledged before it began sum to ${acknowledged}; including concurrent and indeterminate adds, it must be ${showRange(possible)}.`;
     }
     case 'no-sum': {
       const { read, possible } = disorder;
-      return `Not linearizable: ${read.value} in the read of ${whoAsked(read, context)} is within ${showRange(possible)}, but no sum of what may be in it.`;
+      return `Not linearizable: ${read.value} in the read of ${whoAsked(read, context)} is within ${showRange(possible)}, but no combination of the possible adds has this sum.`;
     }
     case 'back': {
       const { reads, possible } = disorder;
       const [first, second] = reads;
-      return `Not linearizable: ${whoAsked(first, context)} read ${first.value} before ${whoAsked(second, context)} began to read, and that was ${second.value}. Between the two it can only have changed by ${showRange(possible)}.`;
+      return `Not linearizable: ${whoAsked(first, context)} read ${first.value} before ${whoAsked(second, context)} began to read, and that read returned ${second.value}. Between the two it can only have changed by ${showRange(possible)}.`;
     }
   }
 }
@@ -107,7 +107,7 @@ function undecided(
 ): string[] {
   const reasons: string[] = [];
   if (finalReads.length === 0 && !isLinearizable) {
-    reasons.push('There is no final read that was answered, so nobody can say what it came to.');
+    reasons.push('No final read succeeded, so the final sum is unknown.');
   }
   if (finalReads.length > 0 && silent.length > 0) {
     reasons.push(`No final read was answered by ${silent.join(', ')}: its sum is not known.`);
@@ -119,7 +119,7 @@ function undecided(
       return `${value} by ${nodesOf(those, context)}`;
     });
     reasons.push(
-      `Not agreed on: final reads differ (${read.join('; ')}). Only adds whose end is unknown can explain that.`,
+      `Disagreement: final reads differ (${read.join('; ')}). Only adds whose outcome is unknown can explain that.`,
     );
   }
   return reasons;

@@ -1,4 +1,4 @@
-/** The echo workload as in Maelstrom: a node must return each text unchanged. */
+/** The echo workload as in Maelstrom: a node must return each string unchanged. */
 
 import { nextInteger } from '../../../raft/index.ts';
 import type { BenchWorkload, ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
@@ -13,8 +13,8 @@ function judge(events: readonly ClientEvent[], context: JudgeContext): Judgement
   const reasons = told(
     wrong,
     (call) =>
-      `Not the same: ${short(textOf(call.asked))} came back to ${whoAsked(call, context)} as ${short(textOf(call.result))}.`,
-    'echoes that were not the same',
+      `Mismatch: ${short(textOf(call.asked))} came back to ${whoAsked(call, context)} as ${short(textOf(call.result))}.`,
+    'mismatched echoes',
   );
   return {
     verdict: wrong.length > 0 ? 'invalid' : 'valid',
@@ -32,7 +32,7 @@ export const echo: BenchWorkload = {
   concurrencyUnit: () => 1,
   consistencyModels: [],
   answersAlone: () => true,
-  claim: () => 'everything that came back was what had been sent',
+  claim: () => 'every echo matched its request',
   create: ({ random }) => ({
     next: () => ({ f: 'echo', key: null, value: `Please echo ${nextInteger(random, 0, 128)}` }),
     replaceProcess: () => {},

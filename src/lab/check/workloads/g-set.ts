@@ -1,5 +1,5 @@
 /**
- * The g-set workload as in Maelstrom: as many adds as reads, of whole numbers from 0 on, each
+ * The g-set workload as in Maelstrom: as many adds as reads, of consecutive integers, each
  * added once, and a final read by every client.
  */
 

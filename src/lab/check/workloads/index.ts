@@ -1,4 +1,4 @@
-/** All workloads of the bench, by their names in `--workload`. */
+/** All workloads of the test harness, by their names in `--workload`. */
 
 import type { BenchWorkload } from './bench-workload.ts';
 import { broadcast } from './broadcast.ts';
@@ -24,7 +24,7 @@ export const workloads: readonly BenchWorkload[] = [
   txnRwRegister,
 ];
 
-/** Undefined when there is none of this name. */
+/** Looks up a workload by name. Returns undefined if there is none. */
 export function findWorkload(name: string): BenchWorkload | undefined {
   return workloads.find((workload) => workload.name === name);
 }

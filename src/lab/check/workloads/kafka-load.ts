@@ -14,16 +14,15 @@ import { KeyPool } from './key-pool.ts';
 
 /** The chance, for each operation, that a client is assigned other keys. */
 const assignChance = 1 / 16;
-/** The same for a client without keys. Until then it polls no keys, which a node must accept. */
+/** The assignment chance for a client without keys. Until then its polls are empty, which a node must accept. */
 const firstAssignChance = 1 / 2;
 
-/** The most keys that a client has at a time. */
+/** The maximum number of keys assigned to a client. */
 const maxAssigned = 8;
 
 /**
- * For the final polls: the number of keys in one poll, and the most failed polls in a row. The
- * first is so large that a node reaches its limit for the size of a poll, where it may lose
- * messages.
+ * Limits for the final polls: keys per poll, and consecutive failures. The key count is large enough to hit a node's
+ * response size limit, where it may drop messages.
  */
 const finalKeys = 128;
 const maxFailures = 5;

@@ -35,7 +35,7 @@ function faultOfMessages(value: Json): string | null {
     const isList =
       faultOfList(pairs) === null &&
       messagesIn(pairs).every((it) => Array.isArray(it) && it.length === 2 && isOffset(it[0]));
-    if (!isList) return `has for key ${key} something else than an array of [offset, message]`;
+    if (!isList) return `must have an array of [offset, message] for key ${key}`;
   }
   return null;
 }
@@ -76,8 +76,8 @@ export const kafka: BenchWorkload = {
   answersAlone: (models) => (models.includes('linearizable') ? false : 'sometimes'),
   claim: ({ consistencyModels }) =>
     consistencyModels.length === 0
-      ? 'no message was lost, and none was shown out of order'
-      : `no message was lost, and none was shown out of order: ${consistencyModels.join(', ')}`,
+      ? 'no message was lost, and none was delivered out of order'
+      : `no message was lost, and none was delivered out of order: ${consistencyModels.join(', ')}`,
   create: ({ random, options }) => new KafkaLoad(random, options),
   protocol,
   // One client at each node polls everything, because each node must have it.
@@ -103,7 +103,7 @@ function judge(events: Parameters<BenchWorkload['judge']>[0], context: JudgeCont
 
 function operationOf(call: TracedCall): KafkaOperation {
   const { process, f, key, asked: value, result, isFinal, invoked, completed } = call;
-  // An open operation also has an unknown end.
+  // An open operation also has an unknown outcome.
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
   const base = { process, outcome, invoked, completed, isFinal };

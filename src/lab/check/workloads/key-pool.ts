@@ -1,7 +1,7 @@
 /**
  * The pool of keys that a load uses at a time, as in Maelstrom's transactional workloads. After
  * its share of writes, a key is replaced by a new one, so that lists stay short and version
- * orders recent. Later places of the pool are exponentially more likely, so that some keys are
+ * orders recent. Later slots of the pool are exponentially more likely, so that some keys are
  * contended and others are not.
  */
 
@@ -46,7 +46,7 @@ export class KeyPool {
     return { key: active.key, value: active.writes };
   }
 
-  /** The last place has a chance of one half, the one before a quarter, and so on. */
+  /** Picks a slot. The last has a chance of one half, the one before a quarter, and so on. */
   #place(): number {
     const count = this.#active.length;
     let place = count - 1;

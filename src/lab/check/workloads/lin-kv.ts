@@ -4,7 +4,7 @@
  *
  * A group has twice as many clients as there are nodes. One half reads, the other half writes and
  * compares-and-sets, and each half covers every node. After enough operations with an unknown
- * end, the group takes a new key, so that the history of each key stays easy to check.
+ * outcome, the group moves to a new key, so that the history of each key stays easy to check.
  */
 
 import type { Body } from '../../../maelstrom/message.ts';
@@ -28,7 +28,7 @@ export interface Operation extends ClientOperation {
 /** Values are from 0 to 4, so that a compare-and-set succeeds from time to time. */
 const valueCount = 5;
 
-/** The most processes that may use a key, including crashed ones. */
+/** The maximum number of processes that may use a key, including crashed ones. */
 const processesPerKey = 20;
 
 interface Group {
@@ -61,7 +61,7 @@ export class LinKvWorkload implements Workload<Operation> {
       : { f: 'cas', key, value: [draw(), draw()] };
   }
 
-  /** The client continues as a new process, because the end of its last operation is unknown. */
+  /** The client continues as a new process, because the outcome of its last operation is unknown. */
   replaceProcess(client: number): void {
     const group = this.#groupOf(client);
     group.processes++;

@@ -15,10 +15,10 @@ import { nodesOf, short, showMs, silentNodes, told, whoAsked } from './call-word
 import { answered, callsOf, type TracedAnswer } from './calls-of.ts';
 import { textOf } from './value-text.ts';
 
-/** The values of `f`, and the name of an element. */
+/** A workload's terminology: the `f` of its add operation, and its noun for an element. */
 export interface SetWords {
   readonly add: string;
-  /** "element" */
+  /** The noun used in messages, such as "element". */
   readonly thing: string;
 }
 
@@ -71,11 +71,14 @@ export function setClaim(
     : inTheEnd;
 }
 
-/** An empty list may be null, as Go writes it. */
+/** An empty list may be null, because Go encodes nil slices as null. */
 function elementsIn({ result, completed }: TracedAnswer): readonly Json[] {
   if (Array.isArray(result)) return result;
   if (result === null) return [];
-  throw new MalformedHistory(completed.line, `a read is a list, not ${short(textOf(result))}`);
+  throw new MalformedHistory(
+    completed.line,
+    `a read must return a list, not ${short(textOf(result))}`,
+  );
 }
 
 function wrongReasons(findings: SetFindings, context: JudgeContext, words: SetWords): string[] {
@@ -101,19 +104,19 @@ function wrongReasons(findings: SetFindings, context: JudgeContext, words: SetWo
     ...told(
       unexpected,
       ({ element, why, adds, read }) =>
-        `Unexpected: ${thing} ${short(element)} in what ${whoAsked(read, context)} read: ${
+        `Unexpected: ${thing} ${short(element)} in the read of ${whoAsked(read, context)}: ${
           why === 'never-added'
-            ? 'nobody had asked for it'
+            ? 'it was never added'
             : why === 'failed'
-              ? `it was ${asked(adds)}, for good`
-              : `it was asked for only later, ${asked(adds)}`
+              ? `it was definitely ${asked(adds)}`
+              : `it was added only later, ${asked(adds)}`
         }.`,
-      `${thing}s that were not to be there`,
+      `unexpected ${thing}s`,
     ),
     ...told(
       duplicated,
       ({ element, times, read }) =>
-        `Duplicated: ${thing} ${short(element)} is ${times} times in what ${whoAsked(read, context)} read.`,
+        `Duplicated: ${thing} ${short(element)} appears ${times} times in the read of ${whoAsked(read, context)}.`,
       `${thing}s more than once in a read`,
     ),
   ];
@@ -121,9 +124,9 @@ function wrongReasons(findings: SetFindings, context: JudgeContext, words: SetWo
 
 const endings: { readonly [O in SetAdd['outcome']]: string } = {
   ok: 'acknowledged to',
-  fail: 'refused to',
-  info: 'with an unknown end for',
-  open: 'still asked for by',
+  fail: 'rejected for',
+  info: 'with an unknown outcome for',
+  open: 'still pending for',
 };
 
 function describeDisorder(
@@ -147,11 +150,11 @@ function describeDisorder(
     }
     case 'overtaken': {
       const { adds, read } = disorder;
-      return `Not linearizable: ${thing} ${short(adds[0].element)} was acknowledged to ${who(adds[0])} before ${who(adds[1])} asked for ${short(adds[1].element)}; and ${who(read)} read the second without the first.`;
+      return `Not linearizable: ${thing} ${short(adds[0].element)} was acknowledged to ${who(adds[0])} before ${who(adds[1])} began to add ${short(adds[1].element)}; and ${who(read)} read the second without the first.`;
     }
     case 'early': {
       const { add, read } = disorder;
-      return `Not linearizable: ${who(read)} read ${thing} ${short(add.element)} before ${who(add)} asked for it.`;
+      return `Not linearizable: ${who(read)} read ${thing} ${short(add.element)} before ${who(add)} began to add it.`;
     }
   }
 }
@@ -171,21 +174,19 @@ function undecided(
   const texts: string[] = [];
   // A linearizable set needs no final read, because each read must include all earlier adds.
   if (finalReads === 0 && attempted > 0 && !isLinearizable) {
-    texts.push(
-      'There is no final read that was answered, so nobody can say whether something was lost.',
-    );
+    texts.push('No final read succeeded, so lost elements cannot be detected.');
   }
   if (finalReads > 0 && silent.length > 0) {
     texts.push(
-      `No final read was answered by ${silent.join(', ')}: what is missing there is not known.`,
+      `No final read was answered by ${silent.join(', ')}: losses there cannot be detected.`,
     );
   }
   texts.push(
     ...told(
       disputed,
       ({ element, missingIn, presentIn }) =>
-        `Not agreed on: ${thing} ${short(element)}, of whose end nobody was told, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
-      `${thing}s not agreed on`,
+        `Disagreement: ${thing} ${short(element)}, whose add has an unknown outcome, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
+      `${thing}s on which final reads disagree`,
     ),
   );
   return texts.map((text) => ({ verdict: 'unknown', text }));

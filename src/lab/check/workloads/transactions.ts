@@ -62,12 +62,12 @@ export class TransactionWorkload implements Workload<ClientOperation> {
   }
 }
 
-/** The differences between the two kinds. */
+/** The parts that differ between list-append and rw-register. */
 export interface TransactionKind<Read> {
   readonly name: string;
   /** The verb for a write in a request. */
   readonly writeVerb: string;
-  /** The result of a read; undefined when the value is not possible. */
+  /** Parses the result of a read. Returns undefined if it is invalid. */
   readonly readOf: (value: Json) => Read | undefined;
   /** The expected type, for the error message. */
   readonly expected: string;
@@ -133,12 +133,12 @@ function faultOfReply<Read>(kind: TransactionKind<Read>, asked: Json, result: Js
   for (const [position, [verb, key, value]] of steps.entries()) {
     const step: Json = result[position] ?? null;
     if (!Array.isArray(step) || step.length !== 3)
-      return `has a step ${position} not of three parts`;
+      return `has a step ${position} that is not a three-element array`;
     const isSame = step[0] === verb && canonicalJson(step[1]) === canonicalJson(key);
-    if (!isSame) return `has a step ${position} that is not the one that was asked`;
+    if (!isSame) return `has a step ${position} that does not match the request`;
     if (verb !== 'r') {
       if (canonicalJson(step[2]) !== canonicalJson(value)) {
-        return `has a step ${position} that writes another value than was asked`;
+        return `has a step ${position} that writes a different value than requested`;
       }
     } else if (kind.readOf(step[2]) === undefined) {
       return `has a step ${position} whose read is not ${kind.expected}`;
@@ -181,27 +181,29 @@ function answers(value: Json, asked: Json): boolean {
 
 function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Transaction<Read> {
   const { process, invoked, completed } = call;
-  // An open operation also has an unknown end.
+  // An open operation also has an unknown outcome.
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
   const value = isOk ? call.result : call.asked;
   const fault = (problem: string): never => {
     throw new MalformedHistory((isOk ? completed : invoked)?.line, problem);
   };
-  if (!Array.isArray(value)) return fault('a transaction is an array of steps');
+  if (!Array.isArray(value)) return fault('a transaction must be an array of steps');
   const operations = value.map((step: Json): Transaction<Read>['operations'][number] => {
-    if (!Array.isArray(step) || step.length !== 3) return fault('a step is an array of three');
+    if (!Array.isArray(step) || step.length !== 3)
+      return fault('a step must be a three-element array');
     const [said, key, operand] = step as unknown as Step;
     const verb = shortVerbs.get(said) ?? said;
     if (verb === kind.writeVerb) return { kind: 'write', key: textOf(key), value: textOf(operand) };
-    if (verb !== 'r') return fault(`a step is "r" or "${kind.writeVerb}", not ${textOf(verb)}`);
+    if (verb !== 'r')
+      return fault(`a step must be "r" or "${kind.writeVerb}", not ${textOf(verb)}`);
     if (!isOk) return { kind: 'read', key: textOf(key), value: undefined };
     const read = kind.readOf(operand);
-    if (read === undefined) return fault(`a read is ${kind.expected}, not ${textOf(operand)}`);
+    if (read === undefined) return fault(`a read must be ${kind.expected}, not ${textOf(operand)}`);
     return { kind: 'read', key: textOf(key), value: read };
   });
   if (isOk && !answers(value, call.asked)) {
-    return fault(`the answer has other steps than were asked in line ${invoked.line}`);
+    return fault(`the steps of the response do not match the request in line ${invoked.line}`);
   }
   return { process, outcome, invoked, completed, operations };
 }

@@ -19,7 +19,7 @@ export const txnRwRegister: BenchWorkload = transactionWorkload<string | null>({
  * Some nodes return 0 for a key that was never written, which is the default of a Go map.
  * Maelstrom accepts this. If no client writes 0 to a key, reading 0 counts as reading nothing.
  *
- * @throws MalformedHistory when null is written, because a read of null means that nothing was
+ * @throws MalformedHistory when null is written, because a read of null means that the key was never written
  */
 function withoutFirstZeros(transactions: readonly RegisterTransaction[]): RegisterTransaction[] {
   const written = new Set<string>();

@@ -1,8 +1,8 @@
-/** Converts values to texts for checkers: equal values have equal texts. */
+/** Converts values to canonical strings for the checkers: equal values have equal strings. */
 
 import { canonicalJson, ExactNumber, type Json } from '../../../machine/json.ts';
 
-/** Whole numbers are written as 10, not 1e1, even when a node returns 10.0. */
+/** Integers are written as 10, not 1e1, even when a node returns 10.0. */
 export function textOf(value: Json): string {
   if (Number.isSafeInteger(value)) return String(value);
   const text = canonicalJson(value);

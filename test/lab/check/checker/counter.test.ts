@@ -17,7 +17,7 @@ const check = (...drawing: readonly string[]) => checkCounter(drawnCounter(...dr
 const wrongValues = (...drawing: readonly string[]) =>
   check(...drawing).wrong.map(({ read }) => read.value);
 
-test('a final read is the sum of acknowledged adds, and of nothing else when all ends are known', () => {
+test('checkCounter requires a final read to equal the sum of acknowledged adds if all outcomes are known', () => {
   const adds = '|-add 3-| |-add -2-|  |-add 7-x  ';
   assert.deepEqual(wrongValues(`${adds}|==read 1==|`), []);
   for (const value of [0, 2, 3, 8]) {
@@ -25,7 +25,7 @@ test('a final read is the sum of acknowledged adds, and of nothing else when all
   }
 });
 
-test('an add that nobody knows the end of is in it or not, each on its own', () => {
+test('checkCounter lets a final read include any subset of the indeterminate adds', () => {
   const adds = '|-add 10-|  |-add 5-?  |-add 3-?  |-add -20-?  ';
   assert.equal(check(adds).uncertain, 3);
   const sums = [-10, -7, -5, -2, 10, 13, 15, 18];
@@ -39,7 +39,7 @@ test('an add that nobody knows the end of is in it or not, each on its own', () 
   );
 });
 
-test('hundreds of unknown ends run together into ranges; what cannot is bounded, and said to be', () => {
+test('checkCounter merges hundreds of indeterminate adds into ranges, or reports inexact bounds', () => {
   const small = checkCounter(manyUnknown(300, (at) => (at % 10) - 5));
   assert.deepEqual(small.acceptable, [{ from: -450, to: 300 }]);
   assert.equal(small.isExact, true);
@@ -57,12 +57,12 @@ function manyUnknown(count: number, deltaOf: (at: number) => number): CounterHis
   return { adds, reads: [] };
 }
 
-test('before the end a read may lack any add', () => {
+test('checkCounter lets a non-final read miss any add', () => {
   const { wrong, impossible } = check('|-add 3-|  |-read 0-|  |-add 2-|  |-read 2-|  |==read 5==|');
   assert.deepEqual([wrong, impossible], [[], []]);
 });
 
-test('but it cannot be more or less than all that had been asked for until it ended', () => {
+test('checkCounter rejects a read outside the range of the adds invoked before it completed', () => {
   const { impossible } = check(
     '|-add 3-|              |-add 4-|     |-add 9-x',
     '   |-read 4-|  |-read -1-|  |-----read 7----|  |-read 8-|',
@@ -77,7 +77,7 @@ test('but it cannot be more or less than all that had been asked for until it en
   );
 });
 
-test('final reads that differ, each of them possible, are told of', () => {
+test('checkCounter reports final reads that are individually possible but disagree', () => {
   assert.equal(check('|-add 3-?  |==read 4==|').isDisputed, false);
   assert.equal(check('|-add 3-?  |==read 4==|', ' |-add 1-|   |==read 1==|').isDisputed, true);
   assert.equal(check('|-add 3-?  |==read 4==|', ' |-add 1-|   |==read 4==|').isDisputed, false);
@@ -85,31 +85,35 @@ test('final reads that differ, each of them possible, are told of', () => {
 
 const disorders: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] =
   [
-    ['a read finds what was acknowledged', null, '|-add 1-|  |-read 1-|'],
-    ['a read does not find what was acknowledged', 'stale', '|-add 1-|  |-read 0-|'],
-    ['a read finds more than was asked for', 'stale', '|-add 1-|  |-read 2-|'],
+    ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
+    ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read 0-|'],
+    ['a read exceeds the sum of all adds', 'stale', '|-add 1-|  |-read 2-|'],
     [
-      'a read during an add may find it or not',
+      'a read may include or miss a concurrent add',
       null,
       '|---add 1-----|',
       ' |-read 1-|',
       '  |-read 0-|',
     ],
     [
-      'a read goes back behind another',
+      'a read returns an older value than an earlier read',
       'back',
       '|---------add 1------------|',
       ' |-read 1-|  |-read 0-|',
     ],
-    ['a pn-counter may go back', null, '|-add 2-| |-read 2-| |-add -1-| |-read 1-|'],
     [
-      'from one read to the next it moves by what was acknowledged meanwhile',
+      'a pn-counter decreases after a negative add',
+      null,
+      '|-add 2-| |-read 2-| |-add -1-| |-read 1-|',
+    ],
+    [
+      'the change between two reads must include the adds acknowledged in between',
       'back',
       '|-add 5-?              ',
       '           |-read 5-| |-add 2-| |-read 2-|',
     ],
     [
-      'a value between the bounds that is no sum',
+      'a value is within the bounds but is not a possible sum',
       'no-sum',
       '|-----add 5----|',
       ' |-----add 5----|',
@@ -118,14 +122,14 @@ const disorders: readonly (readonly [shows: string, kind: string | null, ...draw
   ];
 
 for (const [shows, kind, ...drawing] of disorders) {
-  test(`${shows}: ${kind ?? 'nothing is found'}`, () => {
+  test(`counter linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
     const history = drawnCounter(...drawing);
     assert.equal(findCounterDisorder(history)?.kind ?? null, kind);
     assert.equal(isLinearizable(history), kind === null, 'by trying all orders');
   });
 }
 
-test('what is found is never wrong, and most of what is wrong is found', () => {
+test('findCounterDisorder has no false positives, and finds most violations in random histories', () => {
   const counts = { found: 0, missed: 0, fine: 0 };
   for (let seed = 0; seed < 4000; seed++) {
     const history = randomHistory(createRandom(seed));
@@ -137,7 +141,7 @@ test('what is found is never wrong, and most of what is wrong is found', () => {
   assert.ok(counts.fine > 200 && counts.found > 20 * counts.missed, JSON.stringify(counts));
 });
 
-/** Reads return something near. */
+/** Generates a history whose reads are close to the correct value. */
 function randomHistory(random: Random): CounterHistory {
   const adds: CounterAdd[] = [];
   const reads: CounterRead[] = [];

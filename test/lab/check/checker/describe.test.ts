@@ -8,12 +8,12 @@ import {
 import { Recorder } from './recorder.ts';
 import { timeline } from './timeline.ts';
 
-test('a good history is told in one line', () => {
+test('describeResult summarizes a valid history in one line', () => {
   const result = checkHistory(timeline('|--write 1--|  |--read 1--|'));
   assert.equal(describeResult(result), 'Linearizable: 1 key, 2 operations.');
 });
 
-test('a counterexample is told as what is impossible, an order of what is not, and what ran meanwhile', () => {
+test('describeResult prints the impossible operation, a valid order before it, and concurrent operations', () => {
   const result = checkHistory(
     timeline(
       '|--write 1--|  |--write 2--|                      |--read 1--|',
@@ -31,11 +31,11 @@ Key "x" is not linearizable. This is impossible:
 
 It returned 1; when it completed, the register can only have held 2 or 4.
 
-Refused, but would have brought that about:
+Failed operations that would have written that value:
 
   process 1  write 1 (fail)  lines 8–9
 
-What completed before it can be put in order. One such order, and what the register holds
+The operations that completed before it are linearizable. One valid order, with the value
 after each operation:
 
   process 0  write 1  lines 1–2    → 1
@@ -47,7 +47,7 @@ Concurrent with it:
   );
 });
 
-test('Jepsen index and time are shown where there are any', () => {
+test('describeResult prints Jepsen indexes and timestamps if the history has them', () => {
   const history = readJepsenHistory(`
     [{:index 10, :time 1000000, :process 0, :type :invoke, :f :read, :value nil}
      {:index 11, :time 1250000000, :process 0, :type :ok, :f :read, :value 3}]`);
@@ -63,7 +63,7 @@ It returned 3; when it completed, the register can only have held nothing.`,
   );
 });
 
-test('an account is of bounded length', () => {
+test('describeResult limits the length of its output', () => {
   const long = JSON.stringify('x'.repeat(1000));
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 500; i += 1) start('write', `${i}${long}`);

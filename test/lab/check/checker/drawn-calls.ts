@@ -1,4 +1,4 @@
-/** Calls of clients drawn as timelines. */
+/** Parses client operations from ASCII timelines. */
 
 import type {
   Call,
@@ -19,7 +19,7 @@ interface Drawn extends Call {
 const ends: { readonly [end: string]: Call['outcome'] } = { '|': 'ok', '?': 'info', x: 'fail' };
 
 /**
- * Reads a drawing, one process a line, time from left to right, a column a millisecond:
+ * Parses a timeline with one process per line. Time runs from left to right, one millisecond per column:
  *
  *     |--add 1--|            |--read 1,2--|
  *          |--add 2--?                         |==read 1,2==|

@@ -6,7 +6,7 @@ function canonical(text: string): string {
   return readEdn(text).map(canonicalEdn).join(' ');
 }
 
-test('every kind of form is read', () => {
+test('the EDN parser reads every kind of form', () => {
   const cases: readonly (readonly [text: string, canonical: string])[] = [
     ['nil true false', 'nil true false'],
     ['1 -1 +1 0 -0 42N', '1 -1 1 0 0 42'],
@@ -36,7 +36,7 @@ test('every kind of form is read', () => {
   for (const [text, expected] of cases) assert.equal(canonical(text), expected, text);
 });
 
-test('what is no EDN is refused, and the place is named', () => {
+test('the EDN parser rejects invalid input, and reports the offset', () => {
   const cases: readonly (readonly [text: string, at: number, problem: RegExp])[] = [
     ['[1 2', 1, /"]" is missing/],
     ['[1 2)', 4, /unexpected "\)"/],
@@ -44,7 +44,7 @@ test('what is no EDN is refused, and the place is named', () => {
     ['{:a}', 0, /a key that has no value/],
     ['{:a 1 :a 2}', 0, /the key :a appears twice/],
     ['#{1 1N}', 0, /the item 1 appears twice/],
-    [' "abc', 1, /a string without end/],
+    [' "abc', 1, /unterminated string/],
     ['"a\\q"', 0, /bad escape \\q/],
     ['\\abc', 0, /not a character/],
     ['012', 0, /not a number: 012/],

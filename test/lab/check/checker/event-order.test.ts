@@ -24,28 +24,28 @@ function assertRefused(text: string, fault: RegExp): void {
   for (const read of readers) assert.throws(() => read(text), fault);
 }
 
-test('two runs in one file are refused', () => {
+test('history parsers reject two runs in one file', () => {
   const run: readonly Event[] = [
     [0, 'invoke', 5],
     [0, 'ok', 7],
   ];
   assertRefused(
     events(...run, ...run),
-    /line 3: time 5 stands after 7 of line 2; a history is one run/,
+    /line 3: time 5 appears after 7 of line 2; a history must contain a single run/,
   );
 });
 
-test('the logs of clients, one after the other, are refused', () => {
+test('history parsers reject concatenated per-client logs', () => {
   const text = events([0, 'invoke', 5], [0, 'ok', 7], [1, 'invoke', 1], [1, 'ok', 4]);
-  assertRefused(text, /line 4: time 4 stands after 5 of line 1/);
+  assertRefused(text, /line 4: time 4 appears after 5 of line 1/);
 });
 
-test('events that are not in the order of their index are refused', () => {
+test('history parsers reject events whose indexes decrease', () => {
   const text = events([0, 'invoke', 0, 0], [1, 'invoke', 0, 2], [0, 'ok', 0, 1]);
-  assertRefused(text, /line 3: index 1 stands after 2/);
+  assertRefused(text, /line 3: index 1 appears after 2/);
 });
 
-test('clients may take the time some moments before they write the event', () => {
+test('history parsers accept timestamps that are slightly out of order across clients', () => {
   const text = events(
     [0, 'invoke', 5],
     [1, 'invoke', 4],

@@ -8,7 +8,7 @@ import {
 import { Frontier } from '../../../../src/lab/check/checker/frontier.ts';
 import { seeded } from './random.ts';
 
-test('what is covered is not kept, also if the sets differ in their high bits alone', () => {
+test('Frontier drops dominated configurations, even if their bitsets differ only in high bits', () => {
   for (const place of [0n, 29n, 30n, 31n, 100n]) {
     const bit = 1n << place;
     const poor = { ...initialConfiguration, spent: bit };
@@ -21,7 +21,7 @@ test('what is covered is not kept, also if the sets differ in their high bits al
   }
 });
 
-test('of 100 random ones those remain that no other covers, and of many more none twice', () => {
+test('Frontier keeps only undominated configurations in small sets, and no duplicates in large ones', () => {
   const random = seeded(1);
   const set = (): bigint => {
     const high = BigInt(Math.floor(random() * 4)) << 40n;

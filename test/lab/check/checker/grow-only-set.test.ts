@@ -9,7 +9,7 @@ import { drawnSet } from './drawn-calls.ts';
 const check = (...drawing: readonly string[]): SetFindings =>
   checkGrowOnlySet(drawnSet(...drawing));
 
-/** What is wrong, element by element. */
+/** Lists the affected elements for each anomaly type. */
 function anomalies(findings: SetFindings): object {
   const { lost, unexpected, duplicated, disputed } = findings;
   const found = {
@@ -21,7 +21,7 @@ function anomalies(findings: SetFindings): object {
   return Object.fromEntries(Object.entries(found).filter(([, those]) => those.length > 0));
 }
 
-test('an acknowledged element that every final read has is neither lost nor anything else', () => {
+test('the set checker accepts an acknowledged element that is in every final read', () => {
   const findings = check(
     '|-add 1-|             |==read 1==|',
     '   |-add 2-?  |-read-|  |==read 1==|',
@@ -32,7 +32,7 @@ test('an acknowledged element that every final read has is neither lost nor anyt
   assert.equal(findings.finalReads, 2);
 });
 
-test('lost: acknowledged, and missing in a final read; it is told where it is and where not', () => {
+test('the set checker reports a lost element, with the final reads that have and lack it', () => {
   const findings = check('|-add 1-|           |==read==|', '             |-read 1-| |==read 1==|');
   assert.deepEqual(anomalies(findings), { lost: ['1'] });
   const [lost] = findings.lost;
@@ -50,20 +50,20 @@ test('lost: acknowledged, and missing in a final read; it is told where it is an
   );
 });
 
-test('lost: nobody was told how its add ended, but somebody has read it', () => {
+test('the set checker reports an element as lost if its add was indeterminate but it was read', () => {
   const drawing = ['|-add 1-?                |==read==|', '           |-read 1-|'];
   assert.deepEqual(anomalies(check(...drawing)), { lost: ['1'] });
 });
 
-test('an add that nobody knows the end of may never have happened', () => {
+test('the set checker allows an indeterminate add to have no effect', () => {
   assert.deepEqual(anomalies(check('|-add 1-?  |==read==|', '  |-add 2->')), {});
 });
 
-test('a final read that began before the add was acknowledged need not have it', () => {
+test('the set checker lets a final read miss an add that was acknowledged after the read began', () => {
   assert.deepEqual(anomalies(check('|-----add 1-----|', '     |==read==|')), {});
 });
 
-test('stale: it may take its time to become visible, and how long is told', () => {
+test('the set checker allows stale reads, and reports the visibility latency', () => {
   const findings = check(
     '|-add 1-|                                |==read 1==|',
     '            |-read-|   |-read 1-|  |-read-|  |==read 1==|',
@@ -78,11 +78,11 @@ test('stale: it may take its time to become visible, and how long is told', () =
   assert.deepEqual(findings.visibleAfterMs, [27]);
 });
 
-test('never read: no read began after it was acknowledged', () => {
+test('the set checker reports an element as never read if no read began after its acknowledgement', () => {
   assert.deepEqual(check('  |-add 1-|', '|-read-|').neverRead, ['1']);
 });
 
-test('unexpected: nobody added it, it was refused for good, or it was there before its time', () => {
+test('the set checker reports elements that were never added, definitely rejected, or read too early', () => {
   const findings = check(
     '|-add 1-x           |-add 2-|',
     '            |-read 1,2,3-|       |==read 2==|',
@@ -92,21 +92,21 @@ test('unexpected: nobody added it, it was refused for good, or it was there befo
   assert.deepEqual(anomalies(early), { unexpected: ['2 early'] });
 });
 
-test('an add that was refused once and accepted later is expected', () => {
+test('the set checker accepts an element whose add failed once and later succeeded', () => {
   assert.deepEqual(anomalies(check('|-add 1-x |-add 1-|  |==read 1==|')), {});
 });
 
-test('duplicated: more than once in one read, whichever read that is', () => {
+test('the set checker reports an element that appears twice in any read', () => {
   const findings = check('|-add 1-|   |-read 1,1-|  |==read 1,1,1==|  |==read 1==|');
   assert.deepEqual(anomalies(findings), { duplicated: ['1 3'] });
 });
 
-test('disputed: final reads at one time differ in what may just have happened', () => {
+test('the set checker reports concurrent final reads that disagree on an indeterminate add', () => {
   const drawing = ['|-add 1-?   |==read 1==|', '             |===read====|'];
   assert.deepEqual(anomalies(check(...drawing)), { disputed: ['1'] });
 });
 
-test('correct gossip is never blamed, however late its elements arrive', () => {
+test('the set checker accepts correct gossip with any propagation delay', () => {
   for (let seed = 0; seed < 200; seed++) {
     const findings = checkGrowOnlySet(drawnSet(...gossip(seed, () => true)));
     assert.deepEqual(anomalies(findings), {}, `seed ${seed}`);
@@ -114,14 +114,14 @@ test('correct gossip is never blamed, however late its elements arrive', () => {
   }
 });
 
-test('gossip that never tells a node of an element is found out each time', () => {
+test('the set checker always detects gossip that never delivers an element to a node', () => {
   for (let seed = 0; seed < 200; seed++) {
     const findings = checkGrowOnlySet(drawnSet(...gossip(seed, (element) => element !== 0)));
     assert.deepEqual(anomalies(findings), { lost: ['0'] }, `seed ${seed}`);
   }
 });
 
-/** Three nodes, a client at each; node 0 is told of all, the others late, and of what `isTold`. */
+/** Three nodes with one client each. Node 0 gets every element; the others get those that pass `isDelivered`, late. */
 function gossip(seed: number, isTold: (element: number) => boolean): readonly string[] {
   const random = createRandom(seed);
   const lines = ['', '', ''];

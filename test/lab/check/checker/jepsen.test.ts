@@ -25,7 +25,7 @@ const maelstrom = `
 {:index 10, :time 2500000, :type :info, :process 1, :f :write, :value [4 0], :error :net-timeout}
 `;
 
-test('a history of Maelstrom: tuples of key and value, errors, a nemesis', () => {
+test('readJepsenHistory parses a Maelstrom history with key-value tuples, errors and nemesis events', () => {
   const history = readJepsenHistory(maelstrom);
   assert.deepEqual(
     history.keys.map((it) => it.key),
@@ -42,7 +42,7 @@ test('a history of Maelstrom: tuples of key and value, errors, a nemesis', () =>
   assert.equal(checkHistory(history, { strict: true }).verdict, 'valid');
 });
 
-test('the same history in one vector, in a list, as records, with tagged tuples', () => {
+test('readJepsenHistory accepts events in a vector or list, as records, and with tagged tuples', () => {
   const lines = maelstrom.trim().split('\n');
   const expected = read(maelstrom).map(({ f, outcome, observation }) => ({
     f,
@@ -69,7 +69,7 @@ test('the same history in one vector, in a list, as records, with tagged tuples'
   }
 });
 
-test('a history of a single register, as Knossos has them', () => {
+test('readJepsenHistory parses a single-register history from Knossos', () => {
   const text = `; reads may be invoked with the value that they returned
     [{:process 0, :type :invoke, :f :write, :value 2}
      {:process 0, :type :ok, :f :write, :value 2}
@@ -89,14 +89,14 @@ test('a history of a single register, as Knossos has them', () => {
   assert.deepEqual(history.keys[0]?.operations[1]?.invoked.line, 4);
 });
 
-test('reads that are invoked without a value are of a single register', () => {
+test('readJepsenHistory assumes a single register if reads are invoked without a value', () => {
   const [only] = read(`
     {:process 0, :type :invoke, :f :read}
     {:process 0, :type :ok, :f :read, :value [1 2]}`);
   assert.equal(only?.f === 'read' && only.value, '[1 2]');
 });
 
-test('events may say their key', () => {
+test('readJepsenHistory accepts an explicit :key field', () => {
   const keyed = `
     {:process 0, :type :invoke, :f :write, :key :a, :value 1}
     {:process 0, :type :ok, :f :write, :key :a, :value 1}
@@ -110,7 +110,7 @@ test('events may say their key', () => {
   assert.throws(() => readJepsenHistory(keyed.replace(':key "a", ', '')), /line 4: no :key/);
 });
 
-test('when a completion of a history with keys has lost its value, the invocation tells it', () => {
+test("readJepsenHistory uses the invocation's value if a completion has none", () => {
   const operations = read(`
     {:process 0, :type :invoke, :f :write, :value [1 5]}
     {:process 0, :type :info, :f :write, :value nil}
@@ -124,7 +124,7 @@ test('when a completion of a history with keys has lost its value, the invocatio
   );
 });
 
-test('values are compared as Clojure compares them, and exactly', () => {
+test("readJepsenHistory compares values exactly, with Clojure's equality", () => {
   const verdict = (written: string, returned: string): string =>
     checkHistory(
       readJepsenHistory(`
@@ -153,7 +153,7 @@ test('values are compared as Clojure compares them, and exactly', () => {
   }
 });
 
-test('what is malformed is refused, and the line is named', () => {
+test('readJepsenHistory rejects malformed input, and reports the line', () => {
   const first = '{:process 0, :type :invoke, :f :write, :value [1 5]}\n';
   const cases: readonly (readonly [problem: RegExp, line: number | undefined, text: string])[] = [
     [/no operations/, undefined, ''],
@@ -161,14 +161,14 @@ test('what is malformed is refused, and the line is named', () => {
     [/no operations/, undefined, '{:process :nemesis, :type :info, :f :kill}'],
     [/"}" is missing/, 2, `${first}{:process 0`],
     [/unexpected "\)"/, 3, `${first}\n)`],
-    [/an event is a map, not 7/, 2, `${first}7`],
-    [/an event is a map, not 7/, 2, `[${first}7]`],
+    [/an event must be a map, not 7/, 2, `${first}7`],
+    [/an event must be a map, not 7/, 2, `[${first}7]`],
     [/process is -1, not a non-negative integer/, 1, '{:process -1 :type :invoke}'],
     [/:process is \[0], neither a number nor a name/, 1, '{:process [0] :type :invoke}'],
     [/process is a number in some events/, 2, `${first}{:process :a :type :invoke}`],
     [/process is a number in some events/, 2, `${first}{:type :invoke :f :read :value [1 nil]}`],
     [/the nemesis has events of type info only/, 1, '{:process :nemesis :type :ok :f :read}'],
-    [/these are results/, 1, '{:stats {:valid? true} :valid? true}'],
+    [/this is a results file/, 1, '{:stats {:valid? true} :valid? true}'],
     [/no :type/, 1, '{:process 0}'],
     [/:type is :start, not one of/, 1, '{:process 0 :type :start}'],
     [/:type is "OKAY", not one of/, 1, '{:process 0 :type "OKAY"}'],
@@ -206,7 +206,7 @@ test('what is malformed is refused, and the line is named', () => {
   }
 });
 
-test('a value may be a string of many millions of characters', () => {
+test('readJepsenHistory parses a string value with millions of characters', () => {
   const long = 'x'.repeat(12_000_000);
   const event = `{:process 0, :type :invoke, :f :write, :value [1 "${long}"]}`;
   assert.equal(read(event).length, 1);

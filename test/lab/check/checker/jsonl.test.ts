@@ -28,7 +28,7 @@ function writeThenRead(written: string, returned: string): string {
   return checkHistory(history).verdict;
 }
 
-test('an operation is put together from its two events', () => {
+test('readJsonlHistory pairs an invocation and its completion into one operation', () => {
   const [write, cas, get] = read(
     '{"process":3,"type":"invoke","f":"write","key":"k","value":{"a":1},"time":1500}',
     '{"process":4,"type":"invoke","f":"cas","key":"k","value":[1,"2"],"time":1600}',
@@ -51,7 +51,7 @@ test('an operation is put together from its two events', () => {
   assert.deepEqual([get?.outcome, get?.completed], ['open', undefined]);
 });
 
-test('keys come in the order of their first use, and are compared as JSON values', () => {
+test('readJsonlHistory orders keys by first use, and compares them as JSON values', () => {
   const history = readJsonlHistory([
     '{"process":0,"type":"invoke","f":"write","key":{"b":1,"a":[]},"value":1}',
     '{"process":1,"type":"invoke","f":"write","key":null,"value":1}',
@@ -68,7 +68,7 @@ test('keys come in the order of their first use, and are compared as JSON values
   );
 });
 
-test('fault events are skipped; a byte order mark, carriage returns and blank lines do not matter', () => {
+test('readJsonlHistory ignores nemesis events, a byte order mark, carriage returns and blank lines', () => {
   const operations = read(
     `\uFEFF${invoke}\r`,
     '\r',
@@ -83,7 +83,7 @@ test('fault events are skipped; a byte order mark, carriage returns and blank li
   );
 });
 
-test('after info a process may go on, and the operation stays open for ever', () => {
+test('readJsonlHistory lets a process continue after an info event, and keeps that operation indeterminate', () => {
   const operations = read(
     invoke,
     '{"process":0,"type":"info","f":"write","error":0}',
@@ -95,7 +95,7 @@ test('after info a process may go on, and the operation stays open for ever', ()
   );
 });
 
-test('what stands for a value in a completion that is not ok does not matter', () => {
+test('readJsonlHistory ignores the value of a completion that is not ok', () => {
   for (const type of ['fail', 'info']) {
     for (const told of ['null', '"timed-out"', '7']) {
       const completion = `{"process":0,"type":"${type}","f":"write","key":"k","value":${told}}`;
@@ -106,7 +106,7 @@ test('what stands for a value in a completion that is not ok does not matter', (
   }
 });
 
-test('the forms of errors', () => {
+test('readJsonlHistory accepts every supported error format', () => {
   const forms: readonly (readonly [string, Operation['observation']])[] = [
     ['22', 'precondition-failed'],
     ['[22,"text"]', 'precondition-failed'],
@@ -130,7 +130,7 @@ test('the forms of errors', () => {
   }
 });
 
-test('values are compared exactly', () => {
+test('readJsonlHistory compares values exactly', () => {
   const same = [
     ['1', '1.0'],
     ['100', '1e2'],
@@ -160,7 +160,7 @@ test('values are compared exactly', () => {
   for (const [a, b] of different) assert.equal(writeThenRead(a, b), 'invalid', `${a} ${b}`);
 });
 
-test('what is malformed is refused, and the line is named', () => {
+test('readJsonlHistory rejects malformed input, and reports the line', () => {
   const cases: readonly (readonly [problem: RegExp, line: number, lines: readonly string[]])[] = [
     [/not JSON, at column 12/, 3, [invoke, ok, '{"process":x}']],
     [/"," or "}" is missing, at column 13/, 1, ['{"process":0']],
@@ -173,7 +173,7 @@ test('what is malformed is refused, and the line is named', () => {
     [/more text after the value/, 1, [`${invoke} {}`]],
     [/"f" appears twice/, 1, ['{"process":0,"f":"read","f":"read"}']],
     [/bad escape/, 1, ['{"process":0,"value":"\\x"}']],
-    [/an event is an object, not \[1\]/, 1, ['[1]']],
+    [/an event must be an object, not \[1\]/, 1, ['[1]']],
     [/process is a number in some/, 2, [invoke, '{"type":"invoke","f":"read","key":1}']],
     [/process is -1, not/, 1, ['{"process":-1,"type":"invoke","f":"read","key":1}']],
     [/process is 0.5, not/, 1, ['{"process":0.5,"type":"invoke","f":"read","key":1}']],
@@ -233,7 +233,7 @@ test('what is malformed is refused, and the line is named', () => {
   }
 });
 
-test('a history without operations is malformed, and no line is to blame', () => {
+test('readJsonlHistory rejects a history without operations, with no line number', () => {
   for (const lines of [[], [''], ['{"process":"nemesis","type":"info","f":"kill"}']]) {
     assert.throws(
       () => readJsonlHistory(lines),
@@ -242,15 +242,15 @@ test('a history without operations is malformed, and no line is to blame', () =>
   }
 });
 
-test('a long number with many zeros is read in time that grows with its length only', async () => {
+test('readJsonlHistory parses a number with many zeros in linear time', async () => {
   const value = `1${'0'.repeat(1_000_000)}1`;
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`;
   const works = await costInWorks(() => readJsonlHistory([event]));
-  // Quadratic time would be minutes, or thousands of works.
+  // Quadratic time would take minutes, or thousands of times the reference workload.
   assert.ok(works < 100, `${works} works`);
 });
 
-test('a value may be a string of many millions of characters', () => {
+test('readJsonlHistory parses a string value with millions of characters', () => {
   const long = 'x'.repeat(12_000_000);
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":"${long}"}`;
   assert.equal(read(event).length, 1);

@@ -1,4 +1,4 @@
-/** Logs: each anomaly as a story, and correct histories by chance. */
+/** Tests the Kafka checker with a scenario for each anomaly, and with random valid histories. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,14 +8,14 @@ import type { KafkaOperation, Placed } from '../../../../src/lab/check/checker/k
 import { seeded } from './random.ts';
 
 /**
- * A history, from one line an operation: process, when it began and ended, and what it did.
+ * Parses a history with one operation per line: the process, the start and end ranks, and the operation.
  *
- *     p1 0-1 send k a @0          (told offset 0)
- *     p1 2-3 poll k@0 = 0:a 1:b   (asked from 0 on; without =, nothing came)
+ *     p1 0-1 send k a @0          (acknowledged at offset 0)
+ *     p1 2-3 poll k@0 = 0:a 1:b   (from offset 0; without =, an empty response)
  *     p1 4-5 commit k@1
  *     p1 6-7 list k = 1           (without =, none)
  *
- * `info:` and `fail:` before the verb say how it ended; `final:`, that it was asked at the end.
+ * The prefixes `info:` and `fail:` set the outcome. `final:` marks a final operation.
  */
 function history(...lines: readonly string[]): KafkaOperation[] {
   return lines.map((line) => {
@@ -72,7 +72,7 @@ interface Story {
 
 const stories: readonly Story[] = [
   {
-    shows: 'messages are sent, polled and committed',
+    shows: 'accepts messages that are sent, polled and committed',
     history: [
       'p0 0-1 send k a @0',
       'p1 2-3 send k b @1',
@@ -85,92 +85,92 @@ const stories: readonly Story[] = [
     rules: { linearizable: true, contiguous: true },
   },
   {
-    shows: 'offsets may be sparse',
+    shows: 'accepts sparse offsets by default',
     history: ['p0 0-1 send k a @3', 'p0 2-3 send k b @7', 'p1 4-5 poll k@0 = 3:a 7:b'],
     finds: [],
   },
   {
-    shows: 'unless they are to be contiguous',
+    shows: 'rejects sparse offsets in contiguous mode',
     history: ['p0 0-1 send k a @3', 'p0 2-3 send k b @7', 'p1 4-5 poll k@0 = 3:a 7:b'],
     finds: ['poll-gap'],
     rules: { contiguous: true },
   },
   {
-    shows: 'a message that nobody polled is only counted',
+    shows: 'counts a message that was never polled, without failing',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 0:a'],
     finds: [],
   },
   {
-    shows: 'a lost write: a later message was polled, and this one never',
+    shows: 'reports a lost write if only a later message was polled',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@1 = 1:b'],
     finds: ['lost-write'],
-    says: 'A was told that a is at offset 0 of key k, but nobody ever polled it, though B polled offset 1',
+    says: 'A wrote a at offset 0 of key k, but no client ever polled it, though B polled offset 1',
   },
   {
-    shows: 'a message whose send was not acknowledged may be lost',
+    shows: 'allows an unacknowledged message to be lost',
     history: ['p0 0-1 info: send k a', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 1:b'],
     finds: [],
   },
   {
-    shows: 'or turn up',
+    shows: 'allows an unacknowledged message to be polled',
     history: ['p0 0-1 info: send k a', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 0:a 1:b'],
     finds: [],
     rules: { linearizable: true, contiguous: true },
   },
   {
-    shows: 'unobserved: in the end a poll says that there is nothing',
+    shows: 'reports a message as unobserved if a final poll is empty',
     history: ['p0 0-1 send k a @0', 'p1 2-3 final: poll k@0'],
     finds: ['unobserved'],
-    says: 'A was told that a is at offset 0 of key k; B asked for the rest of the key when everything was over, and was shown nothing',
+    says: 'A wrote a at offset 0 of key k; B asked for the rest of the key in a final poll, and received nothing',
   },
   {
-    shows: 'an empty poll in between says nothing about that',
+    shows: 'accepts an empty non-final poll by default',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0'],
     finds: [],
   },
   {
-    shows: 'but is stale where logs are linearizable',
+    shows: 'reports an empty poll after a send as stale in linearizable mode',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0'],
     finds: ['stale-poll'],
-    says: 'A ended with offset 0 of key k known, and B, which began after that and asked from 0 on, was shown nothing',
+    says: 'A ended with offset 0 of key k known, and B, which began after that and polled from 0, received nothing',
     rules: { linearizable: true },
   },
   {
-    shows: 'unless the message was sent at the same time',
+    shows: 'accepts an empty poll that is concurrent with the send in linearizable mode',
     history: ['p0 0-3 send k a @0', 'p1 1-2 poll k@0'],
     finds: [],
     rules: { linearizable: true },
   },
   {
-    shows: 'two messages at one offset',
+    shows: 'reports two messages at one offset',
     history: ['p0 0-1 send k a @0', 'p1 2-3 send k b @0'],
     finds: ['inconsistent-offsets'],
     says: 'at offset 0 of key k there was a (A) and b (B)',
   },
   {
-    shows: 'one message at two offsets',
+    shows: 'reports one message at two offsets',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0 = 0:a 1:a'],
     finds: ['duplicate'],
-    says: 'message a of key k stood at offsets 0 and 1',
+    says: 'message a of key k appeared at offsets 0 and 1',
   },
   {
-    shows: 'a message that nobody sent, or that was sent to another key',
+    shows: 'reports a polled message that was never sent to its key',
     history: ['p0 0-1 send j a @0', 'p1 2-3 poll k@0 = 0:a', 'p1 4-5 poll j@0 = 0:a'],
     finds: ['garbage-read'],
   },
   {
-    shows: 'a message is polled before it is sent',
+    shows: 'reports a message that is polled before it is sent',
     history: ['p1 0-1 poll k@0 = 0:a', 'p0 2-3 send k a @0'],
     finds: ['garbage-read'],
     says: 'A polled a at offset 0 of key k, which B sent only later',
   },
   {
-    shows: 'a message whose sending had failed',
+    shows: 'reports a polled message whose send failed',
     history: ['p0 0-1 fail: send k a', 'p1 2-3 poll k@0 = 0:a'],
     finds: ['aborted-read'],
   },
   {
-    shows: 'a poll passes over a message that exists',
+    shows: 'reports a poll that skips an existing message',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -179,10 +179,10 @@ const stories: readonly Story[] = [
       'p2 8-9 poll k@0 = 0:a 1:b 2:c',
     ],
     finds: ['poll-skip-internal'],
-    says: 'A was shown offset 2 of key k after offset 0, past offset 1, which has b (B)',
+    says: 'A received offset 2 of key k after offset 0, skipping offset 1, which has b (B)',
   },
   {
-    shows: 'a client that goes on is shown a later message than the next',
+    shows: 'reports a message skipped between two polls of a client',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -192,10 +192,10 @@ const stories: readonly Story[] = [
       'p2 10-11 poll k@0 = 0:a 1:b 2:c',
     ],
     finds: ['poll-skip-external'],
-    says: 'A asked for key k from offset 1 on, and what came begins at 2, past offset 1, which has b (B)',
+    says: 'A polled key k from offset 1, but the response begins at 2, skipping offset 1, which has b (B)',
   },
   {
-    shows: 'a client that is assigned a key again may be shown a later message first',
+    shows: 'lets a reassigned client start at a later message by default',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -205,7 +205,7 @@ const stories: readonly Story[] = [
     finds: [],
   },
   {
-    shows: 'unless logs are linearizable: what came begins where it was asked for',
+    shows: 'requires a poll to start at the requested offset in linearizable mode',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -216,7 +216,7 @@ const stories: readonly Story[] = [
     rules: { linearizable: true },
   },
   {
-    shows: 'a client that goes on is shown the last message again',
+    shows: 'reports a message repeated in two consecutive polls of a client',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -226,82 +226,82 @@ const stories: readonly Story[] = [
     finds: ['poll-nonmonotonic-external'],
   },
   {
-    shows: 'offsets of a poll go back',
+    shows: 'reports decreasing offsets within a poll',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 0:a 1:b 0:a'],
     finds: ['poll-nonmonotonic-internal'],
   },
   {
-    shows: 'a client sends twice, and the second offset is lower',
+    shows: 'reports decreasing offsets in two sends of a client',
     history: ['p0 0-1 send k a @1', 'p0 2-3 send k b @0'],
     finds: ['send-nonmonotonic'],
-    says: 'A ended with offset 1 of key k, and B, which began after that, was told that b is at offset 0',
+    says: 'A ended with offset 1 of key k, and B, which began after that, wrote b at offset 0',
   },
   {
-    shows: 'which it may see when it was assigned other keys in between',
+    shows: 'accepts decreasing send offsets if the client was assigned other keys in between',
     history: ['p0 0-1 send k a @1', 'p0 2-3 list j', 'p0 4-5 send k b @0'],
     finds: [],
   },
   {
-    shows: 'but not when it kept the key',
+    shows: 'reports decreasing send offsets if the client kept the key in a reassignment',
     history: ['p0 0-1 send k a @1', 'p0 2-3 list k', 'p0 4-5 send k b @0'],
     finds: ['send-nonmonotonic'],
   },
   {
-    shows: 'which two clients may see',
+    shows: 'accepts decreasing send offsets across clients by default',
     history: ['p0 0-1 send k a @1', 'p1 2-3 send k b @0'],
     finds: [],
   },
   {
-    shows: 'unless logs are linearizable',
+    shows: 'reports decreasing send offsets across clients in linearizable mode',
     history: ['p0 0-1 send k a @1', 'p1 2-3 send k b @0'],
     finds: ['send-order-realtime'],
     rules: { linearizable: true },
   },
   {
-    shows: 'Maelstrom makes no use of committed offsets: any are taken',
+    shows: 'accepts any committed offsets by default, like Maelstrom',
     history: ['p0 0-1 list k = 0', 'p0 2-3 commit k@5', 'p1 4-5 commit k@3', 'p2 6-7 list k = 3'],
     finds: [],
   },
   {
-    shows: 'where logs are linearizable, an offset is committed only when somebody committed it',
+    shows: 'requires a commit for each listed offset in linearizable mode',
     history: ['p0 0-1 list k = 0'],
     rules: { linearizable: true },
     finds: ['committed-unknown'],
   },
   {
-    shows: 'a committed offset moves back',
+    shows: 'reports a committed offset that decreases',
     history: ['p0 0-1 commit k@5', 'p1 2-3 commit k@3', 'p2 4-5 list k = 3', 'p2 6-7 list k = 5'],
     rules: { linearizable: true },
     finds: ['committed-backwards'],
-    says: 'A ended with offset 5 of key k committed, and B, which began after that, was shown 3',
+    says: 'A ended with offset 5 of key k committed, and B, which began after that, received 3',
   },
   {
-    shows: 'a committed offset is gone',
+    shows: 'reports a committed offset that disappears',
     history: ['p0 0-1 commit k@5', 'p1 2-3 list k'],
     rules: { linearizable: true },
     finds: ['committed-backwards'],
   },
   {
-    shows: 'what was shown as committed is shown again',
+    shows: 'requires a listed committed offset to stay visible',
     history: ['p0 0-9 info: commit k@5', 'p1 2-3 list k = 5', 'p1 4-5 list k'],
     rules: { linearizable: true },
     finds: ['committed-backwards'],
   },
   {
-    shows: 'a commit at the same time may be seen or not',
+    shows: 'lets a list operation see or miss a concurrent commit',
     history: ['p0 0-5 commit k@5', 'p1 1-2 list k = 5', 'p2 1-4 list k'],
     rules: { linearizable: true },
     finds: [],
   },
   {
-    shows: 'an offset that nobody had committed',
+    shows: 'reports a listed offset that no client had committed',
     history: ['p0 0-1 commit k@5', 'p1 2-3 list k = 6', 'p0 4-5 commit k@6'],
     rules: { linearizable: true },
     finds: ['committed-unknown'],
-    says: 'A was shown offset 6 of key k as committed, which nobody had committed',
+    says: 'A listed offset 6 of key k as committed, but no client had committed it',
   },
   {
-    shows: 'a commit that failed is none',
+    shows: 'does not count a failed commit as committed',
     history: ['p0 0-1 fail: commit k@5', 'p1 2-3 list k = 5'],
     rules: { linearizable: true },
     finds: ['committed-unknown'],
@@ -309,7 +309,7 @@ const stories: readonly Story[] = [
 ];
 
 for (const { shows, history: lines, finds, says, rules } of stories) {
-  test(shows, () => {
+  test(`checkKafka ${shows}`, () => {
     const result = checkKafka(history(...lines), rules);
     const told = reasonsOfKafka(result).join('\n');
     assert.deepEqual([...new Set(result.anomalies.map(({ name }) => name))], finds, told);
@@ -318,7 +318,7 @@ for (const { shows, history: lines, finds, says, rules } of stories) {
   });
 }
 
-test('a poll that shows very much of one key may lack another', () => {
+test('checkKafka lets a very large poll response omit a key', () => {
   const findings = (count: number, text: string) => {
     const placed = Array.from({ length: count }, (_, offset) => ({
       offset,
@@ -346,19 +346,19 @@ test('a poll that shows very much of one key may lack another', () => {
   assert.deepEqual(findings(10, 'm'.repeat(10_000)), []);
 });
 
-test('a message that is sent twice to a key cannot be judged, and the line is named', () => {
+test('checkKafka rejects a history that sends a message to a key twice, and reports the line', () => {
   const twice = history('p0 0-1 send k a @0', 'p0 2-3 send k a @1');
   assert.throws(() => checkKafka(twice), /line 3: a is sent to key k a second time/);
 });
 
-test('what nobody polled, and offsets of which nothing is known, are counted', () => {
+test('checkKafka counts unpolled messages and offset gaps', () => {
   const { figures } = checkKafka(
     history('p0 0-1 send k a @0', 'p0 2-3 send k b @3', 'p1 4-5 poll k@0 = 0:a'),
   );
   assert.deepEqual(figures, { keys: 1, acknowledged: 2, polled: 1, unobserved: 1, gaps: 2 });
 });
 
-test('a poll at the end that shows something of another key may have had no room for more', () => {
+test('checkKafka lets a final poll omit a key if it returned messages of another key', () => {
   const [send, other, poll] = history(
     'p0 0-1 send k a @0',
     'p0 2-3 send m b @0',
@@ -371,7 +371,7 @@ test('a poll at the end that shows something of another key may have had no room
   assert.deepEqual(checkKafka([send, other, { ...poll, asked }]).counts, { unobserved: 2 });
 });
 
-/** Logs in memory, and clients that poll from where they are, as the bench's do. */
+/** Simulates in-memory logs, with clients that poll from their own positions, like those of the test harness. */
 function simulated(seed: number): KafkaOperation[] {
   const random = seeded(seed);
   const below = (n: number): number => Math.floor(random() * n);
@@ -424,14 +424,14 @@ function simulated(seed: number): KafkaOperation[] {
   return operations;
 }
 
-test('what correct logs answer is never condemned, by the strictest rules', () => {
+test('checkKafka accepts random valid histories under the strictest rules', () => {
   for (let seed = 0; seed < 500; seed++) {
     const result = checkKafka(simulated(seed), { linearizable: true, contiguous: true });
     assert.deepEqual(result.anomalies, [], `seed ${seed}\n${reasonsOfKafka(result).join('\n')}`);
   }
 });
 
-test('one message less in a poll, or one offset higher, is found', () => {
+test('checkKafka detects a message removed from a poll, or an incremented offset', () => {
   let made = 0;
   for (let seed = 0; seed < 500; seed++) {
     const random = seeded(seed + 1000);

@@ -32,11 +32,11 @@ for (const [at, variation] of loads.entries()) {
 
   const register = deepUnless(at === 0);
 
-  register(`${name}: valid`, () => {
+  register(`checkHistory accepts ${name}`, () => {
     assert.equal(checkHistory(readJsonlHistory(lines), { strict: true }).verdict, 'valid');
   });
 
-  register(`${name}, and near the end a read of what nobody wrote: invalid, and named`, () => {
+  register(`checkHistory locates a late read of an unwritten value in ${name}`, () => {
     const line = lastOkRead(lines, lines.length - 300);
     const result = checkHistory(readJsonlHistory(replaceValue(lines, line, -1)));
     assert.equal(result.verdict, 'invalid');
@@ -44,7 +44,7 @@ for (const [at, variation] of loads.entries()) {
   });
 }
 
-test('20,000 operations with values of their own, and near the end a stale read: invalid, and named', () => {
+test('checkHistory locates a late stale read in 20,000 operations with unique values', () => {
   const lines = randomHistory(7, { ...load, values: 1_000_000 });
   const stale = JSON.parse(lines[lastOkRead(lines, lines.length / 2)] ?? '');
   const line = lastOkRead(lines, lines.length - 300);
@@ -53,7 +53,7 @@ test('20,000 operations with values of their own, and near the end a stale read:
   assert.equal(culpritLine(result), line + 1);
 });
 
-test('two of a thousand concurrent increments find the same value', () => {
+test('checkHistory rejects 1,000 concurrent increments if two of them saw the same value', () => {
   const { history, start, run } = new Recorder();
   run('write', 0);
   for (let value = 0; value < 1000; value += 10) {
@@ -65,7 +65,7 @@ test('two of a thousand concurrent increments find the same value', () => {
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('40 unanswered writes of 5 values explain 40 reads, and not one more', () => {
+test('checkHistory lets 40 indeterminate writes of 5 values explain 40 reads, but not 41', () => {
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 40; i += 1) start('write', i % 5);
   for (let i = 0; i < 40; i += 1) run('read', i % 5);
@@ -74,7 +74,7 @@ test('40 unanswered writes of 5 values explain 40 reads, and not one more', () =
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('40 unanswered writes and 40 unanswered cas of 5 values do not explain a read of a sixth', () => {
+test('checkHistory rejects a read of a sixth value after 80 indeterminate updates of 5 values', () => {
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 40; i += 1) {
     start('write', i % 5);
@@ -86,7 +86,7 @@ test('40 unanswered writes and 40 unanswered cas of 5 values do not explain a re
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('of 100 concurrent writes any can be the last, but only one', () => {
+test('checkHistory lets any one of 100 concurrent writes be the last, but not two', () => {
   const { history, start, run } = new Recorder();
   const ends = Array.from({ length: 100 }, (_, value) => start('write', value));
   for (const end of ends) end();
@@ -96,7 +96,7 @@ test('of 100 concurrent writes any can be the last, but only one', () => {
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('100 concurrent writes, each seen by a read that ends after them all', () => {
+test('checkHistory decides 100 concurrent writes that are each seen by a long-running read', () => {
   const { history, start, run } = new Recorder();
   const writes = Array.from({ length: 100 }, (_, value) => start('write', value));
   const reads = Array.from({ length: 100 }, () => start('read', null));
@@ -110,7 +110,7 @@ test('100 concurrent writes, each seen by a read that ends after them all', () =
 
 const crowd: Simulated = { seed: 1, operations: 2000, clients: 100, values: 5 };
 
-deepTest('2,000 operations of 100 clients, most of them cas of 5 values: valid', () => {
+deepTest('checkHistory accepts 2,000 operations by 100 clients, mostly cas on 5 values', () => {
   for (let seed = 1; seed <= 3; seed += 1) {
     const lines = simulatedHistory({ ...crowd, seed, reads: 0.3, cas: 0.68 });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'valid', `seed ${seed}`);
@@ -118,19 +118,19 @@ deepTest('2,000 operations of 100 clients, most of them cas of 5 values: valid',
 });
 
 for (const spoilt of ['stale read', 'double cas'] as const) {
-  test(`2,000 operations of 100 clients with values of their own, one a ${spoilt}: invalid`, () => {
+  test(`checkHistory finds a ${spoilt} in 2,000 operations by 100 clients with unique values`, () => {
     const lines = simulatedHistory({ ...crowd, values: 'unique', spoilt });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'invalid');
   });
 
-  test(`1,000 operations of 30 clients, 5 % of them indefinite, one a ${spoilt}: invalid`, () => {
+  test(`checkHistory finds a ${spoilt} in 1,000 operations by 30 clients, 5 % of them indeterminate`, () => {
     const small: Simulated = { ...crowd, operations: 1000, clients: 30, info: 0.05 };
     const lines = simulatedHistory({ ...small, values: 'unique', spoilt });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'invalid');
   });
 }
 
-test('a limit on configurations makes the verdict unknown, and says where', () => {
+test('checkHistory returns unknown at the configuration limit, and reports where it stopped', () => {
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 30; i += 1) {
     start('write', i % 5);
@@ -147,7 +147,7 @@ test('a limit on configurations makes the verdict unknown, and says where', () =
   assert.equal(key.stoppedAt.f, 'read');
 });
 
-/** The number, from 0, of the last line up to one that answers a read. */
+/** Returns the index of the last line before `before` that completes a read successfully. */
 function lastOkRead(lines: readonly string[], before: number): number {
   return lines.findLastIndex((line, at) => at < before && /"ok","f":"read"/.test(line));
 }

@@ -34,14 +34,14 @@ function told(operations: readonly Operation[]): string[] {
   return operations.map((it) => `${it.process}: ${showOperation(it)}`);
 }
 
-test('a stale read: the write that it saw, the write after that, and the read', () => {
+test('minimize reduces a stale read to the write it saw, the later write, and the read', () => {
   const part = minimal(
     timeline(
       '|-read-|  |-read 1-|   |-read 1-|    |-write 3-|           |-read 1-|  |-write 2-|',
       '  |-write 1-|     |-cas 1 4--x22   |---write 2---|  |-read 3-|    |-read 3-|',
     ),
   );
-  // Whatever was before write 3, it was overwritten; the write that the read saw is shown again.
+  // Write 3 overwrites everything before it, but the write that the read saw is restored for readability.
   assert.deepEqual(told(part.history.operations), ['1: write 1', '0: write 3', '0: read 1']);
   assert.ok(part.overwrites !== null);
   assert.equal(part.leftOut, 8);
@@ -49,13 +49,13 @@ test('a stale read: the write that it saw, the write after that, and the read', 
   assert.deepEqual(part.counterexample.possible, [{ kind: 'value', value: '3' }]);
 });
 
-test('a value that nobody wrote: the read alone, and what it may have found instead', () => {
+test('minimize reduces a read of an unwritten value to that read and its possible alternatives', () => {
   const part = minimal(timeline('|-write 1-|  |-write 2-|  |-read 7-|'));
   assert.deepEqual(told(part.history.operations), ['0: write 2', '0: read 7']);
 });
 
-test('what explains an operation is never left out', () => {
-  // Without the pending write the read of 1 could not be explained; it is the second that is wrong.
+test('minimize keeps the writes that a remaining operation depends on', () => {
+  // The first read of 1 needs the pending write. Only the second read is invalid.
   const part = minimal(
     timeline(
       '|-------write 1----------------------------?',
@@ -71,19 +71,19 @@ test('what explains an operation is never left out', () => {
   ]);
 });
 
-test('two compare-and-sets that both found the same value', () => {
+test('minimize keeps two compare-and-sets that both saw the same value', () => {
   const part = minimal(
     timeline('|-write 1-| |-cas 1 2-|  |-read 2-|', '               |-cas 1 3----|'),
   );
   assert.equal(part.history.operations.length, 3);
 });
 
-test('in strict checking what failed operations found counts, and can be the contradiction', () => {
+test('minimize keeps a failed operation whose error is the violation in strict mode', () => {
   const part = minimal(timeline('|-write 1-|  |-read-x20'), true);
   assert.deepEqual(told(part.history.operations), ['0: write 1', '0: read (key-does-not-exist)']);
 });
 
-test('of random histories: the part contradicts itself, and only by the same operation', () => {
+test('minimized random histories are invalid only because of the original impossible operation', () => {
   let found = 0;
   for (let seed = 0; seed < 400; seed++) {
     const random = seeded(seed + 5000);
@@ -106,11 +106,11 @@ test('of random histories: the part contradicts itself, and only by the same ope
     const { operation } = part.counterexample;
     assert.equal(operation.id, bad.counterexample.operation.id, `seed ${seed}`);
     assert.equal(operations.length + part.leftOut, bad.history.operations.length);
-    // Nothing that explained another operation went: without the impossible one it is right.
+    // No required operation was removed: without the impossible one, the rest is valid.
     const rest = operations.filter(({ id }) => id !== operation.id);
     const restHistory = { keys: [{ ...part.history, operations: rest }] };
     assert.equal(checkHistory(restHistory, { strict }).verdict, 'valid', `seed ${seed}`);
-    // An independent search, which knows nothing of failures, agrees.
+    // An independent checker, which ignores failed operations, agrees.
     if (!strict)
       assert.equal(
         plainSearch(operations, () => false),
@@ -122,7 +122,7 @@ test('of random histories: the part contradicts itself, and only by the same ope
   assert.ok(found > 100, `${found} were not linearizable`);
 });
 
-test('all orders of a small part come to an end, and none explains it', () => {
+test('deadEndsOf shows where each order of a minimized history fails', () => {
   const { history } = minimal(
     timeline('|-write 1-| |-cas 1 2-|  |-read 2-|', '               |-cas 1 3----|'),
   );
@@ -139,7 +139,7 @@ test('all orders of a small part come to an end, and none explains it', () => {
   assert.equal(deadEndsOf([...more, ...more], false), null, 'too many to be shown');
 });
 
-test('a limit on work ends the search with a larger part, and says so', () => {
+test('minimize stops at its work limit, and marks the result as not minimal', () => {
   const lines = randomHistory(3, {
     operations: 300,
     processes: 5,

@@ -32,7 +32,7 @@ function smallHistory(seed: number): readonly Operation[] {
   return readJsonlHistory(lines).keys.flatMap((it) => it.operations);
 }
 
-/** A history in which so much is never answered that a search has many ways to explain what was. */
+/** Generates a history with many indeterminate operations, so that the search has many choices. */
 function unansweredHistory(seed: number): readonly Operation[] {
   const lines = randomHistory(seed, {
     operations: 60,
@@ -48,7 +48,7 @@ function unansweredHistory(seed: number): readonly Operation[] {
 }
 
 for (const strict of [false, true]) {
-  test(`agrees with the definition on ${HISTORIES} small histories, strict ${strict}`, () => {
+  test(`checkHistory agrees with brute force on ${HISTORIES} small histories (strict: ${strict})`, () => {
     const counts = { valid: 0, invalid: 0, unknown: 0 };
     for (let seed = 0; seed < HISTORIES; seed += 1) {
       const operations = smallHistory(seed);
@@ -67,7 +67,7 @@ for (const strict of [false, true]) {
 }
 
 deepTest(
-  'a search that can hardly keep anything finds what one finds that leaves nothing out',
+  'a linearizability search with a minimal beam gives the same result as an exhaustive one',
   () => {
     const exhaustive: Tuning = {
       levels: 0,
@@ -118,8 +118,8 @@ function assertIsEarliest(
 }
 
 /**
- * The order that a counterexample gives has in it what completed before, and obeys real time and
- * the register.
+ * Asserts that a counterexample's order contains all earlier completed operations, and respects real time and register
+ * semantics.
  */
 function assertIsOrder(
   { operation, ordering, possible }: Counterexample,

@@ -40,22 +40,19 @@ export function apply(operation: Operation, held: Contents): Contents | undefine
   }
 }
 
-/** Whether a failed operation tells the truth. */
+/** Whether a failed operation's error is consistent with the register's value. */
 function sees(operation: Operation, held: Contents): boolean {
   if (operation.f === 'write') return true;
   if (operation.observation === 'key-does-not-exist') return held.kind === 'absent';
   return operation.f === 'read' || (held.kind === 'value' && held.value !== operation.from);
 }
 
-/**
- * The history up to a rank: what was invoked later is not in it, what completes later is still
- * open.
- */
+/** Returns the history's prefix up to a rank. Later invocations are dropped, and unfinished operations become open. */
 export function upTo(operations: readonly Operation[], rank: number): readonly Operation[] {
   return operations.flatMap((it) => {
     if (it.invoked.rank > rank) return [];
     if (it.completed === undefined || it.completed.rank <= rank) return [it];
-    // What will fail does not happen before either.
+    // An operation that fails later cannot take effect in the prefix either.
     if (it.outcome === 'fail') return [];
     return [{ ...it, completed: undefined, outcome: 'open' as const }];
   });

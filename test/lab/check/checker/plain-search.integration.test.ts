@@ -9,7 +9,7 @@ import { type Spoilt, simulatedHistory } from './simulated.ts';
 
 const never = (): boolean => false;
 
-test('the plain search agrees with the definition on 1,000 small histories', () => {
+test('the reference Wing-Gong search agrees with brute force on 1,000 small histories', () => {
   const counts = { valid: 0, invalid: 0 };
   for (let seed = 0; seed < 1000; seed += 1) {
     const load = { operations: 7, processes: 3, values: 2, refusal: 0.1, reads: 0.4, cas: 0.3 };
@@ -24,7 +24,7 @@ test('the plain search agrees with the definition on 1,000 small histories', () 
 
 const histories = isDeep ? 900 : 200;
 
-test(`the checker agrees with the plain search on ${histories} histories of 100 operations`, () => {
+test(`the checker agrees with the reference Wing-Gong search on ${histories} histories of 100 operations`, () => {
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   const ways: readonly (Spoilt | undefined)[] = [undefined, 'stale read', 'double cas'];
   for (let seed = 0; seed < histories; seed += 1) {

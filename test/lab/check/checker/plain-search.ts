@@ -1,5 +1,5 @@
 /**
- * The search of known checkers: Wing and Gong's (1993), which remembers each set of ordered
+ * A reference linearizability search: Wing and Gong's (1993), which remembers each set of ordered
  * operations with the value of the register (Lowe 2017; Porcupine and Knossos do the same). It
  * knows only how to apply an operation to a register, and shares no code with src/lab/check/checker.
  */
@@ -7,11 +7,11 @@
 import type { Contents, Operation } from '../../../../src/lab/check/checker/index.ts';
 import { apply, endOf, mustHappen } from './oracle.ts';
 
-/** An invocation or a completion, in a list from which what is in order is taken out. */
+/** An invocation or completion in a linked list, from which linearized operations are unlinked. */
 interface Entry {
   readonly operation: Operation | undefined;
   readonly bit: bigint;
-  /** Of an invocation that is completed. */
+  /** For an invocation: its completion, if it has one. */
   readonly completion: Entry | undefined;
   readonly isInvocation: boolean;
   before: Entry | undefined;
@@ -50,7 +50,7 @@ export function plainSearch(
       entry = head.next;
       continue;
     }
-    // Something completes, or the list ends, and nothing before it could come next: go back.
+    // No candidate remains before the next completion or the end of the list, so backtrack.
     const last = placed.pop();
     if (last === undefined) return false;
     held = last.held;
@@ -62,7 +62,7 @@ export function plainSearch(
   return true;
 }
 
-/** False if the pair has been met before. */
+/** Memoizes a (value, linearized set) pair. Returns false if it was already visited. */
 function remember(seen: Map<string, Set<bigint>>, held: Contents, done: bigint): boolean {
   const name = held.kind === 'absent' ? 'absent' : `value ${held.value}`;
   const sets = seen.get(name) ?? new Set<bigint>();
@@ -71,7 +71,7 @@ function remember(seen: Map<string, Set<bigint>>, held: Contents, done: bigint):
   return true;
 }
 
-/** The events in order, after an entry that stands for none. */
+/** Builds the linked list of events, with a sentinel head. */
 function listOf(operations: readonly Operation[]): Entry {
   const none = { before: undefined, next: undefined, completion: undefined };
   const ranked = operations.flatMap((operation, at) => {

@@ -14,15 +14,15 @@ export function seeded(seed: number): () => number {
 export interface Load {
   readonly operations: number;
   readonly processes: number;
-  /** Values are 0 to this number less one. */
+  /** Values range from 0 to `values - 1`. */
   readonly values: number;
   /** Chance that an operation is never answered, or answered with `info`. */
   readonly info: number;
   /** Chance that an operation is refused, and does not happen. */
   readonly refusal: number;
-  /** Chance that an answer is made up. */
+  /** The probability that a response is fabricated. */
   readonly lie: number;
-  /** How much of the mix are reads and cas; the rest are writes. */
+  /** The fractions of reads and cas operations; the rest are writes. */
   readonly reads: number;
   readonly cas: number;
 }
@@ -30,14 +30,13 @@ export interface Load {
 interface Running {
   readonly f: 'read' | 'write' | 'cas';
   readonly value: unknown;
-  /** What it will answer, once it has happened or been refused. */
+  /** The response, set once the operation has taken effect or been rejected. */
   answer: { type: 'ok' | 'fail'; value?: unknown; error?: unknown } | undefined;
 }
 
 /**
- * Runs clients against one register that does everything at once at some time between question and
- * answer, and returns the lines of their history. With no lies the history is linearizable, in
- * strict checking too.
+ * Simulates clients of an atomic register, and returns the lines of their history. Without fabricated responses, the
+ * history is linearizable, even in strict mode.
  */
 export function randomHistory(seed: number, load: Load): string[] {
   const random = seeded(seed);

@@ -2,7 +2,7 @@
 
 import { type History, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
 
-/** Ends an operation ok; a read is told what it returned. */
+/** Completes an operation as ok. For a read, `value` is the result. */
 type End = (value?: unknown) => void;
 
 export class Recorder {
@@ -19,7 +19,7 @@ export class Recorder {
     };
   };
 
-  /** Does an operation from beginning to end. */
+  /** Invokes an operation and completes it immediately. */
   readonly run = (f: 'read' | 'write' | 'cas', value: unknown): void => {
     this.start(f, f === 'read' ? null : value)(value);
   };

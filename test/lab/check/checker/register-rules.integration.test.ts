@@ -16,7 +16,7 @@ function linesOf(seed: number): readonly string[] {
   return randomHistory(seed, { ...load, lie: 0.1, reads: 0.5, cas: 0.3 });
 }
 
-test('to start at a value is to begin with a write of it', () => {
+test('the initialValue option is equivalent to a write at the start of the history', () => {
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   for (const seed of seeds) {
     const lines = linesOf(seed);
@@ -33,7 +33,7 @@ test('to start at a value is to begin with a write of it', () => {
   assert.ok(counts.valid > 50 && counts.invalid > 50, JSON.stringify(counts));
 });
 
-test('a read of null that tells nothing is as good as none', () => {
+test('the ignoreNullReads option is equivalent to removing all reads of null', () => {
   let differences = 0;
   for (const seed of seeds) {
     const history = readJsonlHistory(linesOf(seed));

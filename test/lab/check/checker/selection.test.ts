@@ -17,7 +17,7 @@ const [soon, later, last] = flightsOf(
 );
 const flights = [last, soon, later];
 
-test('a configuration that owes what completes next is the first to go', () => {
+test('mostPromising first drops the configuration that lacks the next completing step', () => {
   const owesSoon = having({ done: later.bit | last.bit });
   const owesLater = having({ done: soon.bit | last.bit });
   const owesLast = having({ done: soon.bit | later.bit });
@@ -27,13 +27,13 @@ test('a configuration that owes what completes next is the first to go', () => {
   ]);
 });
 
-test('what takes fewer pending steps to have happened comes first, whatever it owes', () => {
+test('mostPromising ranks by the number of pending steps used before urgency', () => {
   const cheap = having({ done: 0n, cost: 1 });
   const dear = having({ done: soon.bit | later.bit | last.bit, cost: 2 });
   assert.deepEqual(mostPromising([dear, cheap], 1, flights), [cheap]);
 });
 
-test('something of every state is kept, the best of each', () => {
+test('mostPromising keeps the best configuration of every register state', () => {
   const best = having({ done: soon.bit | later.bit });
   const good = having({ done: soon.bit });
   const other = having({ done: 0n, state: 2 });
@@ -41,7 +41,7 @@ test('something of every state is kept, the best of each', () => {
   assert.deepEqual(mostPromising([best, good, worse, other], 2, flights), [best, other]);
 });
 
-test('where there is room for all, all are kept as they stand', () => {
+test('mostPromising returns all configurations unchanged if they fit the limit', () => {
   const all = [having({ cost: 2 }), having({ cost: 1 })];
   assert.equal(mostPromising(all, 2, flights), all);
 });

@@ -14,28 +14,28 @@ import { canBeOrdered, overlappingCalls, stepOf } from './all-orders.ts';
 import { drawnSet } from './drawn-calls.ts';
 
 const stories: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] = [
-  ['a read finds what was acknowledged', null, '|-add 1-|  |-read 1-|'],
+  ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
   [
-    'a read during an add may find it or not',
+    'a read may include or miss a concurrent add',
     null,
     '|---add 1----|',
     '   |-read 1-|',
     '  |-read-|',
   ],
-  ['a read does not find what was acknowledged', 'stale', '|-add 1-|  |-read-|'],
+  ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read-|'],
   [
-    'a read goes back behind another',
+    'a read lacks an element of an earlier read',
     'back',
     '|---------add 1------------|',
     ' |-read 1-|  |-read-|',
   ],
   [
-    'an add whose end is unknown may happen late, but not twice',
+    'an indeterminate add may take effect late, but not twice',
     'back',
     '|-add 1-?   |-read 1-|  |-read-|',
   ],
   [
-    'two reads at one time each miss what the other has',
+    'two concurrent reads each lack an element of the other',
     'apart',
     '|---add 1----|   ',
     ' |---add 2----|  ',
@@ -43,30 +43,26 @@ const stories: readonly (readonly [shows: string, kind: string | null, ...drawin
     '   |-read 2-|',
   ],
   [
-    'an add is overtaken by one that began when it was acknowledged',
+    'a read includes a later add but not an earlier one',
     'overtaken',
     '|-add 1-|',
     '            |--add 2--------|',
     '     |--------read 2-------|',
   ],
-  ['a read has what is only asked for later', 'early', '|-read 1-|  |-add 1-|'],
-  ['an element may be added again', null, '|-add 1-|  |-read 1-|  |-add 1-|  |-read 1-|'],
-  [
-    'an acknowledged element that nobody reads afterwards is no contradiction',
-    null,
-    '|-read-| |-add 1-| |-add 2-|',
-  ],
+  ['a read includes an element that is added later', 'early', '|-read 1-|  |-add 1-|'],
+  ['an element is added twice', null, '|-add 1-|  |-read 1-|  |-add 1-|  |-read 1-|'],
+  ['an acknowledged element is never read afterwards', null, '|-read-| |-add 1-| |-add 2-|'],
 ];
 
 for (const [shows, kind, ...drawing] of stories) {
-  test(`${shows}: ${kind ?? 'linearizable'}`, () => {
+  test(`set linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
     const history = drawnSet(...drawing);
     assert.equal(findSetDisorder(history)?.kind ?? null, kind);
     assert.equal(isLinearizable(history), kind === null, 'by trying all orders');
   });
 }
 
-test('the verdict is that of trying all orders, on thousands of small histories', () => {
+test('findSetDisorder agrees with brute force on thousands of small histories', () => {
   const counts = { linearizable: 0, not: 0 };
   for (let seed = 0; seed < 6000; seed++) {
     const history = randomHistory(createRandom(seed));
@@ -77,7 +73,7 @@ test('the verdict is that of trying all orders, on thousands of small histories'
   assert.ok(counts.linearizable > 500 && counts.not > 500, JSON.stringify(counts));
 });
 
-test('a linearizable set is found well by the weaker checks, too', () => {
+test('a linearizable set history also passes the eventual consistency check', () => {
   for (let seed = 0; seed < 2000; seed++) {
     const history = randomHistory(createRandom(seed));
     if (findSetDisorder(history) !== null) continue;
@@ -86,7 +82,7 @@ test('a linearizable set is found well by the weaker checks, too', () => {
   }
 });
 
-/** At most three elements, which may be added again. Reads return whatever they like. */
+/** At most three elements, which may be added again. Reads return random subsets. */
 function randomHistory(random: Random): SetHistory {
   const adds: SetAdd[] = [];
   const reads: SetRead[] = [];

@@ -1,7 +1,6 @@
 /**
- * Histories as clients of a real register leave them: each client does one operation after the
- * other, an operation takes a random time, and happens at a random moment of it. Most take about as
- * long as each other and some much longer, so that what is in flight together overlaps in all ways.
+ * Generates realistic register histories. Each client runs operations sequentially. An operation has a random duration,
+ * and takes effect at a random point within it. Durations have a long tail, so operations overlap in many ways.
  */
 
 import { seeded } from './random.ts';
@@ -12,11 +11,11 @@ export interface Simulated {
   readonly clients: number;
   readonly keys?: number;
   /**
-   * How many different values there are; or every write and cas brings one of its own, and a cas
-   * expects what its client saw last of the key.
+   * The number of distinct values. With unique values, each write and cas uses a new one, and a cas expects the value
+   * that its client last saw.
    */
   readonly values: number | 'unique';
-  /** How much of the mix are reads and cas; the rest are writes. A third each if not given. */
+  /** The fractions of reads and cas operations; the rest are writes. Default: one third each. */
   readonly reads?: number;
   readonly cas?: number;
   /** Chance that an operation ends with info: it may still happen at any later time, or never. */
@@ -25,9 +24,8 @@ export interface Simulated {
 }
 
 /**
- * What goes wrong once, halfway. A read returns what was overwritten before it was invoked; a write
- * is acknowledged and does not happen; a cas succeeds that found what another cas had just changed.
- * With values of their own such histories are certainly not linearizable.
+ * An anomaly injected once, halfway through: a read of a value that was overwritten before its invocation, or a cas
+ * that succeeds on a value that another cas has just replaced. With unique values, neither is linearizable.
  */
 export type Spoilt = 'stale read' | 'double cas';
 
@@ -49,14 +47,14 @@ interface Moment {
   readonly act: 'invoke' | 'happen' | 'complete';
 }
 
-/** A value that a key has held, and the operations that brought it and took it away. */
+/** A past value of a key, and the operations that wrote and overwrote it. */
 interface Held {
   readonly value: number;
   readonly by: Running | undefined;
   until: Running | undefined;
 }
 
-/** The lines of a history; undefined if it was to be spoilt, and there was no occasion for it. */
+/** Returns the lines of a history, or undefined if the requested anomaly could not be injected. */
 export function simulatedHistory(options: Simulated): readonly string[] | undefined {
   const moments = momentsOf(options);
   const simulation = new Simulation(options, moments.at(-1)?.time ?? 0);
@@ -64,7 +62,7 @@ export function simulatedHistory(options: Simulated): readonly string[] | undefi
   return simulation.isDone ? simulation.lines : undefined;
 }
 
-/** When everything happens. */
+/** Schedules the events of all operations. */
 function momentsOf({ seed, operations, clients, keys = 1, ...options }: Simulated): Moment[] {
   const { reads = 1 / 3, cas = 1 / 3, info = 0 } = options;
   const random = seeded(seed);
@@ -214,9 +212,7 @@ class Simulation {
   }
 }
 
-/**
- * Whether a value was, for anybody who knows the intervals, overwritten before an operation began.
- */
+/** Whether the operations' intervals prove that a value was overwritten before `it` began. */
 function isOver({ by, until }: Held, it: Running): boolean {
   if (by === undefined || until === undefined || by.info || until.info) return false;
   return by.completed < until.invoked && until.completed < it.invoked;

@@ -7,23 +7,23 @@ interface Story {
   readonly shows: string;
   readonly drawing: readonly string[];
   readonly is: Verdict;
-  /** The verdict of strict checking, where it is another. */
+  /** The verdict in strict mode, if it differs. */
   readonly strictly?: Verdict;
 }
 
 const stories: readonly Story[] = [
   {
-    shows: 'a read returns what was written before',
+    shows: 'a read of the last written value',
     drawing: ['|--write 1--|  |--read 1--|'],
     is: 'valid',
   },
   {
-    shows: 'a stale read: the write had completed before the read was invoked',
+    shows: 'a stale read after a completed write',
     drawing: ['|--write 1--|  |--write 2--|', '                              |--read 1--|'],
     is: 'invalid',
   },
   {
-    shows: 'a read during a write may return the old value or the new one',
+    shows: 'reads of the old or the new value during a write',
     drawing: [
       '|--write 1--|  |-----------write 2-----------|',
       '                 |--read 1--|  |--read 2--|',
@@ -31,7 +31,7 @@ const stories: readonly Story[] = [
     is: 'valid',
   },
   {
-    shows: 'but not the new one and then the old one',
+    shows: 'a read of the new value followed by a read of the old one during a write',
     drawing: [
       '|--write 1--|  |-----------write 2-----------|',
       '                 |--read 2--|  |--read 1--|',
@@ -39,12 +39,12 @@ const stories: readonly Story[] = [
     is: 'invalid',
   },
   {
-    shows: 'a lost write: nobody wrote in between, and it is gone',
+    shows: 'a write that disappears without being overwritten',
     drawing: ['|--write 1--|  |--read null--|'],
     is: 'invalid',
   },
   {
-    shows: 'a value that nobody wrote',
+    shows: 'a read of a value that was never written',
     drawing: ['|--write 1--|', '    |--read 7--|'],
     is: 'invalid',
   },
@@ -59,37 +59,37 @@ const stories: readonly Story[] = [
     is: 'valid',
   },
   {
-    shows: 'two concurrent writes, of which readers agree who was last',
+    shows: 'two concurrent writes whose order all readers agree on',
     drawing: ['|--write 1--|   |--read 1--|', ' |--write 2--|   |--read 1--|'],
     is: 'valid',
   },
   {
-    shows: 'two concurrent writes, of which readers do not agree who was last',
+    shows: 'two concurrent writes whose order readers disagree on',
     drawing: ['|--write 1--|   |--read 1--|', ' |--write 2--|   |--read 2--|'],
     is: 'invalid',
   },
   {
-    shows: 'a cas that succeeds finds the value it expects',
+    shows: 'a successful cas from the current value',
     drawing: ['|--write 1--|  |--cas 1 2--|  |--read 2--|'],
     is: 'valid',
   },
   {
-    shows: 'a cas that succeeds from a value that is not there',
+    shows: 'a successful cas from a value that the register does not have',
     drawing: ['|--write 1--|  |--cas 3 2--|'],
     is: 'invalid',
   },
   {
-    shows: 'two cas steps from one value: only one can have found it',
+    shows: 'two successful cas operations from the same value',
     drawing: ['|--write 1--|  |--cas 1 2--|', '                 |--cas 1 3--|'],
     is: 'invalid',
   },
   {
-    shows: 'a cas from null succeeds on an absent key',
+    shows: 'a successful cas from null on an absent key',
     drawing: ['|--cas null 1--|  |--read 1--|'],
     is: 'valid',
   },
   {
-    shows: 'a chain of concurrent cas steps whose order only their values tell',
+    shows: 'concurrent cas operations that are ordered only by their values',
     drawing: [
       '|--write 0--|  |--cas 2 3--|',
       '                |--cas 1 2--|',
@@ -98,17 +98,17 @@ const stories: readonly Story[] = [
     is: 'valid',
   },
   {
-    shows: 'a write that failed did not happen',
+    shows: 'a failed write that has no effect',
     drawing: ['|--write 1--|  |--write 2--x  |--read 1--|'],
     is: 'valid',
   },
   {
-    shows: 'a write that failed and was seen all the same',
+    shows: 'a read of a failed write',
     drawing: ['|--write 1--|  |--write 2--x  |--read 2--|'],
     is: 'invalid',
   },
   {
-    shows: 'a write that is seen before it fails',
+    shows: 'a read of a write that fails later',
     drawing: ['|------write 2------x', '   |--read 2--|'],
     is: 'invalid',
   },
@@ -123,37 +123,37 @@ const stories: readonly Story[] = [
     is: 'valid',
   },
   {
-    shows: 'a write of unknown outcome takes effect only once',
+    shows: 'a write of unknown outcome that takes effect twice',
     drawing: ['|--write 1--|  |--write 2--?  |--read 2--|  |--write 1--|  |--read 2--|'],
     is: 'invalid',
   },
   {
-    shows: 'a write of unknown outcome does not take effect before its invocation',
+    shows: 'a write of unknown outcome that takes effect before its invocation',
     drawing: ['|--write 1--|  |--read 2--|  |--write 2--?'],
     is: 'invalid',
   },
   {
-    shows: 'a write that the history never speaks of again is of unknown outcome too',
+    shows: 'a write without a completion, treated as having an unknown outcome',
     drawing: ['|--write 1--|  |--write 2-->', '                               |--read 2--|'],
     is: 'valid',
   },
   {
-    shows: 'a cas of unknown outcome needs its value as any other does',
+    shows: 'a cas of unknown outcome that takes effect without its expected value',
     drawing: ['|--write 1--|  |--cas 3 2--?  |--read 2--|'],
     is: 'invalid',
   },
   {
-    shows: 'operations of unknown outcome build on one another',
+    shows: 'operations of unknown outcome that depend on each other',
     drawing: ['|--write 1--|  |--cas 5 6--?  |--write 5--?  |--read 6--|'],
     is: 'valid',
   },
   {
-    shows: 'a read of unknown outcome says nothing',
+    shows: 'a read of unknown outcome',
     drawing: ['|--write 1--|  |--read 9--?  |--read 1--|'],
     is: 'valid',
   },
   {
-    shows: 'a whole epoch that passes within the time of a write: write, cas, and a read of it',
+    shows: 'a write, a cas and a read that all occur during another write',
     drawing: [
       '|-------------------write 9-------------------|  |--read 9--|',
       '  |--write 1--|  |--cas 1 2--|   |--read 2--|',
@@ -161,7 +161,7 @@ const stories: readonly Story[] = [
     is: 'valid',
   },
   {
-    shows: 'two reads of values that were there only while a third was written',
+    shows: 'two reads of values that existed only during a third write',
     drawing: [
       '|--------write 1--------|  |--read 3--|',
       ' |--------write 2--------|',
@@ -172,66 +172,66 @@ const stories: readonly Story[] = [
     is: 'valid',
   },
   {
-    shows: 'strict: a cas that failed for want of its value did find another',
+    shows: 'a cas that fails its precondition on a different value',
     drawing: ['|--write 1--|  |--cas 2 3--x22'],
     is: 'valid',
   },
   {
-    shows: 'strict: a cas that failed for want of its value though that was there',
+    shows: 'a cas that fails its precondition on the expected value',
     drawing: ['|--write 1--|  |--cas 1 3--x22'],
     is: 'valid',
     strictly: 'invalid',
   },
   {
-    shows: 'strict: a cas that failed for want of its value where there was none',
+    shows: 'a cas that fails its precondition on an absent key',
     drawing: ['|--cas 1 3--x22'],
     is: 'valid',
     strictly: 'invalid',
   },
   {
-    shows:
-      'strict: a cas that failed at some time when a concurrent write had taken its value away',
+    shows: 'a cas that fails its precondition during a concurrent write',
     drawing: ['|--write 1--|  |--cas 1 3--x22', '                |---write 2---|'],
     is: 'valid',
   },
   {
-    shows: 'strict: a read that found no key before there was one',
+    shows: 'a read that reports a missing key before the first write',
     drawing: ['|--read--x20  |--write 1--|'],
     is: 'valid',
   },
   {
-    shows: 'strict: a read that found no key where null was written',
+    shows: 'a read that reports a missing key after null was written',
     drawing: ['|--write null--|  |--read--x20'],
     is: 'valid',
     strictly: 'invalid',
   },
   {
-    shows: 'strict: a cas that found no key after a write',
+    shows: 'a cas that reports a missing key after a write',
     drawing: ['|--write 1--|  |--cas 1 2--x20'],
     is: 'valid',
     strictly: 'invalid',
   },
   {
-    shows: 'strict: what another error says is no observation',
+    shows: 'a failure whose error code reveals nothing about the value',
     drawing: ['|--write 1--|  |--cas 1 2--x11'],
     is: 'valid',
   },
   {
-    shows: 'strict: a write observes nothing, whatever its error',
+    shows: 'a failed write with any error code',
     drawing: ['|--write 1--|  |--write 2--x20'],
     is: 'valid',
   },
 ];
 
 for (const { shows, drawing, is, strictly } of stories) {
-  test(`${is}: ${shows}`, () => {
+  const inStrictMode = strictly === undefined ? '' : ` (${strictly} in strict mode)`;
+  test(`checkHistory returns ${is}${inStrictMode} for ${shows}`, () => {
     const history = timeline(...drawing);
     assert.equal(checkHistory(history).verdict, is);
     assert.equal(checkHistory(history, { strict: true }).verdict, strictly ?? is);
   });
 }
 
-test('keys are judged one by one, and one bad key makes a bad history', () => {
+test('checkHistory checks keys independently, and one invalid key makes the history invalid', () => {
   const good = timeline('|--write 1--|  |--read 1--|').keys;
   const bad = timeline('|--write 1--|  |--read 2--|').keys;
 

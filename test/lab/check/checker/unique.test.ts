@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { findRepeatedIds } from '../../../../src/lab/check/checker/index.ts';
 import { drawnIds } from './drawn-calls.ts';
 
-test('an id that was given out twice is found, with all who were given it', () => {
+test('findRepeatedIds reports a duplicate ID with all operations that returned it', () => {
   const given = drawnIds('|-id a-|  |-id b-|   |-id a-|', '  |-id c-|   |-id a-|');
   const repeated = findRepeatedIds(given).map(({ id, calls }) => [
     id,
@@ -12,6 +12,6 @@ test('an id that was given out twice is found, with all who were given it', () =
   assert.deepEqual(repeated, [['a', 0, 1, 0]]);
 });
 
-test('ids that differ are unique, and so is one that nobody was told of', () => {
+test('findRepeatedIds accepts distinct IDs, and ignores operations without a response', () => {
   assert.deepEqual(findRepeatedIds(drawnIds('|-id a-|  |-id b-?', '  |-id b-| |-id c-x')), []);
 });

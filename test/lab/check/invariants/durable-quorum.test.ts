@@ -22,7 +22,7 @@ function diskWith(terms: readonly number[]): DurableLog {
   return disk;
 }
 
-test('a deposed leader commits what its successor has too, and has gone beyond', () => {
+test('durableIndexOf counts entries of a deposed leader that its successor has kept and extended', () => {
   const entries = logOf([1, 1, 2, 2, 2]);
   const leader = { lastIndex: 5, entryAt: (index: number) => entries[index - 1] };
   const disks = new Map([

@@ -1,11 +1,11 @@
-/** What the checks of the cluster know of a node's log. */
+/** Tests the invariant checker's view of a node's log. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeWatch } from '../../../../src/lab/check/invariants/node-watch.ts';
 import type { RaftView } from '../../../../src/raft/index.ts';
 
-test('a proposal is the command of its step, whatever else the step appends', () => {
+test('lastCommandAfter ignores non-command entries appended in the same step', () => {
   const entry = (index: number, kind: string): unknown => ({ kind, index, term: 1 });
   const viewOf = (...entries: unknown[]): RaftView =>
     ({ log: { baseIndex: 3, entries } }) as unknown as RaftView;

@@ -18,7 +18,7 @@ import { deepTest } from '../../../support/tiers.ts';
 import type { Command } from './watched-node.ts';
 import { World, type WorldOptions } from './world.ts';
 
-/** Changes what the specification is shown; null where there is nothing to change. */
+/** Tampers with the data passed to the specification. Returns null to leave it unchanged. */
 interface Lie {
   readonly view?: (view: NodeView, input: InputView) => NodeView | null;
   readonly effect?: (effect: EffectView) => readonly EffectView[] | null;
@@ -49,7 +49,7 @@ class DeceivedSpecification extends Specification {
   }
 }
 
-/** Runs worlds until one breaks a rule, and returns the rule. */
+/** Runs random clusters until one violates a rule, and returns that rule. */
 function brokenRule(options: WorldOptions, disturb: (world: World) => void = () => {}): string {
   for (let seed = 1; seed <= 60; seed++) {
     const world = new World(seed, options);
@@ -70,7 +70,7 @@ const deceivedBy = (lie: Lie): WorldOptions => ({
   createJudge: (options) => new DeceivedSpecification(options, lie),
 });
 
-/** A lie about the messages of one kind. */
+/** Tampers with the messages of one kind. */
 function aboutMessage<K extends MessageView['kind']>(
   kind: K,
   change: (message: Extract<MessageView, { kind: K }>) => MessageView | null,
@@ -247,7 +247,7 @@ const lies: { readonly [rule: string]: Lie } = {
 };
 
 for (const [rule, lie] of Object.entries(lies)) {
-  test(`a trace that breaks it is noticed: ${rule}`, () => {
+  test(`the specification detects a violation of "${rule}"`, () => {
     assert.equal(brokenRule(deceivedBy(lie)), rule);
   });
 }
@@ -278,13 +278,13 @@ const alterations: {
 };
 
 for (const [what, change] of Object.entries(alterations)) {
-  test(`a network that alters ${what} is noticed`, () => {
+  test(`the specification detects a network that alters ${what}`, () => {
     const alter: WorldOptions['alter'] = (message) => change(message) ?? message;
     assert.equal(brokenRule({ alter }), 'the network delivers only what was sent, as it was sent');
   });
 }
 
-test('a network that alters a command is noticed', () => {
+test('the specification detects a network that alters a command', () => {
   const alter: WorldOptions['alter'] = (message) => {
     if (message.kind !== 'appendRequest') return message;
     const entries = message.entries.map((entry) =>
@@ -297,7 +297,7 @@ test('a network that alters a command is noticed', () => {
 
 const restart = 'a node begins again with what its disk has';
 
-test('a disk that forgets a durable entry is noticed', () => {
+test('the specification detects a disk that loses a durable entry', () => {
   const forget = (world: World) => {
     const [node] = world.nodes;
     if (node === undefined || node.durable.entries.length === 0) return;
@@ -307,7 +307,7 @@ test('a disk that forgets a durable entry is noticed', () => {
   assert.equal(brokenRule({}, forget), restart);
 });
 
-test('a disk that forgets a durable vote is noticed', () => {
+test('the specification detects a disk that loses a durable vote', () => {
   const forget = (world: World) => {
     const [node] = world.nodes;
     if (node === undefined || node.durable.hardState.votedFor === null) return;
@@ -317,7 +317,7 @@ test('a disk that forgets a durable vote is noticed', () => {
   assert.equal(brokenRule({}, forget), restart);
 });
 
-test('a disk that forgets its snapshot, and starts empty, is noticed', () => {
+test('the specification detects a disk that loses its snapshot and starts empty', () => {
   const forget = (world: World) => {
     for (const node of world.nodes) {
       if (node.durable.snapshot === null) continue;
@@ -329,7 +329,7 @@ test('a disk that forgets its snapshot, and starts empty, is noticed', () => {
   assert.equal(brokenRule({}, forget), restart);
 });
 
-test('a disk that brings back what was truncated is noticed', () => {
+test('the specification detects a disk that restores truncated entries', () => {
   const revive = (world: World) => {
     for (const node of world.nodes) {
       const last = node.durable.entries.at(-1);
@@ -341,7 +341,7 @@ test('a disk that brings back what was truncated is noticed', () => {
   assert.equal(brokenRule({}, revive), restart);
 });
 
-deepTest('a snapshot that could not be taken may still be on disk', () => {
+deepTest('the specification allows a snapshot that was reported as failed to be on disk', () => {
   let failures = 0;
   const fail = (world: World): void => {
     for (const node of world.nodes.filter(({ isSaving }) => isSaving)) {

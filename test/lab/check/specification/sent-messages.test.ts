@@ -16,7 +16,7 @@ const vote = (term: number): MessageView => ({
   lastLogTerm: 0,
 });
 
-test('a message may come late and twice, but only where it was sent to', () => {
+test('SentMessages allows delayed and duplicated delivery, but only to the recipient', () => {
   const network = new SentMessages();
   network.send(vote(1));
   network.receive('n2', vote(1));
@@ -24,9 +24,9 @@ test('a message may come late and twice, but only where it was sent to', () => {
   assert.throws(() => network.receive('n3', vote(1)), SpecificationViolation);
 });
 
-test('what was forgotten is believed; nothing else is', () => {
+test('SentMessages accepts an unknown message only from a term that it has evicted', () => {
   const network = new SentMessages(10);
-  // Three generations, of which the first is forgotten.
+  // Three generations, of which the first is evicted.
   for (let term = 1; term <= 25; term += 2) network.send(vote(term));
   for (let term = 26; term <= 35; term++) network.send(vote(term));
   for (let term = 1; term <= 19; term++) network.receive('n2', vote(term));

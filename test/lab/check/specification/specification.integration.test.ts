@@ -8,7 +8,7 @@ import type { Effect, Input, RaftView } from '../../../../src/raft/index.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { World } from './world.ts';
 
-/** What the core has fits into what the specification looks at; the compiler checks it. */
+/** A compile-time check that the core's types are assignable to the specification's views. */
 export const fits: {
   readonly view: (view: RaftView) => NodeView;
   readonly input: (input: Input<unknown>) => InputView;
@@ -18,7 +18,7 @@ export const fits: {
 const seeds = Number(process.env['SPECIFICATION_SEEDS'] ?? (isDeep ? 1000 : 60));
 const firstSeed = Number(process.env['SPECIFICATION_SEED'] ?? 1);
 
-test(`all steps of ${seeds} random worlds are allowed`, () => {
+test(`the specification allows every step of the core in ${seeds} random runs`, () => {
   const seen: Record<string, number> = {};
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const world = new World(seed);
@@ -32,7 +32,7 @@ test(`all steps of ${seeds} random worlds are allowed`, () => {
       seen[kind] = (seen[kind] ?? 0) + world.count(kind);
     }
   }
-  // The worlds were worth looking at.
+  // Check that the runs were not trivial.
   assert.ok((seen['apply'] ?? 0) > seeds * 10, JSON.stringify(seen));
   assert.ok((seen['readReady'] ?? 0) > seeds, JSON.stringify(seen));
   assert.ok((seen['restore'] ?? 0) > seeds / 10, JSON.stringify(seen));

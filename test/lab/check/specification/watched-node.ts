@@ -37,7 +37,7 @@ export interface WatchedNodeOptions {
 export class WatchedNode {
   readonly options: WatchedNodeOptions;
   raft: Raft<Command>;
-  /** What the disk would give back after a crash. */
+  /** The state that would be recovered after a crash. */
   readonly durable: DrivenDisk<Command> = new DrivenDisk();
   readonly #driver: Driver<Command>;
   /** Snapshots whose writes failed. They may or may not be on the disk. */
@@ -92,7 +92,7 @@ export class WatchedNode {
     return this.raft.view.haltReason !== null;
   }
 
-  /** The oldest write fails, and with it all after it. */
+  /** Fails the oldest pending write, and thereby all later ones. */
   failStorage(): void {
     if (this.durable.pending.length === 0 && this.durable.saving.length === 0) return;
     this.durable.pending.length = 0;
@@ -104,8 +104,8 @@ export class WatchedNode {
   }
 
   /**
-   * Loses its memory. Of the writes under way some may be done, and a part of the next; and so may
-   * be snapshots of which it was said that they failed.
+   * Discards volatile state. A prefix of the pending writes may survive, the last of them partially. So may snapshots
+   * that were reported as failed.
    */
   crash(writesDone: number, entriesOfNext: number): void {
     const [failed] = this.#failed.splice(0);
@@ -154,12 +154,12 @@ export class WatchedNode {
     return this.durable.saving.length > 0;
   }
 
-  /** Snapshots that were asked for become durable. */
+  /** Makes the requested snapshots durable. */
   save(): void {
     while (this.isSaving) this.#driver.save();
   }
 
-  /** The oldest write is durable, and what waited for it leaves. */
+  /** Makes the oldest pending write durable, and sends the messages that waited for it. */
   sync(): void {
     this.#driver.sync();
   }

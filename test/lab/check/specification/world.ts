@@ -18,14 +18,14 @@ import {
 } from '../../../../src/raft/index.ts';
 import { type Command, WatchedNode } from './watched-node.ts';
 
-/** What arrives is a copy, as on a wire. */
+/** Copies a message, as serialization would. */
 export function copyOf<T>(message: T & Message<Command>): T {
   if (message.kind === 'snapshotRequest') return structuredClone(message);
   return JSON.parse(JSON.stringify(message));
 }
 
 export interface WorldOptions {
-  /** Makes the judge; by default one that sees everything as it is. */
+  /** Creates the specification. The default sees unmodified data. */
   readonly createJudge?: (options: SpecificationOptions) => Specification;
   /** Changes what the network delivers. */
   readonly alter?: (message: Message<Command>, random: Random) => Message<Command>;
@@ -36,7 +36,7 @@ export class World {
   readonly specification: Specification;
   readonly nodes: readonly WatchedNode[];
   readonly inFlight: Message<Command>[] = [];
-  /** Messages that take long. */
+  /** Messages with a long delay. */
   readonly #late: Message<Command>[] = [];
   readonly #cut = new Set<string>();
   readonly #rates: { readonly [fault: string]: number };
@@ -82,7 +82,7 @@ export class World {
       requests: 0.2 + nextFraction(this.random) / 2,
       delivery: 0.2 + nextFraction(this.random) * 0.8,
       sync: this.chance(0.4) ? 1 : 0.1 + nextFraction(this.random) / 2,
-      // How often a node's effects are carried out: inputs may pile up before.
+      // How often a node's effects are drained. Several inputs may accumulate in between.
       drain: this.chance(0.4) ? 1 : 0.2 + nextFraction(this.random) / 2,
     };
   }

@@ -76,7 +76,7 @@ const writes = [
 ];
 const read = call(4, { reads: ['a', 'b'], answer: ok(4, ['2.0', null]) });
 
-test('what is right is not found wrong', () => {
+test('the store checker accepts a correct history', () => {
   assert.deepEqual(judgeCalls([...writes, read], events), []);
   const conditional = call(5, {
     condition: put('a', '1.0'),
@@ -94,16 +94,16 @@ const wrong: readonly [
 ][] = [
   ['an acknowledged write is lost', writes, events.slice(1), /call 1 .* is lost/],
   [
-    'a read has an old value',
+    'a read returns a stale value',
     [...writes, { ...read, answer: ok(4, ['1.0', null]) }],
     events,
-    /read a = 1.0 at revision 4, and it was 2.0/,
+    /read a = 1.0 at revision 4, expected 2.0/,
   ],
   [
-    'a read comes before a write that had ended',
+    'a read is ordered before a completed write',
     [...writes, { ...read, answer: ok(3, ['2.0', '2.1']) }],
     events,
-    /call 4 .* is of revision 3, although it began after call 3/,
+    /call 4 .* has revision 3, although it began after call 3/,
   ],
   [
     'half of a transaction took effect',
@@ -124,37 +124,37 @@ const wrong: readonly [
     /took effect twice: in revisions 2 and 5/,
   ],
   [
-    'a value is from nobody',
+    'a value was not written by any call',
     writes,
     [...events, { revision: 5, key: 'a', value: '9.0' }],
     /which no call had asked for/,
   ],
   [
-    'a write was told a wrong value before it',
+    'a write returns a wrong previous value',
     writes.map((one) => (one.id === 1 ? { ...one, answer: ok(2, ['1.0']) } : one)),
     events,
-    /call 1 .* read a = 1.0 at revision 1, and it was null/,
+    /call 1 .* read a = 1.0 at revision 1, expected null/,
   ],
   [
-    'a deletion was counted wrongly',
+    'a deletion returns a wrong count',
     writes.map((one) => (one.id === 3 ? { ...one, answer: ok(4, ['2.1', '2.1', null], 2) } : one)),
     events,
-    /has deleted 2 keys, and there were 1/,
+    /reported 2 deleted keys, expected 1/,
   ],
   [
-    'a condition was judged wrongly',
+    'a comparison has a wrong result',
     [...writes, call(6, { condition: put('a', '1.0'), answer: ok(4) })],
     events,
-    /was told true of its condition at revision 4, and it was false/,
+    /returned succeeded=true at revision 4, expected false/,
   ],
 ];
 for (const [what, calls, history, fault] of wrong) {
-  test(`the judge finds that ${what}`, () => {
+  test(`the store checker detects that ${what}`, () => {
     assert.match(judgeCalls(calls, history).join('\n'), fault);
   });
 }
 
-test('each answer within a transaction must be right, also what it reads of its own writes', () => {
+test('the store checker verifies every response in a transaction, including reads of its own writes', () => {
   const own = keyValue.create({ key: 'b', value: '7.0', createRevision: 5, modRevision: 5 });
   const request = txnRequest.create({
     compare: [compare.create({ key: 'a', rangeEnd: 'd', target: 0, result: 1, version: 0 })],
@@ -185,13 +185,13 @@ test('each answer within a transaction must be right, also what it reads of its 
     return judgeCalls([...writes, call(7, { drawn: request, answer })], history).join();
   };
   assert.equal(judge(1, 1), '');
-  assert.match(judge(0, 1), /was told that it deleted 0.*, and it was that it deleted 1/);
-  assert.match(judge(1, 2), /was told \[b = 7.0 \(version 2/);
+  assert.match(judge(0, 1), /reported that it deleted 0.*, expected that it deleted 1/);
+  assert.match(judge(1, 2), /reported \[b = 7.0 \(version 2/);
   assert.match(judge(1, 1, events), /acknowledged with revision 5, and is lost/);
   assert.match(judge(1, 1, [...events, ...changed.slice(1)]), /has changed b = 7.0 in revision 5/);
 });
 
-test('a watch gets what it has asked for, and nothing else', () => {
+test('the store checker requires a watch to receive exactly the events that match its request', () => {
   const filters = [filterTypes.noDelete];
   const request = watchCreateRequest.create({ key: 'b', rangeEnd: 'd', filters });
   const judge = (seen: readonly StoreEvent[]): number =>
@@ -208,7 +208,7 @@ test('a watch gets what it has asked for, and nothing else', () => {
   assert.equal(judge([b]), 1);
 });
 
-test('a watch that misses, repeats or exchanges events is found', () => {
+test('the store checker detects missing, duplicated and reordered watch events', () => {
   assert.deepEqual(judgeWatches([{ name: 'w', from: 3, seen: events.slice(1) }], events), []);
   const [first, second, ...rest] = events as [StoreEvent, StoreEvent, ...StoreEvent[]];
   for (const seen of [
@@ -220,22 +220,22 @@ test('a watch that misses, repeats or exchanges events is found', () => {
   }
 });
 
-test('a watch that was told too much about its progress, or a wrong value before, is found', () => {
+test('the store checker detects a premature progress notification, and a wrong previous value', () => {
   const seen = events.slice(0, 3);
   const watched = { name: 'w', from: 2, seen };
   assert.deepEqual(judgeWatches([{ ...watched, until: 3 }], events), []);
   assert.match(
     judgeWatches([{ ...watched, until: 4 }], events).join(),
-    /got nothing where no b of revision 4 comes next, and was told that it knows all until 4/,
+    /got nothing where no b of revision 4 comes next, despite a progress notification for revision 4/,
   );
   const [first, second] = events as [StoreEvent, StoreEvent];
   const judge = (before: string | null): string[] =>
     judgeWatches([{ ...watched, seen: [first, { ...second, before }] }], events);
   assert.deepEqual(judge('1.0'), []);
-  assert.match(judge(null).join(), /told that a was null before revision 3, and it was 1.0/);
+  assert.match(judge(null).join(), /got the previous value null for a at revision 3, expected 1.0/);
 });
 
-test('a range is what a plain list of its revision has', () => {
+test('the store checker compares a range response with the reference model at its revision', () => {
   const header = responseHeader.create({ revision: 4 });
   const [a, b] = [
     keyValue.create({ key: 'a', value: '2.0', createRevision: 2, modRevision: 3, version: 2 }),
@@ -259,7 +259,7 @@ test('a range is what a plain list of its revision has', () => {
   }
 });
 
-test('a backup that lacks something, or has something later or otherwise, is found', () => {
+test('the store checker detects missing, newer and altered keys in a backup', () => {
   const [a, b] = [
     { key: 'a', value: '2.0', createRevision: 2, modRevision: 3, version: 2 },
     { key: 'b', value: '2.1', createRevision: 3, modRevision: 3, version: 1 },
@@ -267,21 +267,21 @@ test('a backup that lacks something, or has something later or otherwise, is fou
   const judge = (revision: number, pairs: readonly Pair[]): string =>
     judgeBackups([{ revision, pairs }], events).join();
   assert.equal(judge(3, [a, b]), '');
-  assert.match(judge(3, [a]), /revision 3 has nothing, and there was b = 2.1/);
-  assert.match(judge(4, [a, b]), /has b = 2.1 .*, and there was c = 3.1/);
+  assert.match(judge(3, [a]), /revision 3 has nothing, expected b = 2.1/);
+  assert.match(judge(4, [a, b]), /has b = 2.1 .*, expected c = 3.1/);
   assert.match(
     judge(3, [{ ...a, version: 1 }, b]),
     /has a = 2.0 \(version 1.* a = 2.0 \(version 2/,
   );
 });
 
-test('a revision that no watch was told of is found', () => {
+test('the store checker detects a revision without any watch event', () => {
   assert.deepEqual(judgeRevisions(events, 4), []);
   assert.equal(judgeRevisions(events, 5).length, 1);
-  assert.match(judgeRevisions(events.slice(1), 4).join(), /in revision 2/);
+  assert.match(judgeRevisions(events.slice(1), 4).join(), /for revision 2/);
 });
 
-test('a read may be refused only if its revision was to be compacted, or is new to one member', () => {
+test('the store checker allows a rejected read only for a compacted revision, or on a lagging member', () => {
   const judge = (reason: string, asked: Partial<RangeRequest>): number =>
     judgeRefusal(rangeRequest.create({ key: 'a', ...asked }), reason, 3).length;
   const [compacted, future] = ['has been compacted', 'is a future revision'];

@@ -17,7 +17,7 @@ class Told {
   readonly #history = new History();
   #ms = 0;
 
-  /** Asks, and is answered ok. */
+  /** Records an invocation and its successful completion. */
   ok(process: number, f: string, asked: Json, value?: Json, final?: true): this {
     const completion: Completion = value === undefined ? { type: 'ok' } : { type: 'ok', value };
     return this.ends(
@@ -57,17 +57,17 @@ class Told {
 const timedOut: Completion = { type: 'info', error: 'net-timeout' };
 const read: ClientOperation = { f: 'read', key: null, value: null };
 
-test('echo: what came back changed is shown, with who asked whom', () => {
+test('the echo workload reports a changed value with its client and node', () => {
   const told = new Told().ok(0, 'echo', 'Please echo 1', 'Please echo 1');
   assert.equal(told.judge('echo').verdict, 'valid');
   const { verdict, reasons } = told.ok(1, 'echo', 'Please echo 2', 'please echo 2').judge('echo');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
-    'Not the same: "Please echo 2" came back to process 1 at n1 (lines 3–4) as "please echo 2".',
+    'Mismatch: "Please echo 2" came back to process 1 at n1 (lines 3–4) as "please echo 2".',
   ]);
 });
 
-test('unique-ids: ids are compared as JSON values', () => {
+test('the unique-ids workload compares IDs as JSON values', () => {
   const told = new Told().ok(0, 'generate', null, [1, 2]).ok(1, 'generate', null, '[1,2]');
   assert.equal(told.judge('unique-ids').verdict, 'valid');
   const { verdict, reasons } = told.ok(2, 'generate', null, [1, 2]).judge('unique-ids');
@@ -77,7 +77,7 @@ test('unique-ids: ids are compared as JSON values', () => {
   ]);
 });
 
-test('g-set: a lost element is named with who added it, and where it is and is not', () => {
+test('the g-set workload reports a lost element with its writer and the nodes that have and lack it', () => {
   const told = new Told().ok(1, 'add', 7).fault().final(0, []).final(1, [7]).final(2, []);
   const { verdict, reasons, figures } = told.judge('g-set');
   assert.equal(verdict, 'invalid');
@@ -88,15 +88,15 @@ test('g-set: a lost element is named with who added it, and where it is and is n
   assert.equal(figures['final reads answered'], 3);
 });
 
-test('broadcast is judged like a set, with its own words', () => {
+test('the broadcast workload uses the set checker, but calls elements messages', () => {
   const told = new Told().ok(1, 'broadcast', 7).final(0, [7, 8, 7]).final(1, [7]).final(2, [7]);
   assert.deepEqual(told.judge('broadcast').reasons, [
-    'Unexpected: message 8 in what process 0 at n0 (lines 3–4) read: nobody had asked for it.',
-    'Duplicated: message 7 is 2 times in what process 0 at n0 (lines 3–4) read.',
+    'Unexpected: message 8 in the read of process 0 at n0 (lines 3–4): it was never added.',
+    'Duplicated: message 7 appears 2 times in the read of process 0 at n0 (lines 3–4).',
   ]);
 });
 
-test('a whole number is told as people write it, and is the same however a node writes it', () => {
+test('workloads compare and print integers independently of their JSON notation', () => {
   const written = new Told()
     .ok(1, 'add', 10)
     .final(0, [new ExactNumber('10.0')])
@@ -108,7 +108,7 @@ test('a whole number is told as people write it, and is the same however a node 
   ]);
 });
 
-test('a node from which nothing was read any more owes no final read', () => {
+test('a node whose output was ignored needs no successful final read', () => {
   const told = new Told().ok(1, 'add', 7).silenced('n1').final(0, [7]);
   const { verdict } = told.ends(1, { ...read, final: true }, timedOut).judge('g-set');
   assert.equal(verdict, 'valid');
@@ -119,24 +119,22 @@ test('a node whose final reads all failed is named, and the verdict is unknown',
   const failed: Completion = { type: 'fail', error: 'net-timeout' };
   const { verdict, reasons } = told.ends(1, { ...read, final: true }, failed).judge('g-set');
   assert.equal(verdict, 'unknown');
-  assert.deepEqual(reasons, [
-    'No final read was answered by n1: what is missing there is not known.',
-  ]);
+  assert.deepEqual(reasons, ['No final read was answered by n1: losses there cannot be detected.']);
 });
 
-test('without a final read nobody can say whether something was lost, unless it is to be linearizable', () => {
+test('without a final read the verdict is unknown, unless the model is linearizable', () => {
   for (const [name, value, seen] of [
     ['g-set', 7, [7]],
     ['g-counter', 7, 7],
   ] as const) {
     const told = new Told().ok(1, 'add', value).ok(0, 'read', null, seen);
     assert.equal(told.judge(name).verdict, 'unknown', name);
-    assert.match(told.judge(name).reasons[0] ?? '', /^There is no final read/);
+    assert.match(told.judge(name).reasons[0] ?? '', /^No final read succeeded/);
     assert.equal(told.judge(name, ['linearizable']).verdict, 'valid', name);
   }
 });
 
-test('a stale read is allowed by sets and counters, and not by linearizable ones', () => {
+test('set and counter workloads allow stale reads unless the model is linearizable', () => {
   for (const [name, before, after] of [
     ['g-set', [], [7]],
     ['pn-counter', 0, 7],
@@ -150,7 +148,7 @@ test('a stale read is allowed by sets and counters, and not by linearizable ones
   }
 });
 
-test('what more a valid history would have been held to is told, and is no part of the verdict', () => {
+test('results under stricter models are reported without changing the verdict', () => {
   const held = 'if held to linearizable';
   const told = new Told().ok(0, 'add', 7);
   const fresh = told.final(0, [7]).final(1, [7]).judge('g-set');
@@ -163,26 +161,26 @@ test('what more a valid history would have been held to is told, and is no part 
   assert.equal(held in new Told().ok(0, 'add', 7).final(0, []).judge('g-set').figures, false);
 });
 
-test('a counter: the wrong sum, what is known to be in it, and what may be', () => {
+test('counter workloads report a wrong sum with the acknowledged sum and the possible values', () => {
   const told = new Told().ok(0, 'add', 4).ends(1, { f: 'add', key: null, value: 3 }, timedOut);
   assert.equal(new Told().ok(0, 'add', 4).final(0, 4).judge('g-counter').verdict, 'valid');
   const { verdict, reasons } = told.final(0, 7).final(4, 5).final(2, 7).judge('g-counter');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
-    'Wrong sum: 5 in the final read of process 4 at n1 (lines 7–8). Acknowledged adds come to 4; a final read must be 4, or 7, since nobody knows whether 1 add happened.',
+    'Wrong sum: 5 in the final read of process 4 at n1 (lines 7–8). Acknowledged adds sum to 4; a final read must be 4, or 7, since it is unknown whether 1 add happened.',
   ]);
 });
 
-test('final reads that only an unknown end explains are told of, and decide nothing', () => {
+test('final reads that disagree on an indeterminate add are reported, but are not invalid', () => {
   const told = new Told().ends(1, { f: 'add', key: null, value: 3 }, timedOut).ok(0, 'add', 1);
   const { verdict, reasons } = told.final(0, 4).final(4, 1).final(2, 4).judge('pn-counter');
   assert.equal(verdict, 'unknown');
   assert.deepEqual(reasons, [
-    'Not agreed on: final reads differ (4 by n0; 1 by n1). Only adds whose end is unknown can explain that.',
+    'Disagreement: final reads differ (4 by n0; 1 by n1). Only adds whose outcome is unknown can explain that.',
   ]);
 });
 
-test('what is found is told of a few times, and then counted', () => {
+test('workloads describe the first few anomalies, and only count the rest', () => {
   const told = new Told();
   for (let element = 0; element < 12; element++) told.ok(0, 'add', element);
   const { reasons } = told.final(0, []).final(1, []).final(2, []).judge('g-set');
@@ -190,7 +188,7 @@ test('what is found is told of a few times, and then counted', () => {
   assert.equal(reasons[5], 'and 7 more elements lost');
 });
 
-test('an empty history breaks no promise', () => {
+test('workloads accept an empty history', () => {
   for (const name of ['lin-kv', 'echo', 'unique-ids', 'g-set', 'broadcast', 'pn-counter']) {
     assert.deepEqual(new Told().judge(name).reasons, [], name);
   }

@@ -1,6 +1,6 @@
 /**
  * Typical nodes for Maelstrom's kafka workload. Maelstrom accepts them all, and so does the
- * bench, unless stricter models are chosen.
+ * test harness, unless stricter models are chosen.
  */
 
 import assert from 'node:assert/strict';
@@ -16,13 +16,13 @@ import { createRandom } from '../../../../src/raft/index.ts';
 type Offsets = { readonly [key: string]: number };
 
 interface Manner {
-  /** What is said of a key of which nothing was committed; left out when it is left out. */
+  /** The offset returned for a key without commits. If undefined, the key is omitted. */
   readonly uncommitted?: number;
-  /** An empty list is null, as Go writes it. */
+  /** Encodes empty lists as null, like Go. */
   readonly hasNull?: true;
-  /** The last commit counts, and not the highest. */
+  /** Keeps the last committed offset instead of the highest. */
   readonly goesBack?: true;
-  /** A poll from 0 shows what comes after the committed offset. */
+  /** A poll from 0 starts after the committed offset. */
   readonly skipsCommitted?: true;
   /** Offsets begin at 1000, and have gaps. */
   readonly isSparse?: true;
@@ -81,7 +81,7 @@ function nodeOf(manner: Manner): (request: Body) => Body {
   };
 }
 
-/** What six clients see of it, one request after the other, and then all that there is in the end. */
+/** Records the history of six clients that send requests sequentially, followed by the final polls. */
 function historyOf(answer: (request: Body) => Body): ClientEvent[] {
   const options = { ...defaultWorkloadOptions, keyCount: 4 };
   const setup = { nodes: ['n0'], concurrency: 6, random: createRandom(5), options };
@@ -98,7 +98,7 @@ function historyOf(answer: (request: Body) => Body): ClientEvent[] {
     load.completed?.(client, operation, completion);
   };
   for (let count = 0; count < 1200; count++) ask(count % 6, load.next(count % 6));
-  // The quiet time before the last questions.
+  // The recovery period before the final operations.
   for (let count = 0; count < 20; count++) answer({ type: 'poll', offsets: {} });
   for (const question of kafka.final?.(setup, load)(0) ?? []) ask(0, { ...question, final: true });
   return events;
@@ -111,22 +111,22 @@ function judge(events: readonly ClientEvent[], ...consistencyModels: readonly st
 }
 
 const manners: readonly (readonly [what: string, manner: Manner, strictly: readonly string[]])[] = [
-  ['nothing special', {}, []],
-  ['0 where nothing was committed', { uncommitted: 0 }, ['committed-unknown']],
-  ['-1 where nothing was committed', { uncommitted: -1 }, []],
-  ['null for an empty list', { hasNull: true }, []],
-  ['the last commit counts', { goesBack: true }, ['committed-backwards']],
-  ['offsets have gaps', { isSparse: true }, []],
-  ['polls lag', { lag: 10 }, ['stale-poll']],
+  ['has the standard behaviour', {}, []],
+  ['returns 0 for a key without commits', { uncommitted: 0 }, ['committed-unknown']],
+  ['returns -1 for a key without commits', { uncommitted: -1 }, []],
+  ['returns null for an empty list', { hasNull: true }, []],
+  ['keeps the last commit instead of the highest', { goesBack: true }, ['committed-backwards']],
+  ['assigns offsets with gaps', { isSparse: true }, []],
+  ['makes messages visible late', { lag: 10 }, ['stale-poll']],
   [
-    'a poll from 0 begins after the committed offset',
+    'starts a poll from 0 after the committed offset',
     { skipsCommitted: true },
     ['poll-skip-external', 'stale-poll'],
   ],
 ];
 
 for (const [what, manner, strictly] of manners) {
-  test(`what Maelstrom accepts is valid: ${what}`, () => {
+  test(`like Maelstrom, the kafka workload accepts a node that ${what}`, () => {
     const events = historyOf(nodeOf(manner));
     const lax = judge(events);
     assert.equal(lax.verdict, 'valid', lax.reasons.join('\n'));

@@ -46,7 +46,7 @@ function memory() {
   };
 }
 
-/** A load whose clients have been answered for a while, and how many messages they have sent. */
+/** Runs a load for a while. Returns it with the number of messages sent. */
 function afterSomeTime() {
   const load = kafka.create(setup);
   const answer = memory();
@@ -59,7 +59,7 @@ function afterSomeTime() {
   return { load, answer, sent };
 }
 
-test('a client polls from 0 and then from where it is, and commits what it has polled', () => {
+test('a kafka client polls from 0, then from its position, and commits what it has polled', () => {
   const load = kafka.create(setup);
   const answer = memory();
   const next = new Map<string, number>();
@@ -94,7 +94,7 @@ test('a client polls from 0 and then from where it is, and commits what it has p
   for (const f of kafka.functions) assert.ok((counts.get(f) ?? 0) > 50, `${f}: ${counts.get(f)}`);
 });
 
-test('the successor of a client that gave up does not inherit its state', () => {
+test("a replaced kafka client does not inherit its predecessor's state", () => {
   const { load } = afterSomeTime();
   load.replaceProcess(1);
   const asked = Array.from({ length: 20 }, () => load.next(1));
@@ -102,7 +102,7 @@ test('the successor of a client that gave up does not inherit its state', () => 
   assert.deepEqual([...new Set(polls.map((it) => JSON.stringify(it)))], ['{}']);
 });
 
-test('at the end, a client of each node asks for everything until nothing more comes', () => {
+test('in the final phase, one kafka client per node polls all keys until a poll is empty', () => {
   const { load, answer, sent } = afterSomeTime();
   const ask = kafka.final?.(setup, load);
   assert.ok(ask !== undefined);
@@ -119,11 +119,11 @@ test('at the end, a client of each node asks for everything until nothing more c
   assert.equal(seen.size, sent);
 });
 
-test('at the end, a node that shows a few messages at a time is asked until it has shown all', () => {
+test('final kafka polls continue until a node with small responses has returned everything', () => {
   const { load, answer, sent } = afterSomeTime();
   let seen = 0;
   for (const operation of kafka.final?.(setup, load)(0) ?? []) {
-    // All of its room goes to the first key that has something.
+    // The node fills its whole response from the first non-empty key.
     const [first] = Object.entries(answer(operation) as { readonly [key: string]: Json });
     const isPoll = operation.f === 'poll';
     const value = isPoll ? Object.fromEntries(first === undefined ? [] : [first]) : {};
@@ -133,7 +133,7 @@ test('at the end, a node that shows a few messages at a time is asked until it h
   assert.equal(seen, sent);
 });
 
-test('a node that never answers at the end is asked a few times only', () => {
+test('final kafka polls stop after a few failures if a node never responds', () => {
   const load = kafka.create(setup);
   for (let count = 0; count < 200; count++) {
     const operation = load.next(0);
@@ -149,7 +149,7 @@ test('a node that never answers at the end is asked a few times only', () => {
   assert.ok(asked > 1 && asked < 50, String(asked));
 });
 
-test('an empty list may be null, and a negative committed offset is none', () => {
+test('the kafka workload treats null as an empty list, and a negative committed offset as none', () => {
   const answered = (f: string, body: Body): unknown =>
     kafka.protocol.toCompletion({ f, key: null, value: null }, { in_reply_to: 1, ...body });
   assert.deepEqual(answered('poll', { type: 'poll_ok', msgs: { k: null } }), {
@@ -166,8 +166,16 @@ const bad: readonly (readonly [f: string, body: Body, says: RegExp])[] = [
   ['send', { type: 'send_ok', offset: 1, key: 'k' }, /must not have "key"/],
   ['poll', { type: 'poll_ok' }, /must have "msgs"/],
   ['poll', { type: 'poll_ok', msgs: [] }, /is not an object/],
-  ['poll', { type: 'poll_ok', msgs: { k: [[0]] } }, /has for key k something else/],
-  ['poll', { type: 'poll_ok', msgs: { k: [['0', 1]] } }, /has for key k something else/],
+  [
+    'poll',
+    { type: 'poll_ok', msgs: { k: [[0]] } },
+    /must have an array of \[offset, message\] for key k/,
+  ],
+  [
+    'poll',
+    { type: 'poll_ok', msgs: { k: [['0', 1]] } },
+    /must have an array of \[offset, message\] for key k/,
+  ],
   ['commit_offsets', { type: 'commit_offsets_ok', offsets: {} }, /must not have "offsets"/],
   [
     'list_committed_offsets',
@@ -177,7 +185,7 @@ const bad: readonly (readonly [f: string, body: Body, says: RegExp])[] = [
 ];
 
 for (const [f, body, says] of bad) {
-  test(`a reply is malformed: ${JSON.stringify(body)}`, () => {
+  test(`the kafka workload rejects the malformed reply ${JSON.stringify(body)}`, () => {
     const operation = { f, key: 'k', value: 1 };
     assert.throws(
       () => kafka.protocol.toCompletion(operation, { in_reply_to: 1, ...body }),
@@ -186,7 +194,7 @@ for (const [f, body, says] of bad) {
   });
 }
 
-test('without an answer, only for committed offsets it is sure that nothing happened', () => {
+test('a kafka timeout is a definite failure only for list_committed_offsets', () => {
   const ending = (f: string): string =>
     kafka.protocol.unanswered({ f, key: null, value: null }, 'net-timeout').type;
   assert.deepEqual(kafka.functions.map(ending), ['info', 'info', 'info', 'fail']);

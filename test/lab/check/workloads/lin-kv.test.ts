@@ -14,7 +14,7 @@ const read: Operation = { f: 'read', key: 7, value: null };
 const write: Operation = { f: 'write', key: 7, value: 3 };
 const cas: Operation = { f: 'cas', key: 7, value: [1, 2] };
 
-test('each group of 2n clients has n readers and n writers, whatever the concurrency', () => {
+test('each lin-kv group of 2n clients has n readers and n writers, whatever the concurrency', () => {
   for (const [nodes, concurrency] of [
     [3, 6],
     [3, 12],
@@ -30,7 +30,7 @@ test('each group of 2n clients has n readers and n writers, whatever the concurr
   }
 });
 
-test('each half of a group covers every node: client k is bound to node k mod n', () => {
+test('the readers and the writers of a lin-kv group each cover every node', () => {
   const nodes = 3;
   for (let half = 0; half < 4; half++) {
     const clients = [0, 1, 2].map((offset) => half * nodes + offset);
@@ -38,13 +38,13 @@ test('each half of a group covers every node: client k is bound to node k mod n'
   }
 });
 
-test('a group works on one key, and another group on another', () => {
+test('each lin-kv group uses its own key', () => {
   const workload = new LinKvWorkload(3, 12, createRandom(1));
   const keys = Array.from({ length: 12 }, (_, client) => workload.next(client).key);
   assert.deepEqual(keys, [0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 1, 1]);
 });
 
-test('after enough crashed operations a group takes a new key', () => {
+test('a lin-kv group moves to a new key after enough indeterminate operations', () => {
   const workload = new LinKvWorkload(3, 12, createRandom(1));
   for (let crashes = 0; crashes < 14; crashes++) {
     assert.equal(workload.next(2).key, 0);
@@ -56,7 +56,7 @@ test('after enough crashed operations a group takes a new key', () => {
   assert.equal(workload.next(8).key, 1, 'the other group keeps its own');
 });
 
-test('writers write once for two compare-and-sets, of values from 0 to 4', () => {
+test('lin-kv writers send two compare-and-sets per write, with values from 0 to 4', () => {
   const workload = new LinKvWorkload(1, 2, createRandom(1));
   const operations = Array.from({ length: 6000 }, () => workload.next(1));
   const writes = operations.filter(({ f }) => f === 'write');
@@ -65,13 +65,13 @@ test('writers write once for two compare-and-sets, of values from 0 to 4', () =>
   assert.deepEqual([...values].sort(), [0, 1, 2, 3, 4]);
 });
 
-test('requests are what the workload documentation says', () => {
+test("lin-kv requests match Maelstrom's workload documentation", () => {
   assert.deepEqual(toRequest(read), { type: 'read', key: 7 });
   assert.deepEqual(toRequest(write), { type: 'write', key: 7, value: 3 });
   assert.deepEqual(toRequest(cas), { type: 'cas', key: 7, from: 1, to: 2 });
 });
 
-test('replies: ok with exactly its fields, or an error that is definite or is not', () => {
+test('a lin-kv reply must have exactly the expected fields, or be a definite or indefinite error', () => {
   const ok = (operation: Operation, body: object) =>
     toCompletion(operation, { type: 'x', in_reply_to: 1, ...body });
   assert.deepEqual(ok(read, { type: 'read_ok', value: null }), { type: 'ok', value: null });

@@ -20,7 +20,7 @@ interface Exchange {
   readonly asked: ClientOperation;
   readonly request: Body;
   readonly reply: Body;
-  /** What it led to; left out where that is nothing. */
+  /** The expected result; omitted if there is none. */
   readonly value?: Json;
   /** Replies of the right type that are malformed. */
   readonly wrong?: readonly Body[];
@@ -75,7 +75,7 @@ const exchanges: { readonly [workload: string]: readonly Exchange[] } = {
         { type: 'read_ok', messages: '' },
       ],
     },
-    // Go writes an empty list so, and Maelstrom takes it.
+    // Go encodes an empty list as null, and Maelstrom accepts that.
     {
       asked: ask('read'),
       request: { type: 'read' },
@@ -103,7 +103,7 @@ const exchanges: { readonly [workload: string]: readonly Exchange[] } = {
 };
 
 for (const [name, all] of Object.entries(exchanges)) {
-  test(`${name}: requests and replies are those of the workload's documentation, and closed`, () => {
+  test(`${name} requests and replies match Maelstrom's documentation, and extra fields are rejected`, () => {
     const { protocol } = workload(name);
     for (const { asked, request, reply, value, wrong = [] } of all) {
       assert.deepEqual(protocol.toRequest(asked), request);
@@ -120,7 +120,7 @@ for (const [name, all] of Object.entries(exchanges)) {
       for (const body of malformed) {
         assert.throws(() => protocol.toCompletion(asked, body), MalformedReply, String(body.type));
       }
-      // Clients of the others do not know, and another one takes the place of each.
+      // For the other operations, the outcome is indeterminate, and the client is replaced.
       const isHarmless = name === 'broadcast' && asked.f === 'read';
       const ends = (code: number) => protocol.toCompletion(asked, { type: 'error', code }).type;
       assert.equal(ends(11), 'fail');
@@ -148,7 +148,7 @@ function drawn(name: string, count = 2000): readonly ClientOperation[] {
   return Array.from({ length: count }, (_, at) => generator.next(at % 4));
 }
 
-test('sets and broadcasts add as often as they read, and nothing twice', () => {
+test('g-set and broadcast generate as many adds as reads, with unique elements', () => {
   for (const [name, f] of [
     ['g-set', 'add'],
     ['broadcast', 'broadcast'],
@@ -162,7 +162,7 @@ test('sets and broadcasts add as often as they read, and nothing twice', () => {
   }
 });
 
-test('deltas go from -5 to 4, and from 0 where a counter only grows', () => {
+test('counter deltas range from -5 to 4, or from 0 to 4 for g-counter', () => {
   const deltas = (name: string) =>
     [...new Set(drawn(name).flatMap(({ f, value }) => (f === 'add' ? [Number(value)] : [])))].sort(
       (a, b) => a - b,
@@ -171,12 +171,12 @@ test('deltas go from -5 to 4, and from 0 where a counter only grows', () => {
   assert.deepEqual(deltas('g-counter'), [0, 1, 2, 3, 4]);
 });
 
-test('echoes are texts; ids are asked for with nothing', () => {
+test('echo requests carry strings, and unique-ids requests carry no value', () => {
   for (const { value } of drawn('echo')) assert.match(String(value), /^Please echo \d+$/);
   for (const { value } of drawn('unique-ids', 10)) assert.equal(value, null);
 });
 
-test('at the end every client of a set or a counter reads once; of others none does', () => {
+test('set and counter clients each do one final read, unlike those of other workloads', () => {
   for (const name of ['g-set', 'broadcast', 'g-counter', 'pn-counter']) {
     const final = workload(name).final?.(setup(), workload(name).create(setup()));
     for (let client = 0; client < 4; client++) {
@@ -188,7 +188,7 @@ test('at the end every client of a set or a counter reads once; of others none d
   }
 });
 
-test('broadcast tells every node the whole topology, and takes no other answer than topology_ok', () => {
+test('broadcast sends every node the whole topology, and accepts only topology_ok', () => {
   const tell = workload('broadcast').setUp?.(setup());
   const { request, accept } = tell?.('n1') ?? assert.fail();
   assert.deepEqual(request, {

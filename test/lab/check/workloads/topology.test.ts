@@ -13,7 +13,7 @@ function drawn(name: TopologyName, count: number): string {
   return nodes.map((node) => [...(topology[node] ?? [])].sort().join('')).join(' ');
 }
 
-test('a line, a grid, trees, and all with all', () => {
+test('makeTopology builds line, grid, tree and fully connected topologies', () => {
   assert.equal(drawn('line', 4), '1 02 13 2');
   assert.equal(drawn('grid', 9), '13 024 15 046 1357 248 37 468 57');
   assert.equal(drawn('grid', 5), '13 024 1 04 13', 'the last row is not full');
@@ -24,9 +24,9 @@ test('a line, a grid, trees, and all with all', () => {
   assert.equal(drawn('total', 3), '12 02 01');
 });
 
-test('every topology is connected, goes both ways, and names every node', () => {
+test('every topology is connected, is symmetric, and includes every node', () => {
   for (const name of topologyNames) {
-    // One node in a line is told of nobody, not even of itself.
+    // A single-node line topology is empty, and omits even that node.
     assert.deepEqual(makeTopology(name, ['n0']), name === 'line' ? {} : { n0: [] });
     for (let count = 2; count <= 30; count++) {
       const nodes = Array.from({ length: count }, (_, at) => `n${at}`);

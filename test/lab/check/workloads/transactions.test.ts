@@ -26,7 +26,7 @@ function drawn(workload: BenchWorkload, count: number, options: Partial<Workload
   return Array.from({ length: count }, (_, it) => load.next(it % 3).value as readonly Step[]);
 }
 
-test('transactions have one step to the maximum, as many reads as writes', () => {
+test('generated transactions have 1 to maxTxnLength steps, with as many reads as writes', () => {
   const transactions = drawn(txnListAppend, 4000, { maxTxnLength: 3 });
   const lengths = new Set(transactions.map((it) => it.length));
   assert.deepEqual([...lengths].sort(), [1, 2, 3]);
@@ -39,7 +39,7 @@ test('transactions have one step to the maximum, as many reads as writes', () =>
   assert.ok(others.every(([verb]) => verb === 'r' || verb === 'w'));
 });
 
-test('a key takes its writes, each of another value, and is replaced by a new one', () => {
+test('a key gets unique values, and is replaced after maxWritesPerKey writes', () => {
   const steps = drawn(txnListAppend, 4000, { keyCount: 5, maxWritesPerKey: 8 }).flat();
   const written = new Map<number, number[]>();
   for (const [verb, key, value] of steps) {
@@ -57,7 +57,7 @@ test('a key takes its writes, each of another value, and is replaced by a new on
   assert.ok(open.length <= 5, 'no more than the pool has');
 });
 
-test('of the keys of the pool, each is drawn half as often as the next', () => {
+test('each key in the pool is picked half as often as the next', () => {
   const steps = drawn(txnListAppend, 4000, { keyCount: 4, maxWritesPerKey: 1_000_000 }).flat();
   const count = (it: number): number => steps.filter(([, key]) => key === it).length;
   for (const key of [0, 1, 2]) {
@@ -76,7 +76,7 @@ function answer(workload: BenchWorkload, body: { readonly [name: string]: Json }
   return workload.protocol.toCompletion(operation, { type: 'txn_ok', in_reply_to: 1, ...body });
 }
 
-test('a request says the steps, and the reply says them again with the reads filled in', () => {
+test('a txn reply repeats the steps of its request, with the read results filled in', () => {
   assert.deepEqual(txnListAppend.protocol.toRequest(operation), { type: 'txn', txn: asked });
   const txn = [
     ['r', 1, [4]],
@@ -96,9 +96,9 @@ const bad: readonly (readonly [
   says: RegExp,
 ])[] = [
   ['without steps', {}, /must have "txn"/],
-  ['with more than steps', { txn: asked, at: 5 }, /must not have "at"/],
+  ['with an extra field', { txn: asked, at: 5 }, /must not have "at"/],
   ['with a msg_id of null', { txn: asked, msg_id: null }, /msg_id/],
-  ['with something else', { txn: 'done' }, /is not an array/],
+  ['whose txn is not an array', { txn: 'done' }, /is not an array/],
   ['with fewer steps', { txn: [['r', 1, []]] }, /has 1 steps, and the request had 2/],
   [
     'with another key',
@@ -108,7 +108,7 @@ const bad: readonly (readonly [
         ['append', 1, 5],
       ],
     },
-    /step 0 that is not the one/,
+    /step 0 that does not match the request/,
   ],
   [
     'with another verb',
@@ -118,7 +118,7 @@ const bad: readonly (readonly [
         ['r', 1, 5],
       ],
     },
-    /step 1 that is not the one/,
+    /step 1 that does not match the request/,
   ],
   [
     'with another value',
@@ -128,10 +128,10 @@ const bad: readonly (readonly [
         ['append', 1, 6],
       ],
     },
-    /step 1 that writes another/,
+    /step 1 that writes a different value/,
   ],
   [
-    'with a read of no list',
+    'with a read result that is not a list',
     {
       txn: [
         ['r', 1, 5],
@@ -148,12 +148,12 @@ const bad: readonly (readonly [
         ['append', 1, 5],
       ],
     },
-    /step 0 not of three parts/,
+    /step 0 that is not a three-element array/,
   ],
 ];
 
 for (const [what, body, says] of bad) {
-  test(`a reply is malformed ${what}`, () => {
+  test(`transaction workloads reject a reply ${what}`, () => {
     assert.throws(
       () => answer(txnListAppend, body),
       (error) => error instanceof MalformedReply && says.test(error.message),
@@ -161,7 +161,7 @@ for (const [what, body, says] of bad) {
   });
 }
 
-test('an abort did not happen; a timeout may have', () => {
+test('an aborted transaction is a definite failure, and a timeout is indeterminate', () => {
   const { protocol } = txnListAppend;
   const error = { type: 'error', in_reply_to: 1, code: 30, text: 'conflict' };
   assert.equal(protocol.toCompletion(operation, error).type, 'fail');
@@ -189,7 +189,7 @@ function judge(workload: BenchWorkload, consistencyModels: readonly string[], ..
   });
 }
 
-test('a history is judged as it stands in history.jsonl, by the models asked for', () => {
+test('transaction workloads check history.jsonl events against the requested models', () => {
   const events: Json[][] = [
     [0, 'invoke', [['append', 10, 'x']]],
     [0, 'ok', [['append', 10, 'x']]],
@@ -205,7 +205,7 @@ test('a history is judged as it stands in history.jsonl, by the models asked for
   assert.deepEqual([weakly.verdict, weakly.reasons], ['valid', []]);
 });
 
-test('what ends fail, info or not at all is taken as that', () => {
+test('transaction workloads handle failed, indeterminate and incomplete operations', () => {
   const ended = (type: string): string => {
     const first: Json[][] = [[0, 'invoke', [['w', 1, 1]]]];
     if (type !== 'open') first.push([0, type, [['w', 1, 1]]]);
@@ -225,7 +225,7 @@ test('what ends fail, info or not at all is taken as that', () => {
   assert.equal(ended('open'), 'valid, valid');
 });
 
-test('a register may hold 0 before anybody writes to it, as maps of Go do', () => {
+test('txn-rw-register accepts a read of 0 from an unwritten key, the default of a Go map', () => {
   const read: Json[][] = [
     [0, 'invoke', [['r', 1, null]]],
     [0, 'ok', [['r', 1, 0]]],
@@ -243,12 +243,12 @@ test('a register may hold 0 before anybody writes to it, as maps of Go do', () =
   );
 });
 
-test('a majority is needed by what models promise', () => {
+test('the consistency model determines whether a transaction needs a quorum', () => {
   const both = (model: string) =>
     [txnListAppend, txnRwRegister].map((it) => it.answersAlone?.([model]));
   assert.deepEqual(both('read-uncommitted'), [true, true]);
   assert.deepEqual(both('PL-2'), [true, true]);
-  // Of two lists that each end in an element of one's own, neither is the beginning of the other.
+  // If two nodes each append locally, neither resulting list is a prefix of the other.
   assert.deepEqual(both('read-atomic'), ['sometimes', true]);
   assert.deepEqual(both('snapshot-isolation'), ['sometimes', 'sometimes']);
   assert.deepEqual(both('serializable'), ['sometimes', 'sometimes']);

@@ -2,7 +2,7 @@
  * The anomalies of logs, following Maelstrom's kafka workload and Jepsen's `jepsen.tests.kafka`.
  */
 
-/** Worst first: the order in which findings are told. */
+/** The anomaly names in reporting order, most severe first. */
 export const kafkaAnomalyNames = [
   'lost-write',
   'inconsistent-offsets',
@@ -22,7 +22,7 @@ export const kafkaAnomalyNames = [
   'stale-poll',
 ] as const;
 
-/** `kafkaMeaningOf` says what each is. */
+/** The name of a Kafka workload anomaly. `kafkaMeaningOf` describes each. */
 export type KafkaAnomalyName = (typeof kafkaAnomalyNames)[number];
 
 /** The meaning of each anomaly, in one sentence. */
@@ -30,36 +30,36 @@ export const kafkaMeaningOf: { readonly [name in KafkaAnomalyName]: string } = {
   'lost-write':
     'an acknowledged message was never polled, though one at the same or a higher offset was',
   'inconsistent-offsets': 'one offset of a key had different messages',
-  duplicate: 'one message stood at several offsets',
-  'garbage-read': 'a message was polled that nobody had sent to the key',
+  duplicate: 'one message appeared at several offsets',
+  'garbage-read': 'a message was polled that had not been sent to the key',
   'aborted-read': 'a message was polled whose sending had failed',
-  unobserved: 'an acknowledged message was not shown in the end, when everything was polled',
-  'poll-skip-internal': 'within one poll an offset was passed over that has a message',
-  'poll-skip-external': 'a poll began after an offset that was asked for and has a message',
+  unobserved: 'an acknowledged message was missing from the final polls',
+  'poll-skip-internal': 'a single poll skipped an offset that has a message',
+  'poll-skip-external': 'the start of a poll skipped a requested offset that has a message',
   'poll-nonmonotonic-internal': 'within one poll offsets did not increase',
-  'poll-nonmonotonic-external': 'a poll began before the offset that was asked for',
-  'poll-gap': 'offsets of a poll were not contiguous from the one asked for on',
+  'poll-nonmonotonic-external': 'a poll began before the requested offset',
+  'poll-gap': 'offsets of a poll were not contiguous from the requested offset',
   'send-nonmonotonic': 'a client sent twice to a key, and the second offset was not higher',
   'send-order-realtime':
     'a message was sent after another had been acknowledged, and its offset is not higher',
-  'committed-unknown': 'an offset was shown as committed that nobody committed',
+  'committed-unknown': 'an offset was listed as committed, but no client had committed it',
   'committed-backwards': 'a committed offset moved back',
-  'stale-poll': 'a poll showed nothing of a message that was known before it began',
+  'stale-poll': 'a poll missed a message that was known before it began',
 };
 
-/** One thing that is wrong with the log of a key. */
+/** An anomaly in the log of one key. */
 export interface KafkaAnomaly {
   readonly name: KafkaAnomalyName;
   readonly key: string;
-  /** Positions of the operations in it; texts call them A, B and so on, in this order. */
+  /** The indexes of the operations involved. `problem` refers to them as A, B and so on. */
   readonly operations: readonly number[];
   readonly problem: string;
 }
 
-/** One report of a kind says what is wrong; a few more say whether it is always the same. */
+/** The number of examples kept per anomaly type. A few are enough to show whether they follow a pattern. */
 const keptOfEach = 3;
 
-/** The first few of each name are kept, all are counted. */
+/** Counts all anomalies, and keeps the first few of each type. */
 export class KafkaFindings {
   readonly #kept: KafkaAnomaly[] = [];
   readonly #counts = new Map<KafkaAnomalyName, number>();

@@ -1,7 +1,7 @@
 /**
- * The verdict on a history of logs, after Maelstrom's kafka workload
- * (github.com/jepsen-io/maelstrom, workload/kafka.clj) and Jepsen's checker
- * (github.com/jepsen-io/jepsen, tests/kafka.clj). Without further rules, what they accept is valid.
+ * Checks a history of Kafka-style logs, following Maelstrom's kafka workload (github.com/jepsen-io/maelstrom,
+ * workload/kafka.clj) and Jepsen's checker (github.com/jepsen-io/jepsen, tests/kafka.clj). With the default rules,
+ * every history that they accept is valid.
  */
 
 import { checkOptionalsOf } from '../../../../common/options.ts';
@@ -19,27 +19,27 @@ import type { KafkaOperation } from './operation.ts';
 
 /** Requirements beyond those of Maelstrom. */
 export interface KafkaRules {
-  /** Every operation sees what had ended before it began, and so do reads of committed offsets. */
+  /** Every operation, including reads of committed offsets, must see all operations that completed before it began. */
   readonly linearizable?: boolean;
   /** Offsets of each key are 0, 1, 2 and so on. Maelstrom lets them be sparse. */
   readonly contiguous?: boolean;
 }
 
-/** The verdict on logs, and what it rests on. */
+/** The verdict on a Kafka workload history, with its anomalies and statistics. */
 export interface KafkaResult {
   readonly verdict: 'valid' | 'invalid';
   readonly operations: readonly KafkaOperation[];
-  /** Worst first; of each name a few. */
+  /** A few examples of each anomaly type, most severe first. */
   readonly anomalies: readonly KafkaAnomaly[];
   readonly counts: { readonly [name in KafkaAnomalyName]?: number };
   readonly figures: {
     readonly keys: number;
     readonly acknowledged: number;
-    /** Messages that came in polls, each as often as it came. */
+    /** The number of polled messages, including repeats. */
     readonly polled: number;
-    /** Acknowledged, and never polled by anybody: no error by itself. */
+    /** The number of acknowledged messages that were never polled. This alone is not an error. */
     readonly unobserved: number;
-    /** Offsets below the highest known ones of which nothing is known. */
+    /** The number of offsets without a known message, below each key's highest known offset. */
     readonly gaps: number;
   };
 }

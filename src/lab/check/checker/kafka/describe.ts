@@ -5,13 +5,13 @@ import type { KafkaResult } from './check.ts';
 import { letter } from './judge-log.ts';
 import type { KafkaOperation, Offsets, Placed } from './operation.ts';
 
-/** How many anomalies are told in full. */
+/** The maximum number of anomalies described in full. */
 const maxAnomalies = 6;
 
 /** How many messages, keys or offsets of an operation are shown. */
 const maxItems = 6;
 
-/** The faults, one paragraph each, worst first. Empty without faults. */
+/** Describes the anomalies, one paragraph each, most severe first. Empty for a valid history. */
 export function reasonsOfKafka(result: KafkaResult): readonly string[] {
   const { verdict, anomalies, counts } = result;
   if (verdict === 'valid') return [];
@@ -23,7 +23,7 @@ export function reasonsOfKafka(result: KafkaResult): readonly string[] {
   });
   const found = Object.entries(counts).map(([name, count]) => `${name} (${count})`);
   return [
-    `The logs were not kept. Found: ${found.join(', ')}.`,
+    `The logs have anomalies. Found: ${found.join(', ')}.`,
     ...firsts.slice(0, maxAnomalies).map((it) => describeKafkaAnomaly(result.operations, it)),
   ];
 }
@@ -39,7 +39,7 @@ function describeKafkaAnomaly(
   return [`${name}: ${kafkaMeaningOf[name]}.`, ...listed, `  ${problem}.`].join('\n');
 }
 
-/** `send a 5 → offset 3   process 2, lines 3–4`. Of several keys only the one that matters. */
+/** Formats an operation, restricted to `key`: `send a 5 → offset 3   process 2, lines 3–4`. */
 function show(operation: KafkaOperation, key: string): string {
   const { process, outcome, invoked, completed, isFinal } = operation;
   const ending = outcome === 'ok' ? '' : ` (${outcome})`;

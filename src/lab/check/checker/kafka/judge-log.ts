@@ -1,19 +1,19 @@
 /**
- * What the log of a key gives away as a whole: offsets with several messages, messages with several
- * offsets, messages that nobody sent or whose sending failed, and messages that got lost.
+ * Checks the log of a key as a whole for offsets with several messages, messages with several offsets, messages that
+ * were never sent or whose send failed, and lost messages.
  *
- * *Lost write*: a message was acknowledged at an offset, nobody ever polled it, and somebody polled
- * something at that offset or above. Clients begin at committed offsets, and commit only what they
- * have polled; so somebody should have been shown it. *Unobserved*: nobody polled as far. There is
- * no promise of when a message is shown, so that is no error, unless faults had ended, the message
- * had been acknowledged, and a poll from its offset or below showed nothing at all.
+ * *Lost write*: an acknowledged message was never polled, although some poll returned its offset or a higher one.
+ * Clients start at committed offsets and commit only what they have polled, so some client should have received it.
+ *
+ * *Unobserved*: no poll reached the message's offset. There is no deadline for visibility, so this is an error only if
+ * a final poll from that offset or below, after the acknowledgement, returned nothing at all.
  */
 
 import type { KafkaFindings } from './anomaly.ts';
 import type { KeyLog } from './log.ts';
 import { endOf, type KafkaOperation, type Poll } from './operation.ts';
 
-/** @returns how many acknowledged messages nobody polled, lost ones aside */
+/** @returns the number of acknowledged messages that were never polled, excluding lost writes */
 export function judgeLog(
   operations: readonly KafkaOperation[],
   log: KeyLog,
@@ -41,12 +41,12 @@ function judgePlaces(log: KeyLog, findings: KafkaFindings): void {
       name: 'duplicate',
       key,
       operations: [...places.values()],
-      problem: `message ${message} of key ${key} stood at offsets ${offsets}`,
+      problem: `message ${message} of key ${key} appeared at offsets ${offsets}`,
     });
   }
 }
 
-/** Whether each polled message had been sent to its key, by a send that may have happened. */
+/** Checks that each polled message was sent to its key by a send that may have taken effect. */
 export function judgeSources(
   operations: readonly KafkaOperation[],
   logs: ReadonlyMap<string, KeyLog>,
@@ -59,7 +59,7 @@ export function judgeSources(
         const sender = logs.get(key)?.senders.get(message);
         const polled = `A polled ${message} at offset ${offset} of key ${key}`;
         if (sender === undefined) {
-          const problem = `${polled}, which nobody sent`;
+          const problem = `${polled}, which was never sent`;
           findings.add({ name: 'garbage-read', key, operations: [position], problem });
         } else if (operations[sender]?.outcome === 'fail') {
           const problem = `${polled}, but B, which sent it, failed`;
@@ -92,7 +92,7 @@ function judgeLosses(
         key,
         operations: [sender, highestPoll.operation],
         problem:
-          `A was told that ${message} is at offset ${offset} of key ${key}, but nobody ever polled ` +
+          `A wrote ${message} at offset ${offset} of key ${key}, but no client ever polled ` +
           `it, though B polled offset ${highestPoll.offset}`,
       });
       continue;
@@ -110,16 +110,16 @@ function judgeLosses(
       key,
       operations: [sender, witness],
       problem:
-        `A was told that ${message} is at offset ${offset} of key ${key}; B asked for the rest of ` +
-        'the key when everything was over, and was shown nothing',
+        `A wrote ${message} at offset ${offset} of key ${key}; B asked for the rest of ` +
+        'the key in a final poll, and received nothing',
     });
   }
   return unobserved;
 }
 
 /**
- * Whether a poll asked for an offset or for one before it, and was told that nothing is there, nor
- * in the other keys: a poll that shows something of some may have no room for the rest.
+ * Whether a poll from `offset` or below returned no message for any key. A poll that returned some messages proves
+ * nothing, because it may have hit its size limit.
  */
 function showsTheEnd({ asked, messages }: Poll, key: string, offset: number): boolean {
   const from = asked.get(key);
@@ -127,7 +127,7 @@ function showsTheEnd({ asked, messages }: Poll, key: string, offset: number): bo
   return [...messages.values()].every((shown) => shown.length === 0);
 }
 
-/** A, B, C: how operations of an anomaly are called. */
+/** Returns the label of an operation in an anomaly report: A, B, C and so on. */
 export function letter(position: number): string {
   return String.fromCharCode(65 + (position % 26));
 }

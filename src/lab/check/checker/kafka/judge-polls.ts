@@ -26,7 +26,7 @@ export function judgePolls(
   rules: PollRules,
   findings: KafkaFindings,
 ): void {
-  /** The offset after the last that a client was shown, by client and key. */
+  /** The offset after the last one that each client received, by client and key. */
   const continuations = new Map<string, number>();
   for (const [position, operation] of operations.entries()) {
     if (operation.f !== 'poll') continue;
@@ -61,11 +61,11 @@ function judgeBeginning(shown: Shown, from: number | undefined, findings: KafkaF
   const first = messages[0]?.offset ?? 0;
   const name = 'poll-nonmonotonic-external';
   if (from === undefined) {
-    const problem = `A was shown key ${key}, for which it had not asked`;
+    const problem = `A received key ${key}, which it had not requested`;
     findings.add({ name, key, operations: [position], problem });
     return;
   }
-  const problem = `A asked for key ${key} from offset ${from} on, and what came begins at ${first}`;
+  const problem = `A polled key ${key} from offset ${from}, but the response begins at ${first}`;
   if (first < from) findings.add({ name, key, operations: [position], problem });
   else judgeSkip('poll-skip-external', { from, to: first, problem }, shown, findings);
 }
@@ -76,7 +76,7 @@ function judgeSteps(shown: Shown, findings: KafkaFindings): void {
   for (const [it, { offset: to }] of messages.entries()) {
     const before = messages[it - 1]?.offset;
     if (before === undefined) continue;
-    const problem = `A was shown offset ${to} of key ${key} after offset ${before}`;
+    const problem = `A received offset ${to} of key ${key} after offset ${before}`;
     if (to > before) {
       judgeSkip('poll-skip-internal', { from: before + 1, to, problem }, shown, findings);
     } else {
@@ -86,7 +86,7 @@ function judgeSteps(shown: Shown, findings: KafkaFindings): void {
   }
 }
 
-/** Whether a message is known at an offset from `from` to before `to`. */
+/** Reports a skip if a message is known to exist at an offset in [from, to). */
 function judgeSkip(
   name: 'poll-skip-internal' | 'poll-skip-external',
   { from, to, problem }: { readonly from: number; readonly to: number; readonly problem: string },
@@ -102,7 +102,7 @@ function judgeSkip(
       name,
       key,
       operations: [position, ...(sighting === undefined ? [] : [sighting.operation])],
-      problem: `${problem}, past offset ${skipped}, which has ${sighting?.message ?? 'a message'} (B)`,
+      problem: `${problem}, skipping offset ${skipped}, which has ${sighting?.message ?? 'a message'} (B)`,
     });
   } else if (rules.contiguous) {
     findings.add({ name: 'poll-gap', key, operations: [position], problem });

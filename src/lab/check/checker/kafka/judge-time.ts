@@ -4,13 +4,12 @@
  * Sends of one client to a key get increasing offsets. As in Maelstrom, a client that asks for the committed offsets of
  * other keys has been assigned those, and forgets its former positions.
  *
- * Where logs are linearizable, also:
+ * Linearizable logs must also satisfy these rules:
  *
  * - sends of all clients to a key get increasing offsets;
- * - a poll shows something of each key when there was something to show, unless the server's limit on its length may
- *   have cut it off;
- * - a committed offset that is shown was committed, and is not below any that was committed or shown before.
- *   Maelstrom's clients ask for committed offsets and make no use of them.
+ * - a poll returns at least one message for each key that has one, unless it may have hit the server's size limit;
+ * - a listed committed offset was really committed, and is not below any that was committed or listed earlier.
+ *   (Maelstrom's clients request committed offsets, but ignore them.)
  */
 
 import type { KafkaFindings } from './anomaly.ts';
@@ -69,7 +68,7 @@ export function judgeTime(
   if (linearizable) judgeCommitted(operations, findings);
 }
 
-/** Beginnings, and ends of what ended ok, in the order of time. */
+/** Returns all invocations and successful completions, in chronological order. */
 function inTime(
   operations: readonly KafkaOperation[],
 ): readonly { readonly position: number; readonly isEnd: boolean }[] {
@@ -132,8 +131,8 @@ function judgeSend(
     key,
     operations: [before.operation, position],
     problem:
-      `A ended with offset ${before.offset} of key ${key}, and B, which began after that, was told ` +
-      `that ${message} is at offset ${offset}`,
+      `A ended with offset ${before.offset} of key ${key}, and B, which began after that, wrote ` +
+      `${message} at offset ${offset}`,
   });
 }
 
@@ -153,12 +152,12 @@ function judgeList(
       operations: [before.operation, position],
       problem:
         `A ended with offset ${before.offset} of key ${key} committed, and B, which began after ` +
-        `that, was shown ${shown ?? 'none'}`,
+        `that, received ${shown ?? 'none'}`,
     });
   }
 }
 
-/** Servers limit what they show in one poll. From this much on, some keys may be missing. */
+/** Servers limit the size of a poll response. A response of at least this size may omit keys. */
 const fullPoll = { messages: 100, characters: 64 * 1024 };
 
 function mayBeCutOff({ messages }: Poll): boolean {
@@ -185,12 +184,12 @@ function judgeRecency(
       operations: [known.operation, position],
       problem:
         `A ended with offset ${known.offset} of key ${key} known, and B, which began after that and ` +
-        `asked from ${from} on, was shown nothing`,
+        `polled from ${from}, received nothing`,
     });
   }
 }
 
-/** Whether each committed offset that was shown is one that somebody had begun to commit. */
+/** Checks that each listed committed offset belongs to a commit that had been invoked. */
 function judgeCommitted(operations: readonly KafkaOperation[], findings: KafkaFindings): void {
   /** By key and offset, the rank at which a commit of it first began. */
   const begun = new Map<string, Map<number, number>>();
@@ -212,7 +211,7 @@ function judgeCommitted(operations: readonly KafkaOperation[], findings: KafkaFi
         name: 'committed-unknown',
         key,
         operations: [position],
-        problem: `A was shown offset ${offset} of key ${key} as committed, which nobody had committed`,
+        problem: `A listed offset ${offset} of key ${key} as committed, but no client had committed it`,
       });
     }
   }

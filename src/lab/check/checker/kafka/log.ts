@@ -4,7 +4,7 @@ import { firstAbove } from '../../../ground/collections.ts';
 import { MalformedHistory } from '../history.ts';
 import { endOf, type KafkaOperation, type Placed, type Send } from './operation.ts';
 
-/** An operation that showed a message at an offset: the first that did. */
+/** The first operation that observed a message at an offset. */
 interface Sighting {
   readonly message: string;
   readonly operation: number;
@@ -16,10 +16,10 @@ export class KeyLog {
   readonly senders: Map<string, number> = new Map();
   /** The messages that were seen at each offset, by acknowledgements and polls. */
   readonly #byOffset = new Map<number, Sighting[]>();
-  /** The offsets at which each message was seen, and by whom first. */
+  /** For each message, its observed offsets and the first operation that observed each. */
   readonly #placesOf = new Map<string, Map<number, number>>();
   readonly #polled = new Set<string>();
-  /** The highest offset that was polled, and by whom. */
+  /** The highest polled offset, and the operation that polled it. */
   highestPoll: { readonly offset: number; readonly operation: number } | undefined;
   #sorted: readonly number[] | undefined;
 
@@ -66,13 +66,13 @@ export class KeyLog {
     return this.#byOffset.get(offset)?.[0];
   }
 
-  /** The least offset from `from` on that has a message; undefined when none is known. */
+  /** Returns the lowest offset at or above `from` with a known message, or undefined. */
   nextKnown(from: number): number | undefined {
     const sorted = this.#knownOffsets;
     return sorted[firstAbove(sorted.length, (at) => (sorted[at] ?? 0) >= from)];
   }
 
-  /** Offsets from 0 to the highest known one of which nothing is known. */
+  /** The number of offsets without a known message, up to the highest known offset. */
   get gaps(): number {
     const highest = this.#knownOffsets.at(-1);
     return highest === undefined ? 0 : highest + 1 - this.#knownOffsets.length;
@@ -87,7 +87,7 @@ export class KeyLog {
 /**
  * The logs of all keys.
  *
- * @throws MalformedHistory when a message is sent to a key twice: polls would not tell which it was
+ * @throws MalformedHistory when a message is sent to a key twice, which would make polls ambiguous
  */
 export function logsOf(operations: readonly KafkaOperation[]): ReadonlyMap<string, KeyLog> {
   const logs = new Map<string, KeyLog>();
@@ -111,7 +111,7 @@ function noteSend(log: KeyLog, send: Send, position: number): void {
   if (log.senders.has(message)) {
     throw new MalformedHistory(
       invoked.line,
-      `${message} is sent to key ${key} a second time; a message must be sent once, so that a poll tells which it is`,
+      `${message} is sent to key ${key} a second time; messages must be unique per key`,
     );
   }
   log.senders.set(message, position);

@@ -2,24 +2,24 @@
 
 import type { Moment } from '../history.ts';
 
-/** By key. */
+/** Maps keys to offsets. */
 export type Offsets = ReadonlyMap<string, number>;
 
-/** A message and where it stands in its log. Messages are canonical texts. */
+/** A message, as a canonical string, with its offset in the log. */
 export interface Placed {
-  /** Counts the messages of a log from 0; may leave some out. */
+  /** The zero-based position in the log. Offsets may have gaps. */
   readonly offset: number;
   readonly message: string;
 }
 
 interface OperationBase {
   readonly process: number;
-  /** `info`: its client does not know whether it happened; it may at any time after its invocation. */
+  /** `info` means indeterminate: the operation may take effect at any time after its invocation, or never. */
   readonly outcome: 'ok' | 'fail' | 'info';
   readonly invoked: Moment;
-  /** When its client was answered or gave up; undefined when the history ends before. */
+  /** The completion event (a response or a timeout); undefined if the history ends first. */
   readonly completed: Moment | undefined;
-  /** Asked when faults had ended, to see everything. */
+  /** Whether this is a final operation, invoked after all faults had ended. */
   readonly isFinal: boolean;
 }
 
@@ -28,38 +28,38 @@ export interface Send extends OperationBase {
   readonly f: 'send';
   readonly key: string;
   readonly message: string;
-  /** Where it was put, in messages from 0; undefined unless it ended ok. */
+  /** The offset assigned to the message; undefined unless the outcome is `ok`. */
   readonly offset: number | undefined;
 }
 
-/** Asks for messages from given offsets on. */
+/** Fetches messages, starting at the given offsets. */
 export interface Poll extends OperationBase {
   readonly f: 'poll';
-  /** From where on each key was asked for. */
+  /** The requested start offset for each key. */
   readonly asked: Offsets;
   /** The received messages by key, in order. Empty unless the outcome is `ok`. */
   readonly messages: ReadonlyMap<string, readonly Placed[]>;
 }
 
-/** Says what has been processed. */
+/** Commits consumer offsets. */
 export interface Commit extends OperationBase {
   readonly f: 'commit';
-  /** Up to and including which offset each key was processed. */
+  /** The last processed offset of each key. */
   readonly offsets: Offsets;
 }
 
-/** Asks up to where logs have been processed. */
+/** Lists the committed offsets of some keys. */
 export interface List extends OperationBase {
   readonly f: 'list';
   readonly keys: readonly string[];
-  /** The shown messages. Empty unless the outcome is `ok`. */
+  /** The returned offsets. Empty unless the outcome is `ok`. */
   readonly offsets: Offsets;
 }
 
 /** One operation on logs. */
 export type KafkaOperation = Send | Poll | Commit | List;
 
-/** The rank at which an operation has surely happened; infinite while that is not known. */
+/** The rank by which an operation has definitely taken effect, or Infinity if there is none. */
 export function endOf({ outcome, completed }: KafkaOperation): number {
   return outcome === 'ok'
     ? (completed?.rank ?? Number.POSITIVE_INFINITY)

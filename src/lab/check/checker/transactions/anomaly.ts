@@ -5,24 +5,24 @@ import type { Reason, VersionReason } from './reason.ts';
 
 interface AnomalyBase {
   readonly name: AnomalyName;
-  /** Positions in the history. Texts call them T1, T2 and so on, in this order. */
+  /** The indexes of the transactions involved. Reports refer to them as T1, T2 and so on. */
   readonly transactions: readonly number[];
 }
 
-/** Something that can be said in a sentence. */
+/** An anomaly without a cycle, described by one sentence. */
 export interface PlainAnomaly extends AnomalyBase {
   readonly kind: 'plain';
   readonly problem: string;
 }
 
 /**
- * Each transaction must come before the next, and the last before the first. There are as many of
- * them as steps; those after them have a part in `decided` only.
+ * A dependency cycle: each transaction must precede the next, and the last must precede the first. The first
+ * `steps.length` transactions form the cycle. Any others occur only in `decided`.
  */
 export interface CycleAnomaly extends AnomalyBase {
   readonly kind: 'cycle';
   readonly steps: readonly CycleStep[];
-  /** Where steps rest on an order of writes that no read shows: why it was that order. */
+  /** The justification for each inferred write order that the cycle depends on. */
   readonly decided?: readonly DecidedOrder[];
   /** Whether it is known that no cycle of this class is shorter. */
   readonly isShortest: boolean;
@@ -44,20 +44,20 @@ export interface VersionCycle extends AnomalyBase {
   readonly steps: readonly VersionStep[];
 }
 
-/** One thing that is wrong with transactions. */
+/** An anomaly in a history of transactions. */
 export type Anomaly = PlainAnomaly | CycleAnomaly | VersionCycle;
 
-/** Why one transaction comes before another: undefined is real time alone. */
+/** The dependency between two transactions in a cycle. Undefined for a pure real-time edge. */
 export type CycleStep = Reason | undefined;
 
-/** Why one version comes before another. Versions are canonical texts; null is the beginning. */
+/** Why one version precedes another. Versions are canonical strings; null is the initial state. */
 export interface VersionStep {
   readonly before: string | null;
   readonly after: string | null;
   readonly reason: VersionReason;
 }
 
-/** One report of a kind says what is wrong; a few more say whether it is always the same. */
+/** The number of examples kept per anomaly type. A few are enough to show whether they follow a pattern. */
 const keptOfEach = 3;
 
 /** Anomalies by name: the first few of each are kept, all are counted. */
@@ -65,7 +65,7 @@ export class Findings {
   #kept: Anomaly[] = [];
   readonly #counts = new Map<AnomalyName, number>();
 
-  /** How many of each name there are. */
+  /** The number of anomalies of each type. */
   get counts(): ReadonlyMap<AnomalyName, number> {
     return this.#counts;
   }
@@ -84,13 +84,13 @@ export class Findings {
     this.#kept.push({ kind: 'plain', name, transactions, problem: problem() });
   }
 
-  /** Forgets all of a name. */
+  /** Removes all anomalies of one type. */
   drop(name: AnomalyName): void {
     this.#counts.delete(name);
     this.#kept = this.#kept.filter((it) => it.name !== name);
   }
 
-  /** Counts one more, and says whether it is to be kept. */
+  /** Counts an anomaly, and returns whether to keep it as an example. */
   #count(name: AnomalyName): boolean {
     const count = this.#counts.get(name) ?? 0;
     this.#counts.set(name, count + 1);

@@ -25,20 +25,19 @@ export interface FoundAnomaly {
   readonly isRuledOut: boolean;
 }
 
-/** The verdict on transactions, and what it rests on. */
+/** The verdict on a history of transactions, with its anomalies and statistics. */
 export interface TransactionsResult {
   /**
-   * `invalid`: an anomaly was found that one of the models rules out. `valid`: none was found; of
-   * lists under strict serializability there is none. `unknown`: the search for cycles was ended
-   * before it was complete, and had found none that is ruled out.
+   * `invalid`: an anomaly was found that one of the models forbids. `valid`: none was found, which is conclusive for
+   * lists under strict serializability. `unknown`: the cycle search hit its limit without finding a forbidden cycle.
    */
   readonly verdict: 'valid' | 'invalid' | 'unknown';
   readonly kind: 'list-append' | 'rw-register';
   readonly models: readonly ModelName[];
   readonly transactions: readonly AnyTransaction[];
-  /** Worst first; of each name a few. */
+  /** A few examples of each anomaly type, most severe first. */
   readonly found: readonly FoundAnomaly[];
-  /** How many were found, by name; of cycles the first counts for all. */
+  /** The number of anomalies of each type. Only the first cycle of each class is counted. */
   readonly counts: { readonly [name in AnomalyName]?: number };
   readonly figures: {
     readonly ok: number;
@@ -47,7 +46,7 @@ export interface TransactionsResult {
     /** The number of transactions that ended info, and had a write that was read. */
     readonly infoSeen: number;
     readonly dependencies: number;
-    /** How many transactions the largest knot of cycles has. */
+    /** The number of transactions in the largest strongly connected component. */
     readonly largestComponent: number;
   };
 }
@@ -55,7 +54,7 @@ export interface TransactionsResult {
 const defaultModels: readonly ModelName[] = ['strict-serializable'];
 
 /**
- * Judges transactions of reads and appends.
+ * Checks a history of list-append transactions against consistency models.
  *
  * @throws MalformedHistory when an element is appended to a key twice
  */
@@ -69,7 +68,7 @@ export function checkListAppend(
 }
 
 /**
- * Judges transactions of reads and writes.
+ * Checks a history of read-write register transactions against consistency models.
  *
  * @throws MalformedHistory when a value is written to a key twice
  */
@@ -89,7 +88,7 @@ export function checkRwRegister(
 /** The common part of both kinds of histories. */
 interface History {
   readonly committed: readonly number[];
-  /** Writes of which no read shows in which order they came. */
+  /** Writes whose order no read reveals. */
   readonly openOrders: readonly OpenOrder[];
   addEdges(graph: GraphBuilder<Reason>): void;
 }
@@ -102,7 +101,7 @@ function judge(
   models: readonly ModelName[],
 ): TransactionsResult {
   if (!Array.isArray(models) || !models.every((it) => modelNames.includes(it))) {
-    throw new TypeError(`the models are an array of some of these: ${modelNames.join(', ')}`);
+    throw new TypeError(`models must be an array of these names: ${modelNames.join(', ')}`);
   }
   const ruledOut = new Set(models.flatMap((it) => [...ruledOutBy(it)]));
   const rules = models.map((it) => cycleRuleOf(ruledOutBy(it)));
@@ -147,7 +146,7 @@ function judge(
   };
 }
 
-/** One graph for each order that a rule needs; that of data alone is a part of all others. */
+/** Returns the orders that need a graph. Every graph has the data dependencies, so `none` is only a fallback. */
 function ordersOf(rules: readonly CycleRule[]): readonly TransactionOrder[] {
   const orders = new Set(rules.map(({ order }) => order));
   orders.delete('none');
@@ -169,8 +168,8 @@ function graphOf(
 }
 
 /**
- * A cycle of versions that rests on an order of transactions says what a cycle of transactions says
- * better, where one was found that the same models rule out.
+ * Drops version cycles that depend on the transaction order if the same models forbid a transaction cycle that was also
+ * found, because that cycle explains the problem better.
  */
 function dropRepetition(findings: Findings): void {
   const hasAny = (orders: readonly TransactionOrder[]): boolean =>

@@ -1,18 +1,17 @@
 /**
- * Strongly connected components: nodes that each lead to each other, so that a cycle lies within
- * one. Tarjan, "Depth-first search and linear graph algorithms" (1972), with a stack of its own in
- * the place of recursion: a history's chain of transactions is as long as the history.
+ * Finds strongly connected components; every cycle lies within one. Uses Tarjan's algorithm ("Depth-first search and
+ * linear graph algorithms", 1972) with an explicit stack, because a path can be as long as the history.
  */
 
 import type { Graph } from './graph.ts';
 
-/** In the place of a component for nodes that are on no cycle. */
+/** The component number of nodes that are not on any cycle. */
 export const noComponent = -1;
 
 /**
- * The component of each node, as a number; `noComponent` where a node would be alone in it.
+ * Returns each node's component number, or `noComponent` for single-node components.
  *
- * @param follows which edges there are, by their labels
+ * @param follows selects the edges to follow, by label
  */
 export function componentsOf(
   graph: Graph<unknown>,
@@ -20,7 +19,7 @@ export function componentsOf(
 ): Int32Array {
   const { nodeCount, start, to, labels } = graph;
   const components = new Int32Array(nodeCount).fill(noComponent);
-  /** When a node was first met, from 1; 0 for not yet. */
+  /** The 1-based discovery index of each node; 0 if unvisited. */
   const order = new Int32Array(nodeCount);
   /** The earliest node that is known to be in the same component. */
   const low = new Int32Array(nodeCount);
@@ -42,7 +41,7 @@ export function componentsOf(
   const lower = (node: number, bound: number): void => {
     if (bound < (low[node] ?? 0)) low[node] = bound;
   };
-  /** Whether the walk has gone on to a node that is new. */
+  /** Descends to the next unvisited successor. Returns false if there is none. */
   const advance = (node: number): boolean => {
     const end = start[node + 1] ?? 0;
     for (let edge = nextEdge[node] ?? 0; edge < end; edge++) {

@@ -1,30 +1,26 @@
 /**
- * The classes of cycles: Adya's G0, G1c, G-single and G2-item (1999, section 4), G-nonadjacent
- * (Cerone and Gotsman 2016: what snapshot isolation rules out besides), and their forms with the
- * order of each client's own transactions, or the order in real time.
+ * The cycle classes: Adya's G0, G1c, G-single and G2-item (1999, section 4), G-nonadjacent (Cerone and Gotsman 2016),
+ * which snapshot isolation also forbids, and their variants with process order or real-time order.
  *
- * A class is told by the sum of the labels on a cycle: how many rw edges, whether any is wr, whether
- * any rests on the order of transactions.
+ * A cycle's combined labels determine its class: the number of rw edges, whether it has a wr edge, and whether any edge
+ * depends on process or real-time order.
  */
 
 import { hasRealTime, hasWr, isOnlyRealTime, rwCountOf } from './graph.ts';
 import type { AnomalyName } from './models.ts';
 
-/**
- * Which order of transactions a model keeps besides that of data: none, that of each client's own
- * transactions, or that of real time.
- */
+/** The order that a model enforces in addition to data dependencies: none, per-client (process), or real-time. */
 export type TransactionOrder = 'none' | 'process' | 'realtime';
 
 export interface CycleClass {
   readonly name: AnomalyName;
-  /** An edge that each cycle of the class has, one that is seldom: where a search begins. */
+  /** Selects the edges at which a search starts: a rare kind that every cycle of this class contains. */
   readonly begins: (edgeLabel: number) => boolean;
   /** Edges that such a cycle may have. */
   readonly allows: (edgeLabel: number) => boolean;
   /** Whether a cycle whose labels combine to this is one of the class. */
   readonly accepts: (sum: number) => boolean;
-  /** How many rw edges it has at most; 2 for any number. */
+  /** The maximum number of rw edges; 2 means unlimited. */
   readonly rwMax: number;
   /** Whether two rw edges must not follow each other. */
   readonly isNonadjacent: boolean;
@@ -54,8 +50,8 @@ type ShapeName = keyof typeof shapes;
 const suffixes = { none: '', process: '-process', realtime: '-realtime' } as const;
 
 /**
- * The classes that an order adds, worst first: those of data alone for `none`; for another order
- * those with at least one edge that rests on it.
+ * Returns the cycle classes that an order adds, most severe first. For `none`, these have only data dependencies.
+ * Otherwise at least one edge depends on the order.
  */
 export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
   const isOrdered = order !== 'none';
@@ -64,7 +60,7 @@ export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
     const { begins, allows, rwMax, isNonadjacent = false } = shape;
     return {
       name: `${name as ShapeName}${suffixes[order]}`,
-      // The order of transactions alone makes no cycle, so each has another edge.
+      // Process and real-time order are acyclic, so every cycle has a data edge to start from.
       begins: (it) => !isOnlyRealTime(it) && within(it) && begins(it) && allows(it),
       allows: (it) => within(it) && allows(it),
       accepts: (sum) => rwCountOf(sum) === rwMax && hasRealTime(sum) === isOrdered,
@@ -77,18 +73,18 @@ export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
 /** A summary of the cycles that a model rules out. */
 export interface CycleRule {
   readonly order: TransactionOrder;
-  /** Of the classes that an order adds, how many are ruled out, from the worst on. */
+  /** The number of forbidden classes, as a prefix of `cyclesWith(order)`. */
   readonly level: number;
 }
 
-/** @param ruledOut all that a model rules out */
+/** @param ruledOut the anomalies that the model forbids */
 export function cycleRuleOf(ruledOut: ReadonlySet<AnomalyName>): CycleRule {
   const orders = ['realtime', 'process'] as const;
   const order = orders.find((it) => ruledOut.has(`G0${suffixes[it]}`)) ?? 'none';
   return { order, level: cyclesWith(order).filter(({ name }) => ruledOut.has(name)).length };
 }
 
-/** The class of a cycle whose labels combine to this; of those above, the worst. */
+/** Returns the most severe class that matches a cycle's combined labels. */
 export function nameOfCycle(sum: number, order: TransactionOrder): AnomalyName {
   const suffix = suffixes[hasRealTime(sum) ? order : 'none'];
   if (rwCountOf(sum) >= 2) return `G2-item${suffix}`;

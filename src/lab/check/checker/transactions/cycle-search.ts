@@ -1,6 +1,6 @@
 /**
- * Finds a shortest cycle of a class: breadth first, from each edge with which one may begin, inside a strongly
- * connected component.
+ * Finds a shortest cycle of a class, by breadth-first search from each candidate start edge within a strongly connected
+ * component.
  *
  * A search state is a node with a summary of the path to it: the labels combined, and whether the last edge forbids or
  * shortens the next. Of several edges of real time in a row only the first is counted, because together they are one:
@@ -11,10 +11,10 @@ import { componentsOf, noComponent } from './components.ts';
 import type { CycleClass } from './cycle-classes.ts';
 import { combined, type Graph, hasRealTime, isOnlyRealTime, label, rwCountOf } from './graph.ts';
 
-/** A cycle: from each node its edge leads to the next, and from the last to the first. */
+/** A cycle: `edges[i]` leads from `nodes[i]` to the next node, and the last edge leads back to the first node. */
 export interface Cycle {
   readonly nodes: readonly number[];
-  /** Positions in the graph's arrays; undefined for real time that several edges in a row show. */
+  /** Indexes into the graph's edge arrays. Undefined represents a chain of real-time edges. */
   readonly edges: readonly (number | undefined)[];
   /** All labels combined. */
   readonly sum: number;
@@ -22,17 +22,17 @@ export interface Cycle {
 
 export interface CycleSearchResult {
   readonly cycle: Cycle | undefined;
-  /** Whether every beginning was tried: no cycle is shorter, and none found means there is none. */
+  /** Whether all start edges were tried. If so, `cycle` is a shortest one, or none exists. */
   readonly isExhaustive: boolean;
 }
 
-/** How many edges are followed for one class before the search ends with what it has. */
+/** The maximum number of edges followed per class. The search then returns its best result so far. */
 const maxSteps = 5_000_000;
 
-/** States of one node: rw seen 0, 1 or 2 times; real time seen or not; the last edge special. */
+/** Search states per node: 3 rw counts × whether the path uses real time × whether its last edge is special. */
 const statesPerNode = 12;
 
-/** A way on: what of it decides whether it closes a cycle of the class. */
+/** The properties of a path that determine whether it can close a cycle of the wanted class. */
 interface Way {
   readonly sum: number;
   readonly isLastSpecial: boolean;
@@ -47,7 +47,7 @@ function wayNumber(sum: number, isLastSpecial: boolean): number {
   return rwCountOf(sum) + (hasRealTime(sum) ? 3 : 0) + (isLastSpecial ? 6 : 0);
 }
 
-/** Marks of one search from one edge; those of earlier ones are told by their stamps. */
+/** Scratch arrays, reused across searches. An entry is valid only if its stamp is the current one. */
 interface Scratch {
   readonly stamps: Int32Array;
   readonly parents: Int32Array;
@@ -93,7 +93,7 @@ export class CycleSearch<Reason> {
     let best = this.#closedByRealTime(wanted, begins);
     let steps = 0;
     for (const edge of begins) {
-      // Two transactions are the least that a cycle has.
+      // No cycle is shorter than two transactions.
       if (best?.nodes.length === 2) break;
       if (steps > maxSteps) return { cycle: best, isExhaustive: false };
       const found = this.#cycleBeginning(wanted, edge, components, best?.nodes.length);
@@ -103,7 +103,7 @@ export class CycleSearch<Reason> {
     return { cycle: best, isExhaustive: true };
   }
 
-  /** Some cycle through a node of a component, a shortest one. */
+  /** Returns a shortest cycle of any class through a node. */
   through(node: number, components: Int32Array, allows: (edgeLabel: number) => boolean): Cycle {
     const { start, labels } = this.#graph;
     const anyClass = { accepts: () => true, allows, isNonadjacent: false, rwMax: 2 };
@@ -116,7 +116,7 @@ export class CycleSearch<Reason> {
     return best;
   }
 
-  /** The plainest: an edge whose end had ended before its beginning began. */
+  /** Finds the simplest cycle: a single edge whose target completed before its source began. */
   #closedByRealTime(wanted: CycleClass, begins: readonly number[]): Cycle | undefined {
     const { to, labels } = this.#graph;
     for (const edge of begins) {
@@ -130,9 +130,9 @@ export class CycleSearch<Reason> {
   }
 
   /**
-   * A shortest cycle of those that begin with an edge, if it is shorter than the best so far.
+   * Finds a shortest cycle that starts with edge `first`, if it is shorter than `bestLength`.
    *
-   * @returns with it, how many edges were followed
+   * @returns the cycle, and the number of edges followed
    */
   #cycleBeginning(
     wanted: Pick<CycleClass, 'accepts' | 'allows' | 'isNonadjacent' | 'rwMax'>,
@@ -149,7 +149,7 @@ export class CycleSearch<Reason> {
     const isSpecial = wanted.isNonadjacent
       ? (it: number): boolean => rwCountOf(it) > 0
       : isOnlyRealTime;
-    /** A state that is reached for the first time, or sooner than was thought. */
+    /** Records a state if it is new or reached by a shorter path. Returns undefined otherwise. */
     const mark = (sum: number, edge: number, parent: number, length: number) => {
       const node = to[edge] ?? 0;
       const state = node * statesPerNode + wayNumber(sum, isSpecial(labels[edge] ?? 0));
@@ -200,8 +200,8 @@ export class CycleSearch<Reason> {
   }
 
   /**
-   * The cycle that ends in a state; undefined when it comes twice to a node. Then a part of it is a
-   * cycle of its own, of a worse class: else that part would have been found, being shorter.
+   * Reconstructs the cycle that ends in a state. Returns undefined if it visits a node twice. It then contains a
+   * subcycle of a more severe class, since a shorter one of the same class would have been found first.
    */
   #cycleOf(last: number, first: number): Cycle | undefined {
     const { parents, viaEdge } = this.#scratch;

@@ -15,7 +15,7 @@ import {
   type OpenOrder,
 } from './write-order.ts';
 
-/** Dependencies, and the order of transactions that was added to them. */
+/** A dependency graph, and the order (process or real-time) whose edges it includes. */
 export interface OrderedGraph {
   readonly transactions: readonly AnyTransaction[];
   readonly graph: Graph<Reason>;
@@ -41,14 +41,14 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
   const components = componentsOf(graph, () => true);
   if (components.every((it) => it === noComponent)) return true;
   const search = new CycleSearch(graph, isBeforeIn(ordered));
-  // With another order of transactions the same was found of data alone.
+  // Skip the data-only classes that were already found in the graph for another order.
   const known = new Set(findings.counts.keys());
   let isComplete = true;
   let foundSome = cyclesWith('none').some(({ name }) => known.has(name));
   const told = new Set<string>();
   const add = (name: AnomalyName, cycle: Cycle, isShortest: boolean): void => {
     foundSome = true;
-    // Two classes can share their shortest cycle; the worse one is told.
+    // Two classes can share their shortest cycle; report only the more severe class.
     const signature = cycle.edges.join();
     if (told.has(signature)) return;
     told.add(signature);
@@ -61,7 +61,7 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
     else if (!isExhaustive) isComplete = false;
   }
   if (foundSome) return isComplete;
-  // Nothing was classed, yet there is a cycle: one is enough to know what it is.
+  // There is a cycle, but no class search found it. Find any cycle, and classify it.
   const isData = (it: number): boolean => !hasRealTime(it);
   const dataComponents = componentsOf(graph, isData);
   const inData = dataComponents.findIndex((it) => it !== noComponent);
@@ -85,8 +85,8 @@ function anomalyOf(
 }
 
 /**
- * A cycle that a rule forbids and that there is in whatever order the writes came which no read shows;
- * undefined when none is found. It is named by the worst class of which that can be said.
+ * Tries to prove that every order of the unordered writes produces a cycle that `rule` forbids. Returns that cycle,
+ * named after the most severe class for which the proof works, or undefined.
  */
 export function cycleInEveryOrder(
   ordered: OrderedGraph,
@@ -106,7 +106,7 @@ export function cycleInEveryOrder(
   return undefined;
 }
 
-/** How many decided orders are told with a cycle. */
+/** The maximum number of inferred write orders reported with a cycle. */
 const maxDecided = 6;
 
 function anomalyInEveryOrder(

@@ -7,7 +7,7 @@ import type { Reason, VersionReason } from './reason.ts';
 import { type AnyTransaction, endOf, type MicroOperation } from './transaction.ts';
 import { showList, showText, showVersion } from './values.ts';
 
-/** How many anomalies are told in full. */
+/** The maximum number of anomalies described in full. */
 const maxAnomalies = 6;
 
 /** How many transactions of one anomaly are shown. */
@@ -16,12 +16,12 @@ const maxTransactions = 12;
 /** How many steps of a transaction are shown. */
 const maxOperations = 12;
 
-/** A verdict and the reasons for it, in lines of bounded number, without a newline at the end. */
+/** Formats a verdict and its explanation. The line count is bounded, and there is no trailing newline. */
 export function describeTransactions(result: TransactionsResult): string {
   return [summaryOf(result), ...paragraphsOf(result)].join('\n\n');
 }
 
-/** Why a history is not valid, one paragraph each, worst first; empty when it is. */
+/** Explains why a history is not valid, one paragraph per anomaly, most severe first. Empty for a valid history. */
 export function reasonsOfTransactions(result: TransactionsResult): readonly string[] {
   return result.verdict === 'valid' ? [] : [summaryOf(result), ...paragraphsOf(result)];
 }
@@ -41,9 +41,9 @@ function summaryOf({ verdict, models, figures, counts }: TransactionsResult): st
   const all = `${count}${more}${fail === 0 ? '' : `, ${fail} that failed`}`;
   switch (verdict) {
     case 'valid':
-      return `Nothing that ${asked} rules out: ${all}.`;
+      return `No anomaly that ${asked} rules out: ${all}.`;
     case 'unknown':
-      return `Unknown whether ${asked}: the dependencies are too many to look through. ${all}.`;
+      return `Unknown whether ${asked}: the dependency graph is too large to search. ${all}.`;
     case 'invalid': {
       const names = Object.entries(counts).map(([name, count]) => `${name} (${count})`);
       return `Not ${asked}: ${all}. Found: ${names.join(', ')}.`;
@@ -51,7 +51,7 @@ function summaryOf({ verdict, models, figures, counts }: TransactionsResult): st
   }
 }
 
-/** One of each name first. */
+/** Keeps the first anomaly of each type. */
 function firstOfEach(found: readonly FoundAnomaly[]): readonly FoundAnomaly[] {
   const names = new Set<AnomalyName>();
   return found.filter(({ anomaly: { name } }) => {
@@ -61,7 +61,7 @@ function firstOfEach(found: readonly FoundAnomaly[]): readonly FoundAnomaly[] {
   });
 }
 
-/** An anomaly: its name, what it rules out, what it is, and the transactions in it. */
+/** Formats an anomaly: its name and meaning, the models that forbid it, and the transactions involved. */
 export function describeAnomaly(
   result: Pick<TransactionsResult, 'kind' | 'transactions'>,
   { anomaly, isRuledOut }: FoundAnomaly,
@@ -72,7 +72,7 @@ export function describeAnomaly(
   const numbers = new Map(transactions.map((it, position) => [it, `T${position + 1}`]));
   const names: Names = (it) => {
     const { process, invoked } = result.transactions[it] ?? {};
-    return numbers.get(it) ?? `one of process ${process} (line ${invoked?.line})`;
+    return numbers.get(it) ?? `a transaction of process ${process} (line ${invoked?.line})`;
   };
   const width = `T${transactions.length}`.length;
   const shownOnes = transactions.slice(0, maxTransactions);
@@ -96,14 +96,14 @@ function whoRulesOut(name: AnomalyName): string {
   return `${weakest.join(', ')}${weakest.length < modelsWithout(name).length ? ', and all stronger' : ''}`;
 }
 
-/** Whether the order in real time is a part of it, so that it is worth a drawing. */
+/** Whether the anomaly has a real-time edge, in which case the report draws timelines. */
 function hasRealTime(anomaly: Anomaly): boolean {
   if (anomaly.kind !== 'cycle') return false;
   const { decided = [] } = anomaly;
   return [anomaly, ...decided].some((it) => it.steps.includes(undefined));
 }
 
-/** How a transaction is called in this report, by its position in the history. */
+/** Maps a transaction's index in the history to its label in the report. */
 type Names = (transaction: number) => string;
 
 function reasonsOf(kind: Kind, anomaly: Anomaly, names: Names): readonly string[] {
@@ -119,15 +119,15 @@ function reasonsOf(kind: Kind, anomaly: Anomaly, names: Names): readonly string[
 
 type Kind = TransactionsResult['kind'];
 
-/** One line an edge, with an arrow: `T1 ─rw→ T2  T1 read 3 …`. */
+/** Formats one line per edge: `T1 ─rw→ T2  T1 read 3 …`. */
 function cycleReasons(
   kind: Kind,
   { transactions, steps, isShortest, decided = [] }: CycleAnomaly,
   names: Names,
 ): readonly string[] {
-  const note = isShortest ? [] : ['  (The search was ended: there may be a shorter one.)'];
+  const note = isShortest ? [] : ['  (The search hit its limit, so a shorter cycle may exist.)'];
   return [
-    '  So each comes before the next, and the last before the first:',
+    '  The dependencies form a cycle:',
     ...cycleLines(kind, { transactions, steps }, names),
     ...note,
     ...decided.flatMap(({ key, before, after, ...other }) => [
@@ -179,21 +179,21 @@ function sayReason(kind: Kind, reason: Reason, from: string, to: string, names: 
   }
 }
 
-/** Two versions as they are shown. */
+/** Two versions, formatted for display. */
 interface Shown {
   readonly before: string;
   readonly after: string;
 }
 
-/** Why the one version is before the other, as the end of a sentence. */
+/** Returns a clause that explains why one version precedes the other. */
 function sayOrder(step: Shown, reason: VersionReason, names: Names): string {
   switch (reason.kind) {
     case 'initial':
-      return 'every key begins with nothing';
+      return 'every key is initially empty';
     case 'written-after-read':
       return `${names(reason.by)} read ${step.before} and then wrote ${step.after}`;
     case 'nothing-between':
-      return `${names(reason.by)} made ${step.before} out of the version before, and nothing comes between those`;
+      return `${names(reason.by)} read the previous version and wrote ${step.before}, with no write in between`;
     case 'read-from':
     case 'real-time':
       return sayWhoWasFirst(step, reason, names);
@@ -220,9 +220,7 @@ function versionReasons({ key, steps }: VersionCycle, names: Names): readonly st
     const after = showVersion(versions.after);
     return `  ${before} → ${after}   ${sayOrder({ before, after }, reason, names)}`;
   };
-  return [
-    `  So each value of key ${key} comes before the next, and the last before the first:`,
-  ].concat(steps.map(line));
+  return [`  The versions of key ${key} form a cycle:`].concat(steps.map(line));
 }
 
 /** `read 5 [1 2], append 6 1   process 3, lines 12–14, 1.234–1.250 s`. */
@@ -252,10 +250,10 @@ function seconds(timeNs: number | undefined): string {
   return timeNs === undefined ? '' : (timeNs / 1e9).toFixed(3);
 }
 
-/** Columns from one event to the next: order is drawn, not length. */
+/** The number of columns between events. Timelines show order, not duration. */
 const step = 3;
 
-/** One bar for each, all of one width: `├──────┤`, or `├─────╌` where the end is not known. */
+/** Draws one timeline per transaction, padded to equal width: `├──────┤`, or `├─────╌` for an unknown outcome. */
 function timelinesOf(transactions: readonly (AnyTransaction | undefined)[]): readonly string[] {
   const moments = transactions.flatMap((it) => {
     if (it === undefined) return [];

@@ -1,27 +1,27 @@
 /**
  * A graph of dependencies: which transaction must come before which, and why.
  *
- * The kinds of edges are Adya's (1999, section 4.4), of items:
+ * The edge kinds follow Adya's item dependencies (1999, section 4.4):
  *
  * - ww: a transaction wrote the version after one that another wrote;
  * - wr: a transaction read what another wrote;
  * - rw: a transaction read a version, and another wrote a later one, which it thus did not see;
  * - rt: a transaction had ended before another began.
  *
- * A label says what an edge adds to a cycle. Most edges are of one kind; an edge whose version order
- * was found by an inference carries what that inference rests on as well.
+ * An edge's label records its contribution to a cycle's class. Most edges have a single kind. An edge with an inferred
+ * version order also carries the labels of the dependencies that the inference used.
  */
 
-/** How many rw edges, up to two: the two lowest bits. */
+/** The two lowest bits of a label count rw edges, saturating at two. */
 const rwMask = 3;
 
 export const label: {
   readonly ww: number;
   readonly rw: number;
   readonly wr: number;
-  /** Rests on the order in real time. */
+  /** The edge depends on real-time order. */
   readonly realTime: number;
-  /** Is nothing but the order in real time. Includes `realTime`. */
+  /** The edge is a pure real-time edge. Includes `realTime`. */
   readonly onlyRealTime: number;
 } = { ww: 0, rw: 1, wr: 4, realTime: 8, onlyRealTime: 16 | 8 };
 
@@ -41,22 +41,22 @@ export function isOnlyRealTime(it: number): boolean {
   return it >= 16;
 }
 
-/** What two labels add to a cycle together. */
+/** Combines two labels: merges their flags, and adds their rw counts. */
 export function combined(a: number, b: number): number {
   return ((a | b) & ~rwMask) | Math.min(2, rwCountOf(a) + rwCountOf(b));
 }
 
-/** The edges of one node lie side by side: those of `node` from `start[node]` to `start[node + 1]`. */
+/** A graph in compressed sparse row form: the edges of `node` are at `start[node]` up to `start[node + 1]`. */
 export interface Graph<Reason> {
   readonly nodeCount: number;
   readonly start: Int32Array;
   readonly to: Int32Array;
   readonly labels: Uint8Array;
-  /** By edge; undefined where the label says it all. */
+  /** The explanation of each edge; undefined if the label is sufficient. */
   readonly reasons: readonly (Reason | undefined)[];
 }
 
-/** Collects edges. Those from a node to itself are left out: no order forbids them. */
+/** Collects edges. Ignores self-loops, which do not constrain the order. */
 export class GraphBuilder<Reason> {
   readonly #nodeCount: number;
   readonly #from: number[] = [];
@@ -68,7 +68,7 @@ export class GraphBuilder<Reason> {
     this.#nodeCount = nodeCount;
   }
 
-  /** Begins with edges of a graph: those that are kept, by their labels. */
+  /** Creates a builder with the edges of `graph` whose labels satisfy `isKept`. */
   static from<Reason>(
     graph: Graph<Reason>,
     isKept: (edgeLabel: number) => boolean = () => true,

@@ -2,9 +2,8 @@
  * Histories of transactions that read lists and append to them, after Kingsbury and Alvaro, "Elle:
  * Inferring Isolation Anomalies from Experimental Observations" (VLDB 2020).
  *
- * A list that was read shows the order in which its elements were appended, and thus the order of
- * all versions of the key: the longest read of a key is taken for it, and every other read must be a
- * prefix. From the order follow the edges:
+ * A read of a list reveals the order of its appends, and thus the key's version order. The longest read defines that
+ * order, and every other read must be a prefix of it. The order gives these edges:
  *
  * - ww from the transaction of an element to that of the next;
  * - wr from the transaction of the last element of a read to the reader;
@@ -12,10 +11,10 @@
  *
  * An append that took effect and that the longest read does not show comes after all that this read
  * shows, since lists only grow: there is a ww edge to its transaction from that of the last element,
- * and an rw edge from each transaction that read the whole list. The order of such appends is open.
+ * and an rw edge from each transaction that read the whole list. The order of such appends is unknown.
  *
- * For strict serializability nothing else has to hold: when the graph has no cycle, its transactions
- * in topological order are an order that explains every read.
+ * This is sufficient for strict serializability: if the graph is acyclic, any topological order of its transactions
+ * explains every read.
  */
 
 import { addToGroup } from '../../../ground/collections.ts';
@@ -28,7 +27,7 @@ import { showList, showText } from './values.ts';
 import type { OpenOrder } from './write-order.ts';
 import { type Writers, writersOf } from './writers.ts';
 
-/** All that was seen of one key. */
+/** All reads of one key. */
 interface KeyReads {
   readonly key: string;
   readonly reads: { readonly reader: number; readonly elements: ListRead }[];
@@ -36,9 +35,8 @@ interface KeyReads {
 }
 
 /**
- * To how many appends that nobody saw one read is linked: those that were acknowledged first. Keys
- * of a workload take no more than a few; without a bound, a store that shows nothing would cost the
- * product of its reads and its appends.
+ * The maximum number of unobserved appends linked to one read; the earliest acknowledged are used. Workloads append
+ * only a few values per key. Without a limit, a store whose reads are always empty would need reads × appends edges.
  */
 const maxUnseen = 16;
 
@@ -49,7 +47,7 @@ export class ListHistory {
   readonly #keys = new Map<string, KeyReads>();
   /** The transactions that ended info, and had an append that was seen. */
   readonly #seen = new Set<number>();
-  /** By key, the appends that took effect and that no longest read shows; first to end first. */
+  /** For each key, the committed appends that its longest read lacks, in completion order. */
   readonly #unseen: ReadonlyMap<string, readonly Unseen[]>;
 
   /** @throws MalformedHistory when an element is appended to a key twice */
@@ -81,7 +79,7 @@ export class ListHistory {
     }
   }
 
-  /** Appends to a key that nobody saw: each comes before or after each other. */
+  /** The unobserved appends of each key, whose relative order is unknown. */
   get openOrders(): readonly OpenOrder[] {
     return Array.from(this.#unseen, ([key, unseen]) => {
       const last = new Map(unseen.map(({ element, transaction }) => [transaction, element]));
@@ -108,7 +106,7 @@ export class ListHistory {
     }
   }
 
-  /** Whether all reads of a key fit one order, and no failed append is in its middle. */
+  /** Checks that all reads of a key fit one order, and that no append builds on a failed one. */
   #judgeOrder({ key, reads, longest }: KeyReads): void {
     for (const { reader, elements } of reads) {
       if (isPrefix(elements, longest.elements)) continue;
@@ -117,7 +115,7 @@ export class ListHistory {
         [reader, longest.reader],
         () =>
           `T1 read ${showList(elements)} of key ${key}, and T2 read ${showList(longest.elements)}: ` +
-          'neither is the beginning of the other',
+          'neither is a prefix of the other',
       );
     }
     const writers = this.#writers.get(key);
@@ -167,7 +165,7 @@ export class ListHistory {
     }
   }
 
-  /** Keys that a transaction read before it appended to them, and how much it saw. */
+  /** Keys that a transaction read before it appended to them, and the length of each list read. */
   #updatesOf(operations: ListTransaction['operations']): ReadonlyMap<string, number> {
     const read = new Map<string, number>();
     const updated = new Map<string, number>();
@@ -214,7 +212,7 @@ export class ListHistory {
   ): void {
     const order = longest.elements;
     const writers = this.#writers.get(key);
-    /** By position, the transaction of the element; undefined when it did not happen. */
+    /** The transaction that appended each element; undefined if it did not commit. */
     const writer = order.map((element) => {
       const transaction = writers?.get(element)?.transaction;
       return transaction !== undefined && this.#hasHappened(transaction) ? transaction : undefined;

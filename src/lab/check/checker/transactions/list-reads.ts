@@ -1,8 +1,8 @@
 /**
- * What single reads of lists give away, without any order between transactions.
+ * Finds the anomalies that a single list read reveals, without any ordering between transactions.
  *
- * - internal: within a transaction, a read differs from what the transaction's own reads and appends
- *   of the key before it make of it (axiom INT of Cerone, Bernardi and Gotsman 2015);
+ * - internal: a read contradicts its transaction's earlier reads and appends of the key (axiom INT of Cerone, Bernardi
+ *   and Gotsman 2015);
  * - future-read: a transaction saw an element that it appended only afterwards;
  * - garbage-read: an element that nobody appended;
  * - duplicate-elements: an element twice in one list;
@@ -53,7 +53,7 @@ function judgeInside(
     if (isWhole ? !isSame(elements, value) : !endsWith(value, elements)) {
       findings.addPlain('internal', [transaction], () => {
         const should = `${isWhole ? 'is' : 'ends in'} ${showList(elements)}`;
-        return `T1 read ${showList(value)} of key ${key}, which by what it did itself before ${should}`;
+        return `T1 read ${showList(value)} of key ${key}, but its own earlier operations imply that the list ${should}`;
       });
     }
     const later = operations
@@ -83,7 +83,8 @@ function judgeRead(
   for (const element of elements) {
     const writer = ofKey?.get(element);
     if (writer === undefined) {
-      const problem = (): string => `${shown()}; nobody appended ${showText(element)} to it`;
+      const problem = (): string =>
+        `${shown()}; no transaction appended ${showText(element)} to it`;
       findings.addPlain('garbage-read', [reader], problem);
     } else if (transactions[writer.transaction]?.outcome === 'fail') {
       const problem = (): string =>

@@ -6,7 +6,7 @@
  * Gotsman, "Analysing Snapshot Isolation" (PODC 2016), and Kingsbury and Alvaro, "Elle" (VLDB 2020).
  */
 
-/** Worst first: the order in which findings are told. */
+/** The anomaly names in reporting order, most severe first. */
 export const anomalyNames = [
   'garbage-read',
   'duplicate-elements',
@@ -42,14 +42,14 @@ export type AnomalyName = (typeof anomalyNames)[number];
 
 /** The meaning of each anomaly, in one sentence. */
 export const meaningOf: { readonly [name in AnomalyName]: string } = {
-  'garbage-read': 'a read saw a value that nobody wrote',
+  'garbage-read': 'a read saw a value that no transaction wrote',
   'duplicate-elements': 'a read saw an element twice that was appended once',
   'incompatible-order': 'two reads of a list saw its elements in orders that exclude each other',
   'cyclic-versions': 'the reads and writes of transactions put the values of a key into a cycle',
   internal: 'a read contradicts earlier reads or writes of its own transaction',
   'future-read': 'a transaction saw a value that it wrote only afterwards',
   G1a: 'aborted read: a transaction saw what a failed transaction wrote',
-  'dirty-update': 'what a failed transaction appended stayed, and others appended after it',
+  'dirty-update': 'an append of a failed transaction persisted, and others appended after it',
   G1b: 'intermediate read: a transaction saw a value that its writer replaced afterwards',
   'lost-update': 'transactions read the same version of a key and each wrote the next one',
   G0: 'dirty write: a cycle of writes that follow each other',
@@ -72,11 +72,11 @@ export const meaningOf: { readonly [name in AnomalyName]: string } = {
     'a cycle with several reads that missed a write, no two in a row, and real time',
   'G2-item-realtime': 'a cycle with several reads that missed a write, and real time',
   'cyclic-versions-serial':
-    'any one order of the transactions puts the values of a key into a cycle',
+    'every serial order of the transactions puts the values of a key into a cycle',
   'cyclic-versions-realtime': 'real time puts the values of a key into a cycle',
 };
 
-/** Consistency models by their usual names, none before one that it implies. */
+/** The consistency models. Each is listed after all models that it implies. */
 export const modelNames = [
   'read-uncommitted',
   'read-committed',
@@ -183,7 +183,7 @@ const models: { readonly [name in ModelName]: Model } = {
   },
 };
 
-/** Other names of the same things. */
+/** Alternative names of models. */
 const aliases: ReadonlyMap<string, ModelName> = new Map([
   ['strong-serializable', 'strict-serializable'],
   ['conflict-serializable', 'serializable'],
@@ -208,7 +208,7 @@ const aliases: ReadonlyMap<string, ModelName> = new Map([
 /** All names that `modelNamed` knows. */
 export const allModelNames: readonly string[] = [...modelNames, ...aliases.keys()];
 
-/** The model of a name, or of one of its other names; undefined when there is none. */
+/** Looks up a model by name or alias. Returns undefined for an unknown name. */
 export function modelNamed(name: string): ModelName | undefined {
   return modelNames.find((it) => it === name) ?? aliases.get(name);
 }
@@ -220,12 +220,12 @@ for (const model of modelNames) {
   ruledOut.set(model, new Set([...rulesOut, ...implied]));
 }
 
-/** All that a model rules out, by itself and by what it implies. */
+/** Returns the anomalies that a model forbids, directly or through the models it implies. */
 export function ruledOutBy(model: ModelName): ReadonlySet<AnomalyName> {
   return ruledOut.get(model) ?? new Set();
 }
 
-/** The models that a history with this anomaly cannot have, weakest first. */
+/** Returns the models that forbid an anomaly, weakest first. */
 export function modelsWithout(anomaly: AnomalyName): readonly ModelName[] {
   return modelNames.filter((model) => ruledOutBy(model).has(anomaly));
 }
@@ -233,6 +233,6 @@ export function modelsWithout(anomaly: AnomalyName): readonly ModelName[] {
 /** The weakest models that rule out an anomaly. All stronger models do so, too. */
 export function weakestWithout(anomaly: AnomalyName): readonly ModelName[] {
   const without = modelsWithout(anomaly);
-  // Of those between a model and one that it implies each rules out the anomaly, too.
+  // Checking direct implications is enough, because all intermediate models also forbid the anomaly.
   return without.filter((model) => !models[model].implies.some((it) => without.includes(it)));
 }

@@ -13,7 +13,7 @@ import { type AnyTransaction, endOf } from './transaction.ts';
 /**
  * Calls `link` for each pair of the reduction.
  *
- * @param nodes which of the transactions take part, by their positions
+ * @param nodes the indexes of the transactions to include
  */
 export function linkRealTime(
   transactions: readonly AnyTransaction[],
@@ -49,7 +49,7 @@ export function linkRealTime(
   }
 }
 
-/** The same for the transactions of each client alone: what a session keeps. */
+/** Like `linkRealTime`, but separately for each client, which gives the session order. */
 export function linkProcesses(
   transactions: readonly AnyTransaction[],
   nodes: readonly number[],

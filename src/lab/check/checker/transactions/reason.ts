@@ -1,12 +1,12 @@
 /** The reason why one transaction must come before another. Real-time edges need none. */
 
-/** Versions are what was written; null is the key before anything was. */
+/** A data dependency between two transactions. Versions are written values; null is the initial state. */
 export interface Reason {
   readonly kind: 'ww' | 'wr' | 'rw';
   readonly key: string;
-  /** The version that the first wrote or read. */
+  /** The version that the first transaction wrote or read. */
   readonly before: string | null;
-  /** The version that the second wrote or read. */
+  /** The version that the second transaction wrote or read. */
   readonly after: string | null;
   /** The reason for the order of the two versions, if the edge alone does not give it. */
   readonly order?: VersionReason;
@@ -16,9 +16,9 @@ export interface Reason {
 export type VersionReason =
   /** One transaction read the first version and wrote the second. */
   | { readonly kind: 'written-after-read'; readonly by: number }
-  /** Nothing comes before the key's beginning. */
+  /** The initial state precedes all versions. */
   | { readonly kind: 'initial' }
-  /** `by` read a version and wrote the first: nothing else comes between, so all others are later. */
+  /** `by` produced the first version by read-modify-write, so all other successors of the version it read are later. */
   | { readonly kind: 'nothing-between'; readonly by: number }
   /**
    * `earlier` read or wrote the first version and `later` the second; and `later` read what `earlier`

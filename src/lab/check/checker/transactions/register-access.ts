@@ -4,10 +4,9 @@ import { addToGroup } from '../../../ground/collections.ts';
 import type { RegisterTransaction } from './transaction.ts';
 
 /**
- * What of a transaction's steps on one key touches others. `read` is what it saw before it wrote;
- * undefined when it did not read, or its client was not told. `reads` is all that it saw and had not
- * written itself: one version, where transactions are isolated. `written` is the last that it wrote;
- * undefined when it did not write.
+ * A transaction's externally visible access to one key. `read` is the value it read before writing; undefined if there
+ * was no such read or the result is unknown. `reads` has all values it read except its own writes, which is a single
+ * version under isolation. `written` is its last write, if any.
  */
 export interface Access {
   readonly transaction: number;
@@ -53,12 +52,12 @@ function accessesIn(
   return accesses;
 }
 
-/** The version of the key when the transaction begins to touch it, or the first that it makes. */
+/** The version that the transaction read first, or otherwise the version it wrote. */
 export function firstVersion({ read, written }: Access): string | null {
   return read !== undefined ? read : (written ?? null);
 }
 
-/** The version of the key that the transaction leaves behind. */
+/** The key's version after the transaction. */
 export function lastVersion({ read, written }: Access): string | null {
   return written ?? read ?? null;
 }

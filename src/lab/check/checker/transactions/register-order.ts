@@ -1,25 +1,21 @@
 /**
  * The order of the versions of one register, as far as it can be inferred.
  *
- * A value does not show what was there before it, so the order of a key's versions is partial. Each
- * source of it is sound under the model that it is used for:
+ * A register's value does not reveal its predecessor, so the version order is only partial. Each inference rule is
+ * sound under the models for which it is used:
  *
- * 1. *initial*: the key held nothing before anything was written.
- * 2. *written-after-read*: a transaction that read v and then wrote w made w out of v, so v < w.
- * 3. *nothing-between* (serializable and stronger): between that read of v and that write of w
- *    nobody else wrote, so whatever is later than v, and is not w, is later than w.
- * 4. *read-from* (serializable and stronger): of two transactions that touch the key, where the second
- *    read what the first wrote to any key, what the first left behind is not later than what the
- *    second found or wrote: it comes after the first in the one order that there is.
- * 5. *real-time* (strict serializability): of two transactions that touch the key, where the first
- *    had ended before the second began, what the first left behind is not later than what the
- *    second found or wrote. For the first comes first in the order of transactions that strict
- *    serializability promises, and versions follow one another in that order.
+ * 1. *initial*: the empty state precedes every written version.
+ * 2. *written-after-read*: if a transaction read v and then wrote w, then v < w.
+ * 3. *nothing-between* (serializable and stronger): no other write occurs between that read of v and
+ *    that write of w, so every other successor of v also follows w.
+ * 4. *read-from* (serializable and stronger): if T1 and T2 both access the key, and T2 read a write of
+ *    T1 to any key, then T1 is serialized first. So T1's last version ≤ T2's first version.
+ * 5. *real-time* (strict serializability): if T1 and T2 both access the key, and T1 completed before T2
+ *    began, then T1 is serialized first. So T1's last version ≤ T2's first version.
  *
- * Sources are taken in turn, and one of them that would close a cycle is left out: the cycle is
- * reported, and nothing is inferred from it. Of real time, the order between
- * writers comes first, then what readers add, so that a stale read does not cost the order of the
- * writes that shows it to be stale.
+ * The rules are applied in turn. If a rule would create a cycle, the cycle is reported and the rule's edges are
+ * dropped. Real-time edges between writers are added before those that involve readers, so that a stale read does not
+ * discard the write order that proves it stale.
  */
 
 import type { VersionStep } from './anomaly.ts';
@@ -32,13 +28,13 @@ import { type Access, firstVersion, lastVersion } from './register-access.ts';
 import type { AnyTransaction } from './transaction.ts';
 
 export interface VersionEdge extends VersionStep {
-  /** What the inference adds to a cycle of transactions that uses it. */
+  /** The label that this inference contributes to a transaction cycle. */
   readonly label: number;
 }
 
 export interface RegisterOrder {
   readonly edges: readonly VersionEdge[];
-  /** The first that was met; null when there is none. */
+  /** The first version cycle found, or null. */
   readonly cycle: readonly VersionStep[] | null;
 }
 
@@ -47,15 +43,15 @@ export interface OrderOptions {
   readonly realTime: boolean;
 }
 
-/** Two accesses to one key, by transactions of which the one must come before the other. */
+/** Two accesses to one key, by transactions with a known order. */
 export interface AccessPair {
   readonly earlier: Access;
   readonly later: Access;
 }
 
 /**
- * @param accesses of one key, by transactions that took effect
- * @param readFrom pairs of them, of which the second's transaction read what the first's wrote
+ * @param accesses the accesses to one key by committed transactions
+ * @param readFrom the pairs of accesses in which the later transaction read a write of the earlier one
  */
 export function orderVersions(
   transactions: readonly AnyTransaction[],
@@ -84,9 +80,9 @@ export function orderVersions(
 }
 
 /**
- * Of edges between the same two versions the first is kept: it needs the least to be believed.
+ * Removes duplicate edges. Keeps the first for each pair of versions, because it needs the weakest assumptions.
  *
- * @param known edges that there are already
+ * @param known the existing edges
  */
 function newEdges(
   added: readonly VersionEdge[],
@@ -127,13 +123,13 @@ function readEdges(accesses: readonly Access[]): readonly VersionEdge[] {
   );
 }
 
-/** Versions of which each was made out of the one before, with the last of these steps. */
+/** A chain of versions linked by read-modify-write transactions, and the last access in it. */
 interface Chain {
   readonly versions: Set<string | null>;
   end: Access;
 }
 
-/** Were anything between the two, its writer would be one that the reader did not see: an rw edge. */
+/** Applies the nothing-between rule. Its edges count as rw, because the reader would have missed any such write. */
 function nothingBetween(
   accesses: readonly Access[],
   edges: readonly VersionEdge[],
@@ -229,9 +225,8 @@ function namesOf({
 }
 
 /**
- * What the earlier of two transactions left behind is not later than what the other found or wrote.
- * The label says of which class a cycle is that would be there if it were: of writes, of a read of
- * what was written, or of a read that missed a write, with what is known anyway.
+ * Returns the edge from the earlier transaction's last version to the later one's first version. Its label combines
+ * `known` with the dependencies (ww, wr or rw) of the cycle that the opposite order would create.
  */
 function edgeOf(
   { earlier, later }: AccessPair,
@@ -240,7 +235,7 @@ function edgeOf(
 ): VersionEdge | undefined {
   const before = lastVersion(earlier);
   const after = firstVersion(later);
-  // Nothing is not later than anything; that the key held something is only lost when it is.
+  // An edge from the initial state is redundant. An edge to it is kept, because it reveals a lost value.
   if (before === after || (before === null && after !== null)) return undefined;
   const isRead = earlier.written === undefined || reason.kind === 'read-from';
   let edgeLabel = isRead ? combined(known, label.wr) : known;
@@ -248,7 +243,7 @@ function edgeOf(
   return { before, after, reason, label: edgeLabel };
 }
 
-/** Undefined when there is none. */
+/** Returns a shortest cycle through the first version that is on a cycle, or undefined if there is none. */
 function shortestVersionCycle(edges: readonly VersionStep[]): readonly VersionStep[] | undefined {
   const numbers = new Map<string | null, number>();
   const numberOf = (version: string | null): number => {

@@ -1,6 +1,6 @@
 /**
- * What single reads of registers give away, without any order between transactions: internal,
- * future-read, garbage-read, G1a and G1b, as `list-reads.ts` says, with values for elements.
+ * Finds the anomalies that a single register read reveals, without any ordering between transactions: internal,
+ * future-read, garbage-read, G1a and G1b. `list-reads.ts` defines them.
  */
 
 import type { Findings } from './anomaly.ts';
@@ -24,7 +24,7 @@ export function judgeRegisterReads(
     if (kind === 'write') continue;
     if (before !== undefined && before !== value) {
       const problem = (): string =>
-        `T1 read ${showVersion(value)} of key ${key}, which by what it did itself before held ${showVersion(before)}`;
+        `T1 read ${showVersion(value)} of key ${key}, but its own earlier operations imply ${showVersion(before)}`;
       findings.addPlain('internal', [transaction], problem);
     }
     if (value === null) continue;
@@ -51,7 +51,7 @@ function judgeSource(
   const shown = `T1 read ${showText(value)} of key ${key}`;
   const writer = writers.get(key)?.get(value);
   if (writer === undefined) {
-    findings.addPlain('garbage-read', [reader], () => `${shown}; nobody wrote that`);
+    findings.addPlain('garbage-read', [reader], () => `${shown}; no transaction wrote that value`);
     return;
   }
   const { transaction, isFinal } = writer;

@@ -1,9 +1,9 @@
 /**
  * Histories of transactions that read and write registers, each value written once to a key.
  *
- * wr edges are certain: a value names its writer. ww and rw edges follow from the order of versions,
- * which is partial (`register-order.ts`); so a history without an anomaly may still have no order
- * that explains it. To decide that for good is NP-complete (Papadimitriou 1979).
+ * wr edges are certain, because a value identifies its writer. ww and rw edges follow from the version order, which is
+ * partial (`register-order.ts`). So a history without a detected anomaly may still have no valid order. Deciding that
+ * exactly is NP-complete (Papadimitriou 1979).
  */
 
 import { addToGroup } from '../../../ground/collections.ts';
@@ -23,10 +23,7 @@ import { showVersion } from './values.ts';
 import type { OpenOrder } from './write-order.ts';
 import { type Writers, writersOf } from './writers.ts';
 
-/**
- * How many readers of one version are linked to how many writers of later ones, at most: more say
- * the same again.
- */
+/** The maximum number of rw edges from the readers of one version. Further edges would be repetitive. */
 const maxPairs = 4096;
 
 export class RegisterHistory {
@@ -73,7 +70,7 @@ export class RegisterHistory {
     }
   }
 
-  /** All written values of each key. Any two of them have an order. */
+  /** The written versions of each key, which must have some total order. */
   get openOrders(): readonly OpenOrder[] {
     return Array.from(this.#accesses, ([key, accesses]) => {
       const readers = readersIn(accesses);
@@ -84,7 +81,7 @@ export class RegisterHistory {
     }).filter(({ versions }) => versions.length > 1);
   }
 
-  /** By key, accesses of transactions of which the second read what the first wrote to any key. */
+  /** Returns, for each key, the access pairs in which the later transaction read any write of the earlier one. */
   #readFrom(): ReadonlyMap<string, readonly AccessPair[]> {
     const byTransaction = new Map<number, Map<string, Access>>();
     for (const [key, accesses] of this.#accesses) {
@@ -178,7 +175,7 @@ function readersIn(accesses: readonly Access[]): ReadonlyMap<string | null, read
   return readers;
 }
 
-/** The name says what must hold for the steps to be right, and so what the cycle rules out. */
+/** Names a version cycle after the strongest assumption that it uses, which determines the models it violates. */
 function versionCycleOf(key: string, steps: readonly VersionStep[]): VersionCycle {
   const kinds = new Set(steps.map(({ reason }) => reason.kind));
   const isSerial = kinds.has('nothing-between') || kinds.has('read-from');

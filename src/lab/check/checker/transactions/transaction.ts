@@ -1,10 +1,10 @@
-/** Transactions as their clients saw them: what was asked, what came back, and when. */
+/** Transactions as observed by clients: requests, results and timing. */
 
 import type { Moment } from '../history.ts';
 
 /**
- * One step of a transaction. Keys and written values are canonical texts: equal values have equal
- * texts. `value` of a read is undefined where nobody was told what it saw.
+ * One read or write within a transaction. Keys and written values are canonical strings, so equal values have equal
+ * strings. A read's `value` is undefined if its result is unknown.
  */
 export type MicroOperation<Read> =
   | { readonly kind: 'read'; readonly key: string; readonly value: Read | undefined }
@@ -16,32 +16,32 @@ export type MicroOperation<Read> =
  */
 export type TransactionOutcome = 'ok' | 'fail' | 'info';
 
-/** A transaction, from its invocation to its end; `Read` is what one of its reads saw. */
+/** A transaction, from invocation to completion. `Read` is the result type of its reads. */
 export interface Transaction<Read> {
   readonly process: number;
   readonly outcome: TransactionOutcome;
   readonly invoked: Moment;
-  /** When its client was answered or gave up; undefined when the history ends before. */
+  /** The completion event (a response or a timeout); undefined if the history ends first. */
   readonly completed: Moment | undefined;
-  /** In the order in which they are carried out. */
+  /** The micro-operations, in execution order. */
   readonly operations: readonly MicroOperation<Read>[];
 }
 
-/** What a read of a list sees: its elements, oldest first. A key that is missing has none. */
+/** The result of a list read: its elements, oldest first. Empty for a missing key. */
 export type ListRead = readonly string[];
 
-/** What a read of a register sees: null before anything was written. */
+/** The result of a register read; null before the first write. */
 export type RegisterRead = string | null;
 
-/** Reads and appends. */
+/** A transaction of list reads and appends. */
 export type ListTransaction = Transaction<ListRead>;
-/** Reads and writes. */
+/** A transaction of register reads and writes. */
 export type RegisterTransaction = Transaction<RegisterRead>;
 
 /** A transaction of either kind, for code that does not inspect reads. */
 export type AnyTransaction = Transaction<unknown>;
 
-/** The rank at which a transaction has surely taken effect; infinite while that is not known. */
+/** The rank by which a transaction has definitely taken effect, or Infinity if there is none. */
 export function endOf({ outcome, completed }: AnyTransaction): number {
   return outcome === 'ok'
     ? (completed?.rank ?? Number.POSITIVE_INFINITY)

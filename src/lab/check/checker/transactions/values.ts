@@ -1,9 +1,9 @@
-/** Values in the words of a report. */
+/** Formats values for reports. */
 
-/** A list longer than this is shown by its end: that is where it differs from others. */
+/** Only this many trailing elements of a list are printed, because lists differ at their ends. */
 const shownElements = 8;
 
-/** A longer text is cut. */
+/** Longer strings are truncated. */
 const shownCharacters = 40;
 
 export function showText(text: string): string {

@@ -1,16 +1,15 @@
 /**
- * Which transactions lead to which, by ways that close a cycle that is ruled out.
+ * Computes reachability between transactions, along paths that could close a forbidden cycle.
  *
- * A way is followed through pairs of a node and a layer, which says what of the way so far limits the
- * rest of it: whether its last edge was rw, where no two may follow each other; whether it had one,
- * where no more than one is allowed. While nothing is ruled out these pairs have a topological order,
- * in which the transactions of one key lie close together: so one pass over that part finds all ways
- * between them.
+ * The search runs over (node, layer) pairs. The layer records how the path so far constrains its continuation: whether
+ * its last edge was rw (if rw edges must not be adjacent), or whether it has had an rw edge (if only one is allowed).
+ * While there is no forbidden cycle, the pairs have a topological order, in which the transactions of one key are close
+ * together. One pass over that range then finds all paths between them.
  */
 
 import { type Graph, hasRealTime, hasWr, rwCountOf } from './graph.ts';
 
-/** How far cycles may go, by how many of the classes are ruled out (`CycleRule.level`). */
+/** The edges that a path may use, derived from the forbidden cycle classes (`CycleRule.level`). */
 export interface Reach {
   readonly allows: (edgeLabel: number) => boolean;
   /** `one`: with one rw edge at most; `apart`: no two of them in a row. */
@@ -26,7 +25,7 @@ export function reachOf(level: number, isOrdered: boolean): Reach {
   return { allows, rw };
 }
 
-/** How many nodes are followed at once: the bits of a number. */
+/** The maximum number of source nodes per pass: one for each bit of a 32-bit integer. */
 export const maxSources = 32;
 
 const open = -1;
@@ -34,7 +33,7 @@ const open = -1;
 export class Ways {
   readonly #graph: Graph<unknown>;
   readonly #reach: Reach;
-  /** Pairs in topological order, and where each stands. */
+  /** The (node, layer) pairs in topological order, and the inverse mapping. */
   readonly #order: Int32Array;
   readonly #position: Int32Array;
   /** For each pair, the sources that reach it: one bit each. */
@@ -42,7 +41,7 @@ export class Ways {
   #touched: number[] = [];
   /** How many edges were followed. */
   steps = 0;
-  /** Whether some way leads back to where it began, so that there is no topological order. */
+  /** Whether there is a cycle, and therefore no topological order. */
   readonly isCyclic: boolean;
 
   constructor(graph: Graph<unknown>, reach: Reach) {
@@ -55,7 +54,7 @@ export class Ways {
     this.isCyclic = !this.#sort();
   }
 
-  /** Follows ways from these nodes, `maxSources` at most, as far as any of the ends. */
+  /** Propagates reachability from up to `maxSources` nodes, as far as the last of `ends`. */
   follow(from: readonly number[], isAfterRw: boolean, ends: readonly number[]): void {
     for (const it of this.#touched) this.#sources[it] = 0;
     this.#touched = [];
@@ -80,13 +79,13 @@ export class Ways {
     }
   }
 
-  /** From which of the nodes that were followed last a way leads here that ends with any edge. */
+  /** Returns the bitset of the sources of the last `follow` that reach `node`. */
   sourcesOf(node: number): number {
     const { nodeCount } = this.#graph;
     return (this.#sources[node] ?? 0) | (this.#sources[node + nodeCount] ?? 0);
   }
 
-  /** The same where an rw edge is to follow, and is allowed to. */
+  /** Like `sourcesOf`, but only for paths that a further rw edge may close. */
   sourcesBeforeRw(node: number): number {
     const isSecond = this.#reach.rw === 'one';
     return this.#sources[isSecond ? node + this.#graph.nodeCount : node] ?? 0;
@@ -109,7 +108,7 @@ export class Ways {
     }
   }
 
-  /** The pair to which an edge leads from another; negative when it may not be taken there. */
+  /** Returns the pair that an edge leads to, or a negative number if the edge is not allowed from `pair`. */
   #next(pair: number, edge: number): number {
     const { nodeCount, to, labels } = this.#graph;
     const edgeLabel = labels[edge] ?? 0;
@@ -123,8 +122,8 @@ export class Ways {
   }
 
   /**
-   * Depth first, from the last transaction to the first, so that the order is close to that of the
-   * history; false when there is a cycle.
+   * Sorts topologically by depth-first search, starting at the last transaction so that the result is close to history
+   * order. Returns false if there is a cycle.
    */
   #sort(): boolean {
     const { nodeCount, start } = this.#graph;

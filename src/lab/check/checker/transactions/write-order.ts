@@ -16,11 +16,11 @@ import { type Graph, GraphBuilder, label } from './graph.ts';
 import type { Reason } from './reason.ts';
 import { maxSources, type Reach, reachOf, Ways } from './ways.ts';
 
-/** A version of a key, as its last writer left it. */
+/** A version of a key: the last value that one transaction wrote to it. */
 export interface Version {
   readonly value: string;
   readonly writer: number;
-  /** Others than the writer. */
+  /** The transactions that read this version, excluding its writer. */
   readonly readers: readonly number[];
 }
 
@@ -35,11 +35,11 @@ export interface Conclusion {
   readonly key: string;
   readonly before: Version;
   readonly after: Version;
-  /** The knowledge from which it was inferred. */
+  /** The dependency graph from which the order was inferred. */
   readonly known: Graph<Reason>;
 }
 
-/** No order of the writes is left: a cycle, and what its edges were concluded from. */
+/** Proof that no write order is valid: a cycle, and the inferences behind its edges. */
 export interface Contradiction {
   readonly name: CycleClass['name'];
   readonly cycle: Cycle;
@@ -47,13 +47,13 @@ export interface Contradiction {
   readonly conclusions: ReadonlyMap<Reason, Conclusion>;
 }
 
-/** How many edges are followed before a search ends with what it has. */
+/** The maximum number of edges followed before the search gives up. */
 const maxSteps = 50_000_000;
 
-/** How often conclusions are drawn from conclusions. */
+/** The maximum number of inference rounds. Each builds on the previous round's conclusions. */
 const maxRounds = 20;
 
-/** Undefined when none was found: there may be an order of the writes that the rule allows. */
+/** Tries to prove that `rule` forbids every write order. Returns undefined if a valid order may exist. */
 export function contradictionIn(
   known: Graph<Reason>,
   openOrders: readonly OpenOrder[],
@@ -91,7 +91,7 @@ export function contradictionIn(
   return undefined;
 }
 
-/** Why a conclusion holds: a cycle that there would be otherwise. */
+/** Justifies a conclusion: returns the cycle that the opposite order would create. */
 export function cycleWithout(
   { key, before, after, known }: Conclusion,
   rule: CycleRule,
@@ -106,7 +106,7 @@ export function cycleWithout(
   return found === undefined ? undefined : { cycle: found.cycle, graph };
 }
 
-/** A shortest cycle of the worst class that has one, of those that are ruled out. */
+/** Returns a shortest cycle of the most severe forbidden class that occurs. */
 function cycleIn(
   graph: Graph<Reason>,
   { order, level }: CycleRule,
@@ -130,7 +130,7 @@ interface ConcludedEdge {
   readonly reason: Reason;
 }
 
-/** The consequences of one version coming before another. */
+/** Returns the ww and rw edges implied by one version preceding another. */
 function edgesOf(key: string, before: Version, after: Version): readonly ConcludedEdge[] {
   const to = after.writer;
   const edge = (kind: 'ww' | 'rw', from: number): ConcludedEdge => {
@@ -142,13 +142,13 @@ function edgesOf(key: string, before: Version, after: Version): readonly Conclud
   ];
 }
 
-/** The known order of one key's versions. Sets of versions are the bits of a number. */
+/** The known order of one key's versions. Sets of versions are bitsets. */
 class KeyOrder {
   readonly name: string;
   readonly #versions: readonly Version[];
   /** For each version, its predecessors. */
   readonly #earlier: bigint[];
-  /** Of each version, those of which it was said already. */
+  /** For each version, the predecessors that `conclude` has already returned. */
   readonly #told: bigint[];
   readonly #ends: readonly number[];
 
@@ -160,7 +160,7 @@ class KeyOrder {
     this.#ends = versions.flatMap(({ writer, readers }) => [writer, ...readers]);
   }
 
-  /** Pairs that follow each other, of which nothing was said before. */
+  /** Returns the newly inferred pairs of consecutive versions. */
   conclude(ways: Ways, reach: Reach): { readonly before: Version; readonly after: Version }[] {
     const versions = this.#versions;
     for (let first = 0; first < versions.length; first += maxSources) {
@@ -181,14 +181,14 @@ class KeyOrder {
     });
   }
 
-  /** Where neither of two may come first, one way is enough: with what is known it closes a cycle. */
+  /** If two versions must each precede the other, keeps one direction, which is enough to close a cycle. */
   #earlierInOneWay(at: number): bigint {
     const all = this.#earlier[at] ?? 0n;
     const both = membersOf(all).filter((it) => it > at && has(this.#earlier[it] ?? 0n, at));
     return both.reduce((rest, it) => rest & ~(1n << BigInt(it)), all);
   }
 
-  /** Which of some versions lead to a writer or reader of each, so that they do not come after it. */
+  /** Infers predecessors from one batch of versions: v precedes w if v's writer reaches w's writer or a reader of w. */
   #learn(ways: Ways, { rw }: Reach, first: number): void {
     const versions = this.#versions;
     const sources = versions.slice(first, first + maxSources).map(({ writer }) => writer);
@@ -220,7 +220,7 @@ function membersOf(set: bigint): readonly number[] {
   return members;
 }
 
-/** The order of versions is transitive. */
+/** Computes the transitive closure of the version order. */
 function closureOf(earlier: readonly bigint[]): readonly bigint[] {
   const closed = [...earlier];
   for (let middle = 0; middle < closed.length; middle++) {

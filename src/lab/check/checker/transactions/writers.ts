@@ -6,11 +6,11 @@ import type { Transaction } from './transaction.ts';
 export interface Writer {
   /** Position of the transaction. */
   readonly transaction: number;
-  /** Whether it is the last thing that its transaction wrote to the key. */
+  /** Whether this is the transaction's last write to the key. */
   readonly isFinal: boolean;
 }
 
-/** By key, then by value. */
+/** Maps each key and value to its writer. */
 export type Writers = ReadonlyMap<string, ReadonlyMap<string, Writer>>;
 
 /** @throws MalformedHistory when a value is written to a key twice */
@@ -26,7 +26,7 @@ export function writersOf(transactions: readonly Transaction<unknown>[]): Writer
       if (ofKey.has(value)) {
         throw new MalformedHistory(
           invoked.line,
-          `${value} is written to key ${key} a second time; a value must be written once to a key, so that a read tells who wrote it`,
+          `${value} is written to key ${key} a second time; values must be unique per key, so that a read identifies its writer`,
         );
       }
       ofKey.set(value, { transaction, isFinal: !written.has(key) });

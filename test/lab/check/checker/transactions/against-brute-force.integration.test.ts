@@ -1,6 +1,6 @@
 /**
- * Small random histories, judged by the graph and by trying every order. What the graph condemns has
- * no order; of lists, what has no order is condemned.
+ * Compares the graph-based checker with brute force on small random histories. It must be sound, and for lists also
+ * complete.
  */
 
 import assert from 'node:assert/strict';
@@ -34,7 +34,7 @@ function smallChance(random: () => number): Chance {
   };
 }
 
-/** Some reads see another version of their key: a shorter list, or another's. */
+/** Changes some reads to another version of their key: a shorter list, or the result of another read. */
 function withOtherReads(random: () => number, history: ListTransaction[]): ListTransaction[] {
   const seen = new Map<string, (readonly string[])[]>();
   for (const { operations } of history) {
@@ -68,7 +68,7 @@ function withOtherValues(
   }));
 }
 
-test('of lists, a history is condemned exactly when no order explains it', () => {
+test('checkListAppend rejects a history exactly when brute force finds no valid order', () => {
   let without = 0;
   for (let seed = 0; seed < seeds; seed++) {
     const random = seeded(seed);
@@ -87,7 +87,7 @@ ${JSON.stringify(history, null, 1)}`,
   assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} have no order`);
 });
 
-test('of registers, what is condemned has no order, and most of what has none is condemned', () => {
+test('checkRwRegister has no false positives, and finds most violations that brute force finds', () => {
   let without = 0;
   let missed = 0;
   for (let seed = 0; seed < seeds; seed++) {

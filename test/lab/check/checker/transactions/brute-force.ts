@@ -8,8 +8,8 @@ import {
 type State = ReadonlyMap<string, readonly string[]>;
 
 /**
- * Whether some order of all that ended ok, and of any that ended info, keeps to real time and
- * explains every read. A register is a list of which reads see the last element only.
+ * Whether some order of all ok transactions, and any subset of the indeterminate ones, respects real time and explains
+ * every read. A register is modelled as a list whose reads return only the last element.
  */
 export function hasStrictOrder(
   kind: 'list' | 'register',

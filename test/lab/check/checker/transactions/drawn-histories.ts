@@ -1,6 +1,6 @@
 /**
- * Histories drawn without a store: each read sees some version that its key may have had. Most of them
- * are wrong in one way or another, and few in a way that a single read gives away.
+ * Generates random histories without simulating a store: each read returns some possible version of its key. Most are
+ * invalid, but few in a way that a single read reveals.
  */
 
 import type {
@@ -100,7 +100,7 @@ interface Times {
   end: number;
 }
 
-/** Clients that ask one thing after the other, and overlap more or less. */
+/** Generates intervals for sequential clients, with varying overlap. */
 function drawnTimes(count: number, random: () => number): readonly Times[] {
   const overlap = random();
   const free = [0, 1, 2, 3, 4];

@@ -1,6 +1,6 @@
 /**
- * Small drawn histories under each model, judged by the checker and by trying every order of the
- * versions: what has such an order is never condemned, and what has none is, nearly always.
+ * Compares the checker with a search over all version orders, on small random histories under each model. It must never
+ * reject a valid history, and must reject nearly all invalid ones.
  */
 
 import assert from 'node:assert/strict';
@@ -38,7 +38,7 @@ const models: { readonly [model in ModelName]?: readonly [Rule, Order] } = {
   'strict-serializable': ['any', 'realtime'],
 };
 
-/** What single reads give away is judged elsewhere, and no matter of order. */
+/** Anomalies of single reads, which do not depend on the order and are tested elsewhere. */
 const ofReads: readonly AnomalyName[] = [
   'garbage-read',
   'incompatible-order',
@@ -50,7 +50,7 @@ const ofReads: readonly AnomalyName[] = [
 for (const kind of ['list', 'register'] as const) {
   for (const [name, [rule, order]] of Object.entries(models)) {
     const model = name as ModelName;
-    test(`${kind}s under ${model}: condemned exactly when no order of versions is left`, () => {
+    test(`the ${kind} checker agrees with brute force over version orders under ${model}`, () => {
       let without = 0;
       let missed = 0;
       for (let seed = 0; seed < seeds; seed++) {

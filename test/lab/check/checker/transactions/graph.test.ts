@@ -1,4 +1,4 @@
-/** The parts of the search for cycles. */
+/** Tests the graph algorithms behind the cycle search. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -33,7 +33,7 @@ test('a cycle as long as a history is found without exhausting the stack', () =>
   assert.equal(largestComponent(componentsOf(graph, (it) => it !== label.ww)), 0);
 });
 
-test('components are those of reachability, in random graphs', () => {
+test('componentsOf agrees with mutual reachability in random graphs', () => {
   for (let seed = 0; seed < 300; seed++) {
     const random = seeded(seed);
     const count = 2 + Math.floor(random() * 8);
@@ -60,7 +60,7 @@ test('components are those of reachability, in random graphs', () => {
   }
 });
 
-test('the reduction of real time has the same paths as all its pairs', () => {
+test('the transitive reduction of real-time order preserves reachability', () => {
   for (let seed = 0; seed < 200; seed++) {
     const random = seeded(seed);
     const ranks = Array.from({ length: 24 }, (_, it) => it).sort(() => random() - 0.5);
@@ -87,7 +87,7 @@ test('the reduction of real time has the same paths as all its pairs', () => {
   }
 });
 
-test('the shortest cycle of each class is found among longer ones', () => {
+test('CycleSearch finds the shortest cycle of each class among longer ones', () => {
   const builder = new GraphBuilder<string>(9);
   const cycle = (...steps: readonly (readonly [node: number, edge: number])[]) => {
     for (const [place, [node, edge]] of steps.entries()) {
@@ -119,7 +119,7 @@ test('the shortest cycle of each class is found among longer ones', () => {
   });
 });
 
-test('several edges of real time in a row are one', () => {
+test('CycleSearch counts consecutive real-time edges as one', () => {
   const builder = new GraphBuilder<string>(5);
   for (let node = 0; node < 4; node++) builder.add(node, node + 1, label.onlyRealTime);
   builder.add(4, 0, label.rw);
@@ -129,7 +129,7 @@ test('several edges of real time in a row are one', () => {
   assert.deepEqual(cycle?.nodes, [4, 0]);
 });
 
-test('several models, and none', () => {
+test('the transaction checker accepts several consistency models, or none', () => {
   const skew = ['0-3 p0 r x [], append y 1', '1-4 p1 r y [], append x 1', '5-6 p0 r x []'];
   const check = (...models: readonly ModelName[]) => checkListAppend(listHistory(...skew), models);
   assert.equal(check().verdict, 'valid');
@@ -142,7 +142,7 @@ test('several models, and none', () => {
   assert.equal(check('strong-session-snapshot-isolation', 'read-committed').verdict, 'valid');
 });
 
-test('a stronger model rules out all that a weaker one does', () => {
+test('a stronger consistency model forbids every anomaly that a weaker one forbids', () => {
   for (const model of modelNames) assert.equal(modelNamed(model), model);
   const weak = ruledOutBy('read-uncommitted');
   for (const model of modelNames) {

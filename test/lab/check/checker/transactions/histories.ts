@@ -1,4 +1,4 @@
-/** Histories of transactions: written by hand, and made by chance. */
+/** Builds transaction histories, from a compact notation or at random. */
 
 import type {
   ListTransaction,
@@ -11,14 +11,14 @@ import type {
 type Read = readonly string[] | string | null;
 
 /**
- * A history, from one line a transaction: when it began and ended, and what it did. Times are ranks.
+ * Parses a history with one transaction per line: its start and end ranks, and its operations.
  *
  *     0-1 append x 1, r y [1 2]        (of lists)
  *     2-5 info: w x 2, r y             (of registers; what it read is not known)
  *
  *     6-7 p0 r x [1]                   (of process 0)
  *
- * Without a process each is of one of its own.
+ * A transaction without a process gets a new one.
  */
 export function listHistory(...lines: readonly string[]): ListTransaction[] {
   return lines.map((line, process) => parse(line, process, listOf));
@@ -78,7 +78,7 @@ export interface Chance {
   readonly maxLength: number;
   /** How many writes a key takes before it is replaced by a new one. */
   readonly writesPerKey: number;
-  /** Chance that a client is not told, whether it happened or not. */
+  /** The probability that a transaction's outcome is indeterminate. */
   readonly info: number;
   /** Chance that a transaction fails. */
   readonly fail: number;

@@ -1,4 +1,4 @@
-/** Anomalies of transactions on lists, each as a story: who did what, when, and what is found. */
+/** A scenario for each list-append anomaly, with the expected findings. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,22 +8,22 @@ import { type Story, testStories } from './story.ts';
 
 const stories: readonly Story[] = [
   {
-    shows: 'one after the other, everything is seen',
+    shows: 'accepts sequential transactions that see all earlier appends',
     history: ['0-1 append x 1, r x [1]', '2-3 r x [1], append x 2', '4-5 r x [1 2]'],
     finds: [],
   },
   {
-    shows: 'at the same time, either may come first',
+    shows: 'accepts either order of concurrent transactions',
     history: ['0-5 append x 1', '1-4 r x []', '2-6 append x 2', '7-8 r x [2 1]'],
     finds: [],
   },
   {
-    shows: 'a key that nobody appended to is empty',
+    shows: 'accepts an empty read of a key without appends',
     history: ['0-1 r x []', '2-3 r x [], append x 1'],
     finds: [],
   },
   {
-    shows: 'a stale read: it misses an append that was acknowledged before it began',
+    shows: 'reports a stale read that misses an acknowledged append',
     history: ['0-1 append x 1', '2-3 r x []'],
     finds: ['G-single-realtime'],
     says: [
@@ -32,7 +32,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'the same when others saw the append',
+    shows: 'reports a stale read that misses an append that others saw',
     history: ['0-1 append x 1', '2-3 r x [1]', '4-5 r x []'],
     finds: ['G-single-realtime'],
     says: [
@@ -41,79 +41,79 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'a stale read is serializable',
+    shows: 'allows a stale read under serializability',
     history: ['0-1 append x 1', '2-3 r x []'],
     models: ['serializable'],
     finds: [],
   },
   {
-    shows: 'staleness through others: what was seen goes back, though nobody knows of the append',
+    shows: 'reports a read that misses an unacknowledged append that an earlier read saw',
     history: ['0-9 info: append x 1', '1-2 r x [1]', '3-4 r x []'],
     finds: ['G-single-realtime'],
   },
   {
-    shows: 'internal: a transaction does not see its own append',
+    shows: 'reports internal if a transaction misses its own append',
     history: ['0-1 append x 1, r x []'],
     finds: ['internal'],
-    says: ['T1 read [] of key x, which by what it did itself before ends in [1].'],
+    says: ['T1 read [] of key x, but its own earlier operations imply that the list ends in [1].'],
   },
   {
-    shows: 'internal: two reads in a transaction differ',
+    shows: 'reports internal if two reads in a transaction differ',
     history: ['0-1 append x 1', '2-9 r x [], r x [1]'],
     finds: ['internal', 'G-single', 'G-single-realtime'],
-    says: ['T1 read [1] of key x, which by what it did itself before is [].'],
+    says: ['T1 read [1] of key x, but its own earlier operations imply that the list is [].'],
   },
   {
-    shows: 'internal: the end of the list is not what the transaction appended last',
+    shows: "reports internal if a list does not end with the transaction's last append",
     history: ['0-9 append x 2, r x [2 1]', '1-8 append x 1'],
     finds: ['internal', 'G1c'],
   },
   {
-    shows: 'future read: a transaction sees what it appends only afterwards',
+    shows: 'reports future-read if a transaction sees its own later append',
     history: ['0-1 r x [1], append x 1'],
     finds: ['future-read'],
   },
   {
-    shows: 'garbage read: an element that nobody appended',
+    shows: 'reports garbage-read for an element that was never appended',
     history: ['0-1 append x 1', '2-3 r x [1 7]'],
     finds: ['garbage-read'],
-    says: ['T1 read [1 7] of key x; nobody appended 7 to it.'],
+    says: ['T1 read [1 7] of key x; no transaction appended 7 to it.'],
   },
   {
-    shows: 'duplicate elements: an append that was carried out twice',
+    shows: 'reports duplicate-elements for an append that was applied twice',
     history: ['0-1 append x 1', '2-3 r x [1 1]'],
     finds: ['duplicate-elements'],
     says: ['T1 read [1 1] of key x, with 1 more than once.'],
   },
   {
-    shows: 'incompatible orders: two reads cannot both be right',
+    shows: 'reports incompatible-order if two reads disagree on the order',
     history: ['0-9 append x 1', '0-9 append x 2', '1-2 r x [1 2]', '3-4 r x [2 1]'],
     finds: ['incompatible-order'],
-    says: ['T1 read [2 1] of key x, and T2 read [1 2]: neither is the beginning of the other.'],
+    says: ['T1 read [2 1] of key x, and T2 read [1 2]: neither is a prefix of the other.'],
   },
   {
-    shows: 'G1a: a failed append is seen',
+    shows: 'reports G1a if a failed append is read',
     history: ['0-1 fail: append x 1', '2-3 r x [1]'],
     finds: ['G1a'],
     says: ['T1 read [1] of key x, with 1, which T2 appended, and T2 failed.'],
   },
   {
-    shows: 'dirty update: somebody appended after what had failed',
+    shows: 'reports dirty-update for an append on top of a failed one',
     history: ['0-1 fail: append x 1', '2-3 append x 2', '4-5 r x [1 2]'],
     finds: ['G1a', 'dirty-update'],
   },
   {
-    shows: 'an append that ended info may have happened',
+    shows: 'allows an indeterminate append to take effect',
     history: ['0-9 info: append x 1', '2-3 r x [1]'],
     finds: [],
   },
   {
-    shows: 'or may happen later, or never',
+    shows: 'allows an indeterminate append to take effect late or never',
     history: ['0-1 info: append x 1', '2-3 r x []', '4-5 append x 2', '6-7 r x [2 1]'],
     finds: [],
   },
   {
-    shows: 'but not before it was asked for',
+    shows: 'rejects an indeterminate append that takes effect before its invocation',
     history: ['0-1 r x [1]', '2-3 info: append x 1'],
     finds: ['G1c-realtime'],
     says: [
@@ -122,7 +122,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'an info of which half was seen happened as a whole',
+    shows: 'requires a partly observed indeterminate transaction to be atomic',
     history: ['0-9 info: append x 1, append y 1', '1-2 r x [1], r y []'],
     finds: ['G-single'],
     says: [
@@ -131,13 +131,13 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'G1b: a transaction is seen in its middle',
+    shows: 'reports G1b if an intermediate state is read',
     history: ['0-9 append x 1, append x 2', '1-2 r x [1]', '10-11 r x [1 2]'],
     finds: ['G1b', 'G-single'],
     says: ['T1 read [1] of key x, which ends with 1, after which T2 appended more to the key.'],
   },
   {
-    shows: 'G0: two transactions write over each other',
+    shows: 'reports G0 if two transactions write two keys in opposite orders',
     history: [
       '0-9 append x 1, append y 1',
       '0-9 append x 2, append y 2',
@@ -150,12 +150,12 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'G0: an append comes between two of another transaction',
+    shows: 'reports G0 for an append between two appends of another transaction',
     history: ['0-9 append x 1, append x 3', '0-9 append x 2', '10-11 r x [1 2 3]'],
     finds: ['G0'],
   },
   {
-    shows: 'G0 in real time: appends are in the wrong order',
+    shows: 'reports G0-realtime for appends that contradict real-time order',
     history: ['0-1 append x 1', '2-3 append x 2', '4-5 r x [2 1]'],
     finds: ['G0-realtime'],
     says: [
@@ -164,7 +164,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'G1c: two transactions see each other',
+    shows: 'reports G1c if two transactions read from each other',
     history: ['0-9 append x 1, r y [1]', '0-9 append y 1, r x [1]'],
     finds: ['G1c'],
     says: [
@@ -173,7 +173,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'G-single: half of a transaction is seen',
+    shows: 'reports G-single if only part of a transaction is visible',
     history: ['0-9 append x 1, append y 1', '1-8 r x [1], r y []', '10-11 r y [1]'],
     finds: ['G-single'],
     says: [
@@ -182,7 +182,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'lost update: two transactions made the next version out of the same one',
+    shows: 'reports lost-update if two transactions update the same version',
     history: ['0-9 r x [], append x 1', '0-9 r x [], append x 2'],
     finds: ['lost-update', 'G2-item'],
     says: [
@@ -190,7 +190,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'G2-item: write skew',
+    shows: 'reports G2-item for write skew',
     history: ['0-9 r x [], append y 1', '0-9 r y [], append x 1', '10-11 r x [1], r y [1]'],
     finds: ['G2-item'],
     says: [
@@ -199,49 +199,47 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'write skew is allowed by snapshot isolation',
+    shows: 'allows write skew under snapshot isolation',
     history: ['0-9 r x [], append y 1', '0-9 r y [], append x 1', '10-11 r x [1], r y [1]'],
     models: ['snapshot-isolation'],
     finds: ['G2-item'],
     is: 'valid',
   },
   {
-    shows: 'a long fork: two readers see two appends in different orders',
+    shows: 'reports a long fork, in which two readers see two appends in different orders',
     history: ['0-9 append x 1', '0-9 append y 1', '1-2 r x [1], r y []', '1-2 r x [], r y [1]'],
     finds: ['G-nonadjacent'],
   },
   {
-    shows: 'a long fork is not allowed by snapshot isolation',
+    shows: 'rejects a long fork under snapshot isolation',
     history: ['0-9 append x 1', '0-9 append y 1', '1-2 r x [1], r y []', '1-2 r x [], r y [1]'],
     models: ['snapshot-isolation'],
     finds: ['G-nonadjacent'],
   },
   {
-    shows:
-      'a long fork in real time: two reads missed a write, and there is real time between them',
+    shows: 'reports G-nonadjacent-realtime for a long fork that depends on real-time order',
     history: ['0-6 append y 1', '1-9 r y [1], r x []', '2-3 append x 1', '4-8 r y []'],
     finds: ['G-nonadjacent-realtime'],
   },
   {
-    shows: 'which strong snapshot isolation rules out',
+    shows: 'rejects a real-time long fork under strong snapshot isolation',
     history: ['0-6 append y 1', '1-9 r y [1], r x []', '2-3 append x 1', '4-8 r y []'],
     models: ['strong-snapshot-isolation'],
     finds: ['G-nonadjacent-realtime'],
   },
   {
-    shows: 'and snapshot isolation allows',
+    shows: 'allows a real-time long fork under snapshot isolation',
     history: ['0-6 append y 1', '1-9 r y [1], r x []', '2-3 append x 1', '4-8 r y []'],
     models: ['snapshot-isolation'],
     finds: [],
   },
   {
-    shows:
-      'G2-item in real time: two reads in a row missed a write, and real time closes the cycle',
+    shows: 'reports G2-item-realtime for two adjacent rw edges closed by real-time order',
     history: ['0-3 append x 1', '1-9 r x [], append y 1', '4-8 r y []'],
     finds: ['G2-item-realtime'],
   },
   {
-    shows: 'a client does not see what it appended before',
+    shows: 'reports a client that misses its own earlier append under a session model',
     history: ['0-1 p0 append x 1', '2-3 p0 r x []'],
     models: ['strong-session-snapshot-isolation'],
     finds: ['G-single-process'],
@@ -251,13 +249,13 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'what another client appended before, a session need not see',
+    shows: "lets a client miss another client's append under a session model",
     history: ['0-1 p0 append x 1', '2-3 p1 r x []'],
     models: ['strong-session-serializable'],
     finds: [],
   },
   {
-    shows: 'two appends that nobody saw: whichever came second should have seen the other',
+    shows: 'rejects two unobserved appends if both of their orders create a cycle',
     history: ['0-9 r x [], append y 1', '0-9 r y [], append y 2, append x 1'],
     models: ['snapshot-isolation'],
     finds: ['G-single', 'G2-item'],
@@ -271,28 +269,30 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    shows: 'the same of appends to a key that nobody read at all',
+    shows: 'rejects two appends to a key that is never read if both of their orders create a cycle',
     history: ['0-9 r x [], append y 1, append z 1', '0-9 r y [], append x 1, append z 2'],
     models: ['snapshot-isolation'],
     finds: ['G-single', 'G2-item'],
   },
   {
-    shows: 'two appends that nobody saw are no matter when only one missed the other',
+    shows: 'accepts two unobserved appends if only one transaction missed the other',
     history: ['0-9 r x [], append y 1', '0-9 append y 2, append x 1'],
     models: ['snapshot-isolation'],
     finds: [],
   },
   {
-    shows: 'an append that nobody saw comes after all that was seen',
+    shows: 'orders an unobserved append after all observed ones',
     history: ['0-9 append x 1, r y [1]', '0-9 append x 2, append y 1', '0-9 r x [1]'],
     models: ['read-committed'],
     finds: ['G1c', 'G-single'],
   },
 ];
 
-testStories(stories, (history, models) => checkListAppend(listHistory(...history), models));
+testStories('checkListAppend', stories, (history, models) =>
+  checkListAppend(listHistory(...history), models),
+);
 
-test('an element that is appended twice to a key cannot be judged, and the line is named', () => {
+test('checkListAppend rejects a history that appends an element twice, and reports the line', () => {
   const history = listHistory('0-1 append x 1', '2-3 append x 1');
   assert.throws(() => checkListAppend(history), /line 3: 1 is written to key x a second time/);
 });

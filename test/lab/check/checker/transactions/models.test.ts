@@ -1,6 +1,6 @@
 /**
- * Which anomalies each model rules out, as Elle has it (`elle.consistency-model`, version 0.2.8): its
- * names of models, and its anomalies by ours. Predicates are not judged, here or there.
+ * Compares each model's forbidden anomalies with Elle's (`elle.consistency-model`, version 0.2.8), with its anomaly
+ * names translated to ours. Neither checker handles predicate reads.
  */
 
 import assert from 'node:assert/strict';
@@ -16,7 +16,7 @@ import {
 
 const cycles = ['G0', 'G1c', 'G-single', 'G-nonadjacent', 'G2-item'] as const;
 
-/** The first cycles of the list above, with the order of processes, or in real time, if asked for. */
+/** Returns the first `count` cycle classes, with each of the given suffixes. */
 function first(count: number, ...orders: readonly ('' | '-process' | '-realtime')[]) {
   return orders.flatMap((order) =>
     cycles.slice(0, count).map((it): AnomalyName => `${it}${order}`),
@@ -62,7 +62,7 @@ const elle: { readonly [model in ModelName]: readonly AnomalyName[] } = {
   'strict-serializable': [...isolated, ...first(5, '', '-process', '-realtime')],
 };
 
-/** Elle knows no such thing, or finds it by other means. */
+/** Anomalies that Elle lacks, or detects in another way. */
 const ours: readonly AnomalyName[] = [
   'garbage-read',
   'cyclic-versions-serial',
@@ -70,14 +70,14 @@ const ours: readonly AnomalyName[] = [
 ];
 
 for (const model of modelNames) {
-  test(`${model} rules out what Elle says`, () => {
+  test(`${model} forbids the same anomalies as in Elle`, () => {
     const ruledOut = ruledOutBy(model);
     const shared = anomalyNames.filter((it) => ruledOut.has(it) && !ours.includes(it));
     assert.deepEqual(shared.toSorted(), elle[model].toSorted());
   });
 }
 
-test('Adya’s names, and Elle’s', () => {
+test('modelNamed accepts the model names used by Adya and Elle', () => {
   const names = {
     'PL-1': 'read-uncommitted',
     'PL-2': 'read-committed',

@@ -28,7 +28,7 @@ const lists: readonly (readonly string[])[] = [
   ['0-3 append 5 1', '1-9 r 5 [], append 6 1', '4-8 r 6 []'],
 ];
 
-/** Of clients that do not see what they did before. */
+/** Histories in which a client misses its own earlier write. */
 const sessions: readonly (readonly string[])[] = [['0-1 p0 append 5 1', '2-3 p0 r 5 []']];
 
 const registers: readonly (readonly string[])[] = [
@@ -37,7 +37,7 @@ const registers: readonly (readonly string[])[] = [
   ['0-9 w 5 1', '0-9 w 5 2', '10-11 r 5 1', '12-13 r 5 2', '14-15 r 5 1'],
 ];
 
-/** What is found in two appends that nobody saw, each of which missed another write of the other. */
+/** The report for two unobserved appends whose transactions each missed another write of the other. */
 export function everyOrderReport(): string {
   const history = ['0-9 r 5 [], append 6 1', '0-9 r 6 [], append 6 2, append 5 1'];
   const result = checkListAppend(listHistory(...history), ['snapshot-isolation']);
@@ -45,7 +45,7 @@ export function everyOrderReport(): string {
   return found === undefined ? '' : describeAnomaly(result, found);
 }
 
-/** Reports, by the name of the anomaly; of each name the first. */
+/** The first report for each anomaly type. */
 export function exampleReports(): ReadonlyMap<string, string> {
   const reports = new Map<string, string>();
   const results = [

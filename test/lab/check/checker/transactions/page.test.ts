@@ -1,4 +1,4 @@
-/** docs/testing/transactions.md and reports.md beside this file show reports as they are. */
+/** Checks that docs/testing/transactions.md and reports.md match the checker's output. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -19,9 +19,9 @@ const examples = readFileSync(
 
 const fenced = (report: string | undefined): string => `\`\`\`\n${report}\n\`\`\`\n`;
 
-test('the examples have a report of every anomaly, word for word', () => {
+test('reports.md contains the exact report for every anomaly', () => {
   const reports = exampleReports();
-  // Of those with the order of processes one shows the form of all.
+  // One example represents all process-order anomalies.
   const isShown = (name: string): boolean =>
     !name.endsWith('-process') || name === 'G-single-process';
   for (const name of anomalyNames.filter(isShown)) {
@@ -31,18 +31,18 @@ test('the examples have a report of every anomaly, word for word', () => {
   }
 });
 
-test('the examples have a report of a cycle that exists in every order of the writes', () => {
+test('reports.md contains the report of a cycle that exists in every write order', () => {
   assert.ok(examples.includes(fenced(everyOrderReport())), everyOrderReport());
 });
 
-test('the page explains every anomaly, and shows one report word for word', () => {
+test('transactions.md explains every anomaly, and quotes one report exactly', () => {
   for (const name of anomalyNames) {
     assert.ok(page.includes(`\n| ${name.replace(/-(process|realtime)$/, '')} | `), name);
   }
   assert.ok(page.includes(fenced(exampleReports().get('G-single-realtime'))));
 });
 
-test('the page says of every consistency model what it rules out', () => {
+test('transactions.md lists the anomalies that each consistency model forbids', () => {
   const rows = new Map<string, readonly [ruledOut: string, includes: string]>();
   for (const [, name = '', ruledOut = '', includes = ''] of page.matchAll(
     /^\| `([\w-]+)` \|([^|]*)\|([^|]*)\|$/gm,

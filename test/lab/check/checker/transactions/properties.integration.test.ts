@@ -1,7 +1,4 @@
-/**
- * Histories by chance: a store that carries out one transaction after the other is never condemned,
- * and what is changed in its history is found.
- */
+/** Property tests: random histories of a serial store are always valid, and mutations of them are detected. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,7 +27,7 @@ function chanceOf(random: () => number, most: number): Chance {
   };
 }
 
-test('what a correct store answers is never condemned, by any model', () => {
+test('histories of a strictly serializable store are valid under every model', () => {
   for (let seed = 0; seed < seeds; seed++) {
     const lists = checkListAppend(simulated('list', chanceOf(seeded(seed), 400)));
     assert.deepEqual(lists.found, [], `seed ${seed}\n${describeTransactions(lists)}`);
@@ -54,7 +51,7 @@ type Mutation<R> = (
   random: () => number,
 ) => readonly Transaction<R>[] | undefined;
 
-/** Replaces one read of a transaction that ended ok, of those that the change is possible for. */
+/** Replaces one eligible read of a successful transaction. */
 function changedRead<R>(
   history: readonly Transaction<R>[],
   random: () => number,
@@ -63,7 +60,7 @@ function changedRead<R>(
   const places = history.flatMap((it, at) =>
     it.operations.flatMap((step, stepAt) => {
       if (it.outcome !== 'ok' || step.kind !== 'read' || step.value === undefined) return [];
-      // A read after the transaction's own write is another matter: internal.
+      // Skip reads after the transaction's own write, which would be `internal` anomalies.
       const isOwn = it.operations.slice(0, stepAt).some(({ key }) => key === step.key);
       const value = isOwn ? undefined : change(step.value, step.key, it);
       return value === undefined ? [] : [{ at, stepAt, value }];
@@ -114,7 +111,7 @@ const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = 
   'two elements change places': (history, random) =>
     changedRead(history, random, (value, key, it) => {
       const [a, b] = value.slice(-2);
-      // Of two that overlapped, either can be the first, if nobody saw the other order.
+      // Two concurrent appends may have either order, unless another read saw the opposite one.
       if (a === undefined || b === undefined || !hadEnded(history, key, b, it)) return undefined;
       const others = history.filter((other) => other !== it && other.outcome === 'ok');
       const isSeen = others.some(({ operations }) =>
@@ -130,7 +127,7 @@ const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = 
     ),
   'an element is made up': (history, random) =>
     changedRead(history, random, (value) => [...value, 'made up']),
-  'a transaction that was seen had failed': (history, random) => {
+  'an observed transaction is marked as failed': (history, random) => {
     const seen = history.filter(
       (it) =>
         it.outcome === 'ok' &&
@@ -159,11 +156,11 @@ const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = 
 testMutations('lists', listMutations, (chance) => simulated('list', chance), checkListAppend);
 
 const registerMutations: { readonly [what: string]: Mutation<string | null> } = {
-  'a read sees nothing, though what it saw had been written before': (history, random) =>
+  'a read is empty after a completed write': (history, random) =>
     changedRead(history, random, (value, key, it) =>
       value !== null && hadEnded(history, key, value, it) ? null : undefined,
     ),
-  'a read sees what was replaced before by a transaction that had ended': (history, random) =>
+  'a read returns a value that a completed transaction had overwritten': (history, random) =>
     changedRead(history, random, (value, key, it) => {
       if (value === null || !hadEnded(history, key, value, it)) return undefined;
       const writer = history.find(({ operations }) =>
@@ -187,7 +184,7 @@ testMutations(
   checkRwRegister,
 );
 
-/** Each change makes something impossible of a history that was right. */
+/** Tests that each mutation makes a valid history invalid. */
 function testMutations<Read>(
   kind: string,
   mutations: { readonly [what: string]: Mutation<Read> },
@@ -195,7 +192,7 @@ function testMutations<Read>(
   check: (history: readonly Transaction<Read>[]) => { readonly verdict: string },
 ): void {
   for (const [what, mutate] of Object.entries(mutations)) {
-    test(`${kind}: it is found when ${what}`, () => {
+    test(`the checker for ${kind} detects that ${what}`, () => {
       let made = 0;
       for (let seed = 0; seed < seeds; seed++) {
         const random = seeded(seed);
@@ -209,25 +206,28 @@ function testMutations<Read>(
   }
 }
 
-deepTest('fifty thousand transactions get a verdict, whether valid or not', () => {
-  const chance = { ...chanceOf(seeded(1), 1), transactions: 50_000, processes: 20, keys: 10 };
-  const history = simulated('list', {
-    ...chance,
-    maxLength: 4,
-    writesPerKey: 16,
-    random: seeded(2),
-  });
-  assert.equal(checkListAppend(history).verdict, 'valid');
-  // Every read two elements behind: a single knot of some ten thousand.
-  const behind = history.map((it) => ({
-    ...it,
-    operations: it.operations.map((step) =>
-      step.kind === 'read' && step.value !== undefined
-        ? { ...step, value: step.value.slice(0, -2) }
-        : step,
-    ),
-  }));
-  const result = checkListAppend(behind);
-  assert.ok(result.figures.largestComponent > 10_000);
-  assert.ok('G-single-realtime' in result.counts);
-});
+deepTest(
+  'the transaction checker decides valid and invalid histories of 50,000 transactions',
+  () => {
+    const chance = { ...chanceOf(seeded(1), 1), transactions: 50_000, processes: 20, keys: 10 };
+    const history = simulated('list', {
+      ...chance,
+      maxLength: 4,
+      writesPerKey: 16,
+      random: seeded(2),
+    });
+    assert.equal(checkListAppend(history).verdict, 'valid');
+    // Make every read lag by two elements, which creates one component of about 10,000 transactions.
+    const behind = history.map((it) => ({
+      ...it,
+      operations: it.operations.map((step) =>
+        step.kind === 'read' && step.value !== undefined
+          ? { ...step, value: step.value.slice(0, -2) }
+          : step,
+      ),
+    }));
+    const result = checkListAppend(behind);
+    assert.ok(result.figures.largestComponent > 10_000);
+    assert.ok('G-single-realtime' in result.counts);
+  },
+);

@@ -8,24 +8,25 @@ import type { ModelName } from '../../../../../src/lab/check/checker/transaction
 
 export interface Story {
   readonly shows: string;
-  /** One transaction a line: when it began and ended, and what it did. */
+  /** One transaction per line: its start and end ranks, and its operations. */
   readonly history: readonly string[];
   /** All anomalies that are found, worst first. */
   readonly finds: readonly string[];
-  /** What is said of the first of them, from the first transaction on; of cycles, the edges. */
+  /** The expected explanation of the first anomaly, starting at its first transaction. For a cycle, its edges. */
   readonly says?: readonly string[];
   readonly models?: readonly ModelName[];
   /** The verdict; without it, invalid when something is found. */
   readonly is?: 'valid' | 'invalid';
 }
 
-/** A test for each story. */
+/** Registers a test for each scenario. `subject` is the prefix of the test names. */
 export function testStories(
+  subject: string,
   stories: readonly Story[],
   check: (history: readonly string[], models?: readonly ModelName[]) => TransactionsResult,
 ): void {
   for (const { shows, history, finds, says = [], models, is } of stories) {
-    test(shows, () => {
+    test(`${subject} ${shows}`, () => {
       const result = check(history, models);
       const told = describeTransactions(result);
       const names = [...new Set(result.found.map(({ anomaly }) => anomaly.name))];

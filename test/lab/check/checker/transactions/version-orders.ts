@@ -1,8 +1,7 @@
 /**
- * Consistency models by trying every order of the versions of every key: a history has a model when
- * in some order its transactions depend on each other in no way that the model rules out. For a
- * handful of transactions only. The rules are those of Adya (1999), and for snapshot isolation that of
- * Cerone and Gotsman (2016), as products of relations.
+ * A brute-force checker for a handful of transactions. A history satisfies a model if some version order of every key
+ * produces no forbidden cycle. The rules are Adya's (1999), and Cerone and Gotsman's (2016) for snapshot isolation,
+ * expressed as compositions of relations.
  */
 
 import {
@@ -12,7 +11,7 @@ import {
 
 export type Kind = 'list' | 'register';
 
-/** What must not lead from a transaction to itself. */
+/** The kind of cycle that is forbidden. */
 export type Rule = 'writes' | 'reads' | 'one-missed' | 'none-missed-in-a-row' | 'any';
 
 /** Which transactions come before others even without data in common. */
@@ -20,7 +19,7 @@ export type Order = 'none' | 'process' | 'realtime';
 
 type History = readonly Transaction<unknown>[];
 
-/** Of each transaction the set of those that it leads to, as bits. */
+/** For each transaction, the bitset of its successors. */
 type Relation = readonly number[];
 
 interface Version {
@@ -51,7 +50,7 @@ export function hasOrderOfVersions(
     );
   });
   const choose = (at: number, chosen: Dependencies): boolean => {
-    // More dependencies never allow more.
+    // Adding dependencies never removes a cycle.
     if (!isAllowed(chosen, before, rule)) return false;
     if (at === keys.length) return true;
     return (choices[at] ?? []).some(({ ww, wr, rw }) => {
@@ -83,7 +82,7 @@ function committedIn(history: History): ReadonlySet<number> {
   );
 }
 
-/** All orders of a key's versions that what single transactions saw allows. */
+/** Returns all version orders of a key that are consistent with each single transaction's reads. */
 function ordersOf(
   kind: Kind,
   history: History,

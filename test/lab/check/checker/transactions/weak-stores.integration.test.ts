@@ -28,7 +28,7 @@ interface Running {
   readonly begin: number;
   readonly asked: readonly MicroOperation<Read>[];
   readonly done: MicroOperation<Read>[];
-  /** What it sees: of snapshot isolation only. */
+  /** The transaction's snapshot. Used only under snapshot isolation. */
   readonly snapshot: State;
 }
 
@@ -85,7 +85,7 @@ function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>
       const asked = Array.from({ length: 1 + below(4) }, (): MicroOperation<Read>[] => {
         const key = String(below(4) + Math.floor(begun / 20) * 4);
         if (random() < 0.5) {
-          // What one's own write looks like before it is committed, nobody promises here.
+          // These stores guarantee nothing about reading one's own uncommitted write.
           const isOwn = !isSnapshot && written.has(key);
           return isOwn ? [] : [{ kind: 'read', key, value: undefined }];
         }
@@ -116,7 +116,7 @@ const check = (
 const seeds = isDeep ? 300 : 90;
 
 for (const kind of ['list', 'register'] as const) {
-  test(`${kind}s: snapshot isolation is what it says, and is not serializable`, () => {
+  test(`a snapshot-isolated ${kind} store passes snapshot isolation, but fails serializability`, () => {
     let skewed = 0;
     for (let seed = 0; seed < seeds; seed++) {
       const history = simulated(seed, { isSnapshot: true, kind });
@@ -131,7 +131,7 @@ for (const kind of ['list', 'register'] as const) {
     assert.ok(skewed > seeds / 3, `${skewed} of ${seeds}`);
   });
 
-  test(`${kind}s: read committed is what it says, and loses updates`, () => {
+  test(`a read-committed ${kind} store passes read committed, but has lost updates`, () => {
     let lost = 0;
     for (let seed = 0; seed < seeds; seed++) {
       const history = simulated(seed, { isSnapshot: false, kind });

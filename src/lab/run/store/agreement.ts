@@ -1,6 +1,6 @@
 /**
- * Compares the keys of all members while the test runs. Members that differ at one revision never agree
- * again, so the test can end at once, and say why.
+ * Compares the members' key hashes while the test runs. Members that diverge at a revision never converge again, so the
+ * test can stop immediately and report the divergence.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -34,11 +34,11 @@ export class Agreement {
     });
   }
 
-  /** Resolves to whether all members have answered, with one hash for one history. */
+  /** Resolves to true if all members responded with the same hash and the same compacted revision. */
   async compare(): Promise<boolean> {
     const { names } = this.#options;
     this.#isComparing = true;
-    // A member that is away does not answer, and one that is behind may ask for what others have compacted.
+    // Requests may fail: a member may be down, or the lowest revision may already be compacted on other members.
     const revisions = await this.#ask(revisionOf);
     const revision = Math.min(...revisions.map((told) => told ?? Number.POSITIVE_INFINITY));
     const hashes = await this.#ask((endpoint) => hashAt(endpoint, revision));

@@ -1,4 +1,4 @@
-/** The large values by which the fault `space` fills disks. */
+/** Ballast: the large values with which the `space` fault fills disks. */
 
 import { createHash } from 'node:crypto';
 

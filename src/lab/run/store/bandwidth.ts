@@ -3,7 +3,7 @@
 import { Transform } from 'node:stream';
 import type { Clock } from '../../../replica/index.ts';
 
-/** A connection sends for this long, and then the next one has its turn. In milliseconds. */
+/** The time slice of a connection, in milliseconds. Connections send in round-robin order. */
 const turnMs = 10;
 
 export class Bandwidth {
@@ -12,13 +12,13 @@ export class Bandwidth {
   /** The time at which all scheduled bytes have been sent. */
   #freeMs = 0;
 
-  /** @param bytesPerSecond the present limit, or null without one */
+  /** @param bytesPerSecond returns the current limit, or null if there is none */
   constructor(clock: Clock, bytesPerSecond: () => number | null) {
     this.#clock = clock;
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** A stream for one connection. It takes no more bytes than it passes on, so the sender's buffers fill. */
+  /** Returns a throttled stream for one connection. It applies backpressure, so the sender's buffers fill. */
   share(): Transform {
     const stream = new Transform({
       transform: (chunk: Buffer, _, done) => this.#send(stream, chunk, done),

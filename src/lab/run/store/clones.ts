@@ -5,8 +5,8 @@ import type { FaultContext, Span } from './fault-context.ts';
 import { WorstOrder } from './worst-order.ts';
 
 /**
- * Other faults may cut off the real member, or stop it. A current copy could then take its place, as a
- * member that has moved does. So this copy is outdated.
+ * Runs a clone from a stale copy. Other faults may partition or stop the real member, and an up-to-date copy could then
+ * legitimately replace it, like a member that has moved.
  */
 export async function clone(context: FaultContext, span: Span): Promise<void> {
   const copy = await takeOldCopy(context, 'clone', span.isOver);
@@ -27,7 +27,7 @@ export async function clone(context: FaultContext, span: Span): Promise<void> {
 /**
  * Runs a copy for a while. It is restarted when it exits, and must acknowledge nothing.
  *
- * @param order with this, the real member is down meanwhile
+ * @param order if given, the real member is down while the clone runs
  */
 export async function runClone(
   context: FaultContext,

@@ -1,6 +1,6 @@
 /**
- * Copies of data directories, and whether the other members can know that one is outdated. Nobody can
- * detect a copy that has all that they have saved about its member, so no fault may rest on such a copy.
+ * Inspects copies of data directories, and decides whether the other members can detect that a copy is stale. A copy
+ * that is as recent as the position they have persisted for its member is undetectable, so no fault may use one.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -14,13 +14,13 @@ import { membersFile } from '../../../store/server/directory/files.ts';
 
 export interface Copy {
   readonly path: string;
-  /** The member's name among Raft's nodes. */
+  /** The member's Raft node ID. */
   readonly node: string;
-  /** The term, and the end of the log. */
+  /** The copy's current term and last log index. */
   readonly holdings: Position;
 }
 
-/** Null if a member cannot start on it. */
+/** Reads a copy's node ID and log position. Returns null if a member could not start from the copy. */
 export async function examineCopy(path: string): Promise<Copy | null> {
   try {
     const { node } = JSON.parse(await readFile(join(path, membersFile), 'utf8')) as Bootstrap;
@@ -33,7 +33,7 @@ export async function examineCopy(path: string): Promise<Copy | null> {
   }
 }
 
-/** Whether each of these directories says that the member has come further than its copy. */
+/** Whether every witness directory records a later log position for the member than the copy has. */
 export async function isOutdated(copy: Copy, witnesses: readonly string[]): Promise<boolean> {
   const knows = async (directory: string): Promise<boolean> => {
     const state = await readState(nodeDisk(directory)).catch(() => null);

@@ -7,21 +7,21 @@ import type { FaultContext } from './fault-context.ts';
 import type { IsOver } from './fault-locks.ts';
 import { sleep, until } from './sleep.ts';
 
-/** When to try again after a copy has failed, in milliseconds. */
+/** The delay before a failed copy is retried, in milliseconds. */
 const retryMs = 1000;
 
 export interface MemberCopy extends Copy {
   readonly name: string;
-  /** How often the member had been replaced. */
+  /** The member's incarnation when the copy was taken: the number of times it had been replaced. */
   readonly life: number;
-  /** What the member did meanwhile. A paused member leaves what a snapshot of its volume has. */
+  /** The member's state during the copy. A running member is paused, which is equivalent to a volume snapshot. */
   readonly origin: 'stopped' | 'running';
 }
 
-/** Locks name a process of this machine, and have a socket, which cannot be copied. */
+/** Excludes lock files, which identify a local process, and their sockets, which cannot be copied. */
 const filter = (path: string): boolean => !/^lock(-\d+)?$/.test(basename(path));
 
-/** Copies a member that no other fault has. Null if that has failed. */
+/** Copies a member's data directory. No other fault may be using the member. Returns null on failure. */
 export async function takeCopy(
   context: FaultContext,
   name: string,
@@ -45,17 +45,17 @@ export async function takeCopy(
   return copy && { name, life, origin, ...copy };
 }
 
-/** Whether the copy is of its member's present life. */
+/** Whether the copy belongs to its member's current incarnation. */
 export const isOfPresent = ({ members }: FaultContext, { name, life }: MemberCopy): boolean =>
   members.lifeOf(name) === life;
 
-/** Whether all other members have saved that the copy is outdated. */
+/** Whether all other members have persisted a position that proves the copy stale. */
 export function isKnownOld(context: FaultContext, copy: MemberCopy): Promise<boolean> {
   const witnesses = context.othersThan(copy.name).map((name) => context.members.dataOf(name));
   return isOutdated(copy, witnesses);
 }
 
-/** Copies some member, and waits until the copy is known to be outdated. Null: it has given up. */
+/** Copies a random member, and waits until the others can detect that the copy is stale. Returns null if cancelled. */
 export async function takeOldCopy(
   context: FaultContext,
   purpose: string,

@@ -1,4 +1,4 @@
-/** The fault `corrupt`: a file of a member gets a changed bit, is cut, or is deleted. The member must heal itself. */
+/** The `corrupt` fault: flips a bit in a member's file, truncates it, or deletes it. The member must self-heal. */
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { scrubPassesOf } from './gateway.ts';
 import { tellsDamage } from './member-logs.ts';
 import { until } from './sleep.ts';
 
-/** How often to check whether the damage is gone. */
+/** The polling interval while waiting for the repair. */
 const lookMs = 250;
 
 export interface Corruption {
@@ -20,7 +20,7 @@ export interface Corruption {
   readonly choose: (files: readonly string[]) => string | undefined;
 }
 
-/** @param favourite the member to hit, if that is possible */
+/** @param favourite returns the preferred target member */
 export async function corrupt(
   context: FaultContext,
   favourite: () => Promise<string>,
@@ -51,9 +51,9 @@ export async function corrupt(
 }
 
 /**
- * Resolves when the member is a ready voter with intact files.
+ * Corrupts a file, and resolves when the member is again a ready voter with intact files.
  *
- * @param onDamaged from then on, other faults may hit the member
+ * @param onDamaged called once the file is corrupted; other faults may then target the member
  */
 export async function damageAndWait(
   context: FaultContext,
@@ -63,7 +63,7 @@ export async function damageAndWait(
   const { members, clock } = context;
   const { name, harm, isStopped, choose } = corruption;
   const directory = members.dataOf(name);
-  // Follow the advice that an operator gets when a member has healed too often.
+  // If the member has reached its self-healing limit, delete its quarantined files, as an operator is advised to.
   if (!(await new DamagedFiles(directory).mayHeal())) {
     rmSync(join(directory, damagedFolder), { recursive: true });
   }
@@ -76,26 +76,26 @@ export async function damageAndWait(
   if (isStopped) members.restart(name);
   onDamaged();
   if (harmed === null) return endDamage();
-  const text = `${harmed.text}, while ${name} ${isStopped ? 'is stopped' : 'runs'}`;
+  const text = `${harmed.text}, while ${name} ${isStopped ? 'is stopped' : 'is running'}`;
   const noteEnd = context.note('corrupt', text, [name]);
   const isScrubbed = followScrub(members.endpointOf(name), isStopped);
   const wait = (holds: () => Promise<boolean>): Promise<boolean> =>
     until(clock, holds, context.isStopped, lookMs);
-  // A ready member may not have found its damage yet.
+  // Readiness is not enough, because the member may not have detected the corruption yet.
   await wait(async () => harmed.isGone() || (!harmed.mustBeFound && (await isScrubbed())));
   if (!(await wait(() => context.takesWrites(name)))) return;
   endDamage();
   noteEnd(`${name} ${wayBack(members.logs.linesOf(name, start))}`);
 }
 
-/** Returns a function that checks whether a whole scrub pass since this call has found no damage. */
+/** Returns a function that checks whether a whole scrub pass since this call has found no corruption. */
 function followScrub(endpoint: string, isStarting: boolean): () => Promise<boolean> {
   let needed = isStarting ? 1 : null;
   let last = 0;
   return async () => {
     const passes = await scrubPassesOf(endpoint).catch(() => null);
     if (passes === null) return false;
-    // The first pass may have been under way, unless the member has started again.
+    // Wait for two passes, because one may already have been running. After a restart, one is enough.
     needed = passes < last ? 1 : (needed ?? passes + 2);
     last = passes;
     return passes >= needed;
@@ -105,8 +105,8 @@ function followScrub(endpoint: string, isStarting: boolean): () => Promise<boole
 /** Describes how a member recovered, as the end of a sentence. */
 function wayBack(lines: readonly string[]): string {
   const has = (text: string): boolean => lines.some((line) => line.includes(text));
-  if (has('has set its damaged files aside')) return 'has set its files aside and rejoined';
+  if (has('has set its damaged files aside')) return 'has quarantined its files and rejoined';
   if (has('replace its previous')) return 'has rejoined';
-  if (lines.some(tellsDamage)) return 'has written the file again';
+  if (lines.some(tellsDamage)) return 'has rewritten the file';
   return 'has replaced the file, or does not need it';
 }

@@ -1,4 +1,4 @@
-/** A disk of limited size under a member's directory: the definitions that the test shares with limited-disk.ts. */
+/** Definitions for a simulated size-limited disk, shared by the test process and limited-disk.ts. */
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -10,7 +10,7 @@ import { stateFile } from '../../../identity/index.ts';
  */
 export const blamesDisk = (line: string): boolean => /^\{"level":"fatal",.*\bEIO: /.test(line);
 
-/** Why a member exits that has forgotten something, or whose empty directory has met another cluster. */
+/** The fatal errors of a member that has lost data, or that contacted a foreign cluster with an empty directory. */
 const refusals = [
   /directory is empty/,
   /runs on an older copy/,
@@ -19,11 +19,11 @@ const refusals = [
   /start this one when/,
 ];
 
-/** Whether a member's fatal log line says that it has no place in its cluster, and why. */
+/** Whether a log line is a fatal error that explains why the cluster rejected the member. */
 export const isRefusal = (line: string): boolean =>
   line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
 
-/** Whether a data directory belongs to a cluster. Until then, any other cluster can refuse its member. */
+/** Whether a data directory is bound to a cluster. Until it is, any foreign cluster can reject its member. */
 export function hasCluster(directory: string): boolean {
   const file = join(directory, stateFile);
   return existsSync(file) && !readFileSync(file, 'utf8').includes('"cluster":null');

@@ -1,6 +1,6 @@
 /**
- * Part of preload.ts: makes the disk under a member's data fail. Wraps the calls of node:fs that write and sync, so it
- * needs no other tool, and no rights.
+ * Injects disk faults into a member's process; loaded by preload.ts. Wraps the write and fsync functions of node:fs, so
+ * it needs no external tool and no privileges.
  */
 
 import fs from 'node:fs';
@@ -10,15 +10,14 @@ import { setLimit } from './limited-disk.ts';
 
 /**
  * - `full`: nothing more can be written.
- * - `failing`: writes seem to succeed, but their data is lost, and the next sync says so. Linux does this
- *   when it cannot write its cache to the disk.
- * - `stalled`: a sync takes until the disk works again.
- * - `lost`: data that is not synced yet is lost, and no sync ends. A process that is killed now has lost
- *   all that a power failure takes.
+ * - `failing`: writes appear to succeed, but their data is lost, and the next fsync fails. Linux behaves this way when
+ *   page cache writeback fails.
+ * - `stalled`: fsync blocks until the disk works again.
+ * - `lost`: unsynced data is discarded, and fsync never completes. Killing the process now simulates a power failure.
  */
 export type DiskState = 'works' | 'full' | 'failing' | 'stalled' | 'lost';
 
-/** What the process answers to `works`: whether a call has failed, so that the member must end. */
+/** The reply to the `works` message: whether log I/O has failed, in which case the member must exit. */
 export interface DiskReport {
   readonly hasFailed: boolean;
 }
@@ -29,19 +28,19 @@ let state: DiskState = 'works';
 let hasFailed = false;
 /** Syncs that wait for a disk that has stalled. */
 const waiting: (() => void)[] = [];
-/** The files that the member has opened to write to them. Its own output is not among them. */
+/** The file descriptors that the member has opened for writing, excluding stdout and stderr. */
 const data = new Set<number>();
 /** The descriptors in `data` whose writes return only when they are durable. */
 const durable = new Set<number>();
 /** The file descriptors that have lost a write. Their next sync fails, even if the disk works again by then. */
 const incomplete = new Set<number>();
-/** The segments of the log among them. */
+/** The descriptors in `data` that refer to log segments. */
 const segments = new Set<number>();
-/** The descriptors of files with log entries. A failed write to one must end the member, unlike one to a snapshot. */
+/** The descriptors of files with log entries. A failed write to these is fatal, unlike a failed snapshot write. */
 const logs = new Set<number>();
 
 function failure(code: 'ENOSPC' | 'EIO', call: string, fd: number): Error {
-  // A write that has found no space may be repeated.
+  // ENOSPC is not fatal, because the write can be retried.
   if (logs.has(fd) && code === 'EIO') hasFailed = true;
   const text = code === 'ENOSPC' ? 'no space left on device' : 'i/o error';
   return Object.assign(new Error(`${code}: ${text}, ${call}`), { code, syscall: call });
@@ -50,7 +49,7 @@ function failure(code: 'ENOSPC' | 'EIO', call: string, fd: number): Error {
 const { open, close, write, fdatasync, fsync } = fs;
 const { O_RDWR, O_WRONLY, O_DSYNC } = fs.constants;
 
-/** Makes data durable by calling `real`, if the disk can do that. */
+/** Calls `real`, fails, or blocks, depending on the disk's state. */
 function sync(real: () => void, call: string, fd: number, done: Done): void {
   if (incomplete.delete(fd) || (data.has(fd) && state === 'failing'))
     process.nextTick(done, failure('EIO', call, fd));
@@ -85,7 +84,7 @@ Object.assign(fs, {
     if (!data.has(fd) || state === 'works' || state === 'stalled') return write(fd, ...args);
     if (state === 'failing') incomplete.add(fd);
     if (state !== 'full') process.nextTick(done, null, length);
-    // The last bytes of a full disk take the beginning of a write.
+    // Simulate a short write: an almost full disk accepts only the first part.
     else if (length > 1) write(fd, bytes, from, length >> 1, at, done);
     else process.nextTick(done, failure('ENOSPC', 'write', fd));
   },

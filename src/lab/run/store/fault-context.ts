@@ -1,4 +1,4 @@
-/** What all faults of a store test share: the members, their locks, and the record for the report. */
+/** The state shared by all faults of a store test: the members, their locks, and the fault log for the report. */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -20,17 +20,17 @@ export interface FaultContextOptions {
 export interface Injected {
   readonly kind: StoreFault;
   text: string;
-  /** Members that were hit themselves, and not only their links. */
+  /** The members targeted directly. Empty if only links were affected. */
   readonly members: readonly string[];
   readonly fromMs: number;
   toMs: number;
 }
 
-/** The time that a fault has. */
+/** Controls the timing of a fault. */
 export interface Span {
   /** Resolves when a step of the fault has lasted long enough. */
   readonly pause: () => Promise<void>;
-  /** Whether it is too late to begin. */
+  /** Whether the fault phase has ended, so that no new fault may start. */
   readonly isOver: IsOver;
 }
 
@@ -40,24 +40,24 @@ export class FaultContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly memberLocks: MemberLocks;
-  /** The most members that may be without their data, so that a majority keeps it. */
+  /** The maximum number of members that may lose their data at once, so that a majority keeps it. */
   readonly minority: number;
-  /** A fault needs one from when it takes a member's data, until that member votes again. */
+  /** A fault holds one of these permits from when it destroys a member's data until that member votes again. */
   readonly losses: Permits;
-  /** One old copy runs at a time. Two would not know of each other, and could be a majority. */
+  /** Only one stale copy may run at a time. Two could not detect each other's staleness, and could form a majority. */
   readonly oldCopies: Permits;
-  /** The members that are without their data. */
+  /** The members that have currently lost their data. */
   readonly forgetful: Set<string> = new Set();
   /**
-   * The members that a second cluster calls, or that start with --rejoin. None may be both: an empty
-   * directory cannot know which of two clusters it is to rejoin.
+   * The members that the foreign cluster dials, or that start with --rejoin. No member may do both, because with an
+   * empty directory it cannot know which cluster to rejoin.
    */
   readonly undecided: Set<string> = new Set();
   readonly injected: Injected[] = [];
-  /** The members' violations. */
+  /** The violations observed while injecting faults. */
   readonly faults: string[] = [];
   #noteFault: () => void = () => {};
-  /** Resolves at the first of these. */
+  /** Resolves at the first violation. */
   readonly isBroken: Promise<void> = new Promise((resolve) => {
     this.#noteFault = resolve;
   });
@@ -79,7 +79,7 @@ export class FaultContext {
     this.oldCopies = new Permits(1, clock);
   }
 
-  /** Whether to give up what has begun. */
+  /** Whether faults in progress should be aborted. */
   readonly isStopped: IsOver = () => this.#isStopped;
 
   stop(): void {
@@ -140,7 +140,7 @@ export class FaultContext {
     return (await this.ledger.write(name)) && (await isReadyVoter(this.members.endpointOf(name)));
   }
 
-  /** Acts on a member when no other fault has it. */
+  /** Runs `action` while holding the member's lock. */
   async withMember(name: string, action: () => Promise<void>): Promise<void> {
     const release = await this.memberLocks.wait([name], this.isStopped);
     if (release === null) return;

@@ -30,7 +30,7 @@ export type StoreFault =
   | ProcessFault
   | IdentityFault;
 
-/** The faults that work only with this package's own store. */
+/** The faults that work only with raftwright's store, not with etcd. */
 export const ownStoreFaults: readonly StoreFault[] = [
   'partition',
   'slow',
@@ -42,7 +42,7 @@ export const ownStoreFaults: readonly StoreFault[] = [
   ...identityFaults,
 ];
 
-/** The faults that need a majority without their member, so at least three members. */
+/** The faults that need a quorum without their target, and therefore at least three members. */
 export const minorityFaults: readonly StoreFault[] = [
   'corrupt',
   'member',

@@ -8,7 +8,7 @@ export type Release = () => void;
 /** Whether to give up waiting. */
 export type IsOver = () => boolean;
 
-/** A member has one fault of its process at a time. */
+/** Per-member locks, so that at most one fault affects a member's process at a time. */
 export class MemberLocks {
   readonly #names: readonly string[];
   readonly #clock: Clock;
@@ -20,13 +20,13 @@ export class MemberLocks {
     this.#clock = clock;
   }
 
-  /** The members that no fault has, or waits for. */
+  /** The members whose locks are neither held nor awaited. */
   get free(): readonly string[] {
     const awaited = [...this.#awaited].flat();
     return this.#names.filter((name) => !this.#taken.has(name) && !awaited.includes(name));
   }
 
-  /** @param names free members */
+  /** Acquires the locks of these members, which must be free. */
   take(names: readonly string[]): Release {
     for (const name of names) this.#taken.add(name);
     return () => {
@@ -34,7 +34,7 @@ export class MemberLocks {
     };
   }
 
-  /** Takes all these members at once, when no other fault has them. Null: it has given up. */
+  /** Waits until all these locks are free, and acquires them atomically. Returns null if `isOver` ends the wait. */
   async wait(names: readonly string[], isOver: IsOver): Promise<Release | null> {
     const awaited = [...names];
     this.#awaited.add(awaited);
@@ -49,7 +49,7 @@ export class MemberLocks {
   }
 }
 
-/** Lets a number of faults run at a time, in the order in which they have asked. */
+/** A FIFO semaphore that limits the number of concurrent faults. */
 export class Permits {
   readonly #count: number;
   readonly #clock: Clock;
@@ -61,7 +61,7 @@ export class Permits {
     this.#clock = clock;
   }
 
-  /** Null: it has given up. */
+  /** Acquires a permit. Returns null if `isOver` ends the wait. */
   async wait(isOver: IsOver): Promise<Release | null> {
     const ticket = Symbol();
     this.#queue.push(ticket);

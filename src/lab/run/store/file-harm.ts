@@ -1,4 +1,4 @@
-/** What the fault `corrupt` does to one file. */
+/** Corrupts a single file, for the `corrupt` fault. */
 
 import {
   closeSync,
@@ -31,7 +31,7 @@ export function filesIn(directory: string): string[] {
   }
 }
 
-/** Files of one kind differ only in their numbers. All files that were set aside are one kind. */
+/** Classifies a file by its name without numbers. All quarantined files count as one kind. */
 export const kindOf = (file: string): string =>
   file.replace(/^damaged\/.*/, 'damaged/').replace(/\d+/g, 'N');
 
@@ -45,9 +45,9 @@ export function drawFile(files: readonly string[], random: Random): string | und
 }
 
 export interface Harmed {
-  /** Describes the damage, and names the file. */
+  /** Describes the corruption, and names the file. */
   readonly text: string;
-  /** Whether the member must detect the damage. True for a flipped bit in a file that holds data. */
+  /** Whether the member must detect the corruption. True for a flipped bit in a file that holds data. */
   readonly mustBeFound: boolean;
   /** Whether the file has been replaced or removed since. */
   readonly isGone: () => boolean;
@@ -56,7 +56,7 @@ export interface Harmed {
 /** Matches the files whose contents do not matter. */
 const holdsNoData = /\block$|^(damaged|reserve)\/|\.tmp$/;
 
-/** Damages a file. Returns null if the member has just removed it. */
+/** Corrupts a file. Returns null if the member has just removed it. */
 export function doHarm(directory: string, file: string, harm: Harm, random: Random): Harmed | null {
   const path = join(directory, file);
   try {
@@ -67,18 +67,18 @@ export function doHarm(directory: string, file: string, harm: Harm, random: Rand
       rmSync(path);
       return { text: `${file} is deleted`, mustBeFound: false, isGone: () => existsSync(path) };
     }
-    // Most of a segment is zeros, which no entry uses yet.
+    // Skip trailing zeros, because most of a log segment is preallocated and unused.
     const usedBytes = bytes.findLastIndex((byte) => byte !== 0) + 1;
     const offset = nextInteger(random, 0, usedBytes || bytes.length);
     const subject = usedBytes > 0 ? file : `${file}, which has only zeros,`;
     if (harm === 'cut') {
       truncateSync(path, offset);
-      const text = `${subject} is cut from ${bytes.length} to ${offset} bytes`;
+      const text = `${subject} is truncated from ${bytes.length} to ${offset} bytes`;
       return { text, mustBeFound: false, isGone };
     }
     writeByte(path, offset, bytes.readUInt8(offset) ^ (1 << nextInteger(random, 0, 8)));
     const mustBeFound = usedBytes > 0 && !holdsNoData.test(file);
-    return { text: `${subject} gets a changed bit at byte ${offset}`, mustBeFound, isGone };
+    return { text: `${subject} has a flipped bit at byte ${offset}`, mustBeFound, isGone };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;

@@ -1,17 +1,17 @@
-/** The faults `wipe` and `rollback`: a member starts without its data, or on an older copy of them. */
+/** The `wipe` and `rollback` faults: a member restarts with an empty data directory, or with a stale copy. */
 
 import { renameSync, rmSync } from 'node:fs';
 import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
 import type { FaultContext, Span } from './fault-context.ts';
 import { WorstOrder } from './worst-order.ts';
 
-/** What the operator does. `rejoinAtOnce` is a member that has --rejoin in its flags anyway. */
+/** How the operator recovers. With `rejoinAtOnce`, the member already has --rejoin when it loses its data. */
 const remedies = ['putBack', 'putBack', 'rejoin', 'rejoinAtOnce'] as const;
 type Remedy = (typeof remedies)[number];
 
 const remedyTexts: { readonly [remedy in Remedy]: string } = {
-  putBack: 'its directory is put back',
-  rejoin: 'later it gets --rejoin',
+  putBack: 'its directory is restored later',
+  rejoin: 'it is restarted with --rejoin later',
   rejoinAtOnce: 'it has --rejoin',
 };
 
@@ -33,14 +33,14 @@ export async function rollBack(context: FaultContext, span: Span): Promise<void>
   releaseLoss();
 }
 
-/** A member's own directory is set aside, and it has none, or a copy. */
+/** Simulates data loss: moves a member's data directory away, and optionally replaces it with a copy. */
 export class Loss {
   readonly #context: FaultContext;
   readonly #name: string;
   readonly #aside: string;
   readonly #endExcuse: () => void;
 
-  /** The member must not run. */
+  /** The member must be stopped. */
   constructor(context: FaultContext, name: string, copy: MemberCopy | null) {
     const { members } = context;
     this.#context = context;
@@ -51,7 +51,7 @@ export class Loss {
     if (copy !== null) renameSync(copy.path, members.dataOf(name));
   }
 
-  /** Restarts the member on its own directory. From now on, it must not be refused. */
+  /** Restarts the member with its original directory. From now on, the cluster must accept it. */
   async putBack(): Promise<void> {
     const { members } = this.#context;
     await members.kill(this.#name);
@@ -79,9 +79,9 @@ export class Loss {
 }
 
 /**
- * Takes a member's data, and resolves when it votes again.
+ * Removes a member's data, and resolves when the member votes again.
  *
- * @param copy what it gets instead; all other members must know that this is outdated
+ * @param copy the replacement directory; all other members must be able to detect that it is stale
  */
 export async function forget(
   context: FaultContext,
@@ -102,9 +102,9 @@ export async function forget(
 interface Plan {
   readonly name: string;
   readonly copy: MemberCopy | null;
-  /** Whether the member starts before all others that have the last write: see worst-order.ts. */
+  /** Whether the member restarts before all others that have the last write: see worst-case-restart.ts. */
   readonly isFirst: boolean;
-  /** Leaves the members to other faults. */
+  /** Releases the member locks. */
   readonly release: () => void;
 }
 

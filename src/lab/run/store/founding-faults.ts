@@ -1,4 +1,4 @@
-/** A fault that strikes while the members found their cluster, before the first write. */
+/** Injects a fault during cluster bootstrap, before the first write. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,13 +13,13 @@ import { isHealthyVoter } from './gateway.ts';
 import { sleep, until } from './sleep.ts';
 import type { Stranger } from './stranger.ts';
 
-/** How long a step of such a fault lasts, in milliseconds. An election fits into it. */
+/** The duration of each step of a bootstrap fault, in milliseconds. Long enough for an election. */
 const stepMs = 2500;
 
-/** How often to look whether a member has its directory, in milliseconds. */
+/** The polling interval while waiting for a member to create its data directory, in milliseconds. */
 const lookMs = 2;
 
-/** A fault strikes up to 2 to this power of milliseconds later. */
+/** A fault is delayed by a random time of up to `2 ** maxDelayPower` milliseconds. */
 const maxDelayPower = 9;
 
 /** Starts the members. Resolves when the fault is over. */
@@ -41,7 +41,7 @@ export async function foundWith(
   const name = context.one(members.names);
   if (fault === 'wipe') return await wipeFounder(context, name);
   members.startAll();
-  // Without writes, a copy stays current. Only the connections of the real member keep such a clone out.
+  // Without writes, a copy stays up to date. Such a clone is rejected only because the real member is connected.
   if (fault === 'clone' && context.one([true, false])) await context.untilHealthy(members.names);
   else await untilFounding(context, name);
   let copy: MemberCopy | null = null;
@@ -68,7 +68,7 @@ async function useCopy(
   if (await until(context.clock, isOld, context.isStopped)) await forget(context, name, copy, span);
 }
 
-/** Resolves at some moment after a member has begun to look for the others. */
+/** Resolves a random time after a member has started to contact its peers. */
 async function untilFounding(context: FaultContext, name: string): Promise<void> {
   const file = join(context.members.dataOf(name), membersFile);
   await until(context.clock, () => existsSync(file), context.isStopped, lookMs);
@@ -76,8 +76,8 @@ async function untilFounding(context: FaultContext, name: string): Promise<void>
 }
 
 /**
- * The cluster may have counted on the member, or not yet. The members that it has met stay up: with
- * the others alone, it would found a second cluster, and nobody could know.
+ * Wipes an initial member, before or after the cluster has come to depend on it. The peers it has contacted stay up.
+ * Otherwise it could bootstrap a second cluster with the remaining members, which would be undetectable.
  */
 async function wipeFounder(context: FaultContext, name: string): Promise<void> {
   const { members, clock } = context;
@@ -94,7 +94,7 @@ async function wipeFounder(context: FaultContext, name: string): Promise<void> {
   const isDecided = async (): Promise<boolean> => members.wasRefused(name) || isHealthy(name);
   await until(clock, isDecided, context.isStopped);
   if (members.wasRefused(name)) {
-    // The others cannot replace it, if they need it for a majority.
+    // Rejoining works only if the other members have a quorum without this one.
     const health = context.one([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
     await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.putBack());
   }

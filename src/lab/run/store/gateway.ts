@@ -1,9 +1,9 @@
-/** Calls of the JSON gateway that etcd and this store have in common, for what the client library lacks. */
+/** Requests that the client library lacks, sent through the JSON gateway, which both etcd and this store have. */
 
 import { afterPrefix } from '../../../store/api/prefix.ts';
 
 const longestMs = 8000;
-/** For calls that are repeated soon. */
+/** The timeout for requests that are retried soon. */
 const briefMs = 2000;
 
 async function post(
@@ -23,10 +23,9 @@ async function post(
 }
 
 /**
- * Adds or removes a member, unless that is done.
+ * Adds or removes a member. Idempotent.
  *
- * @throws Error when a member is to be removed, and the last new one has no vote yet. Then the others
- * may be too few
+ * @throws Error on removal while the last added member is still a learner, because too few voters might remain
  */
 export async function changeMember(
   endpoint: string,
@@ -42,7 +41,7 @@ export async function changeMember(
   const id = all.find((member) => member.peerURLs.includes(peerURLs[0] ?? ''))?.ID;
   if (what === 'add' && id === undefined) await post(endpoint, 'cluster/member/add', { peerURLs });
   if (what === 'add' || id === undefined) return;
-  if (all.some(({ isLearner }) => isLearner)) throw new Error('a new member has no vote yet');
+  if (all.some(({ isLearner }) => isLearner)) throw new Error('a new member is still a learner');
   await post(endpoint, 'cluster/member/remove', { ID: id });
 }
 
@@ -68,26 +67,26 @@ async function metricsOf(endpoint: string): Promise<string> {
   return await response.text();
 }
 
-/** How often a member's scrub has found all files intact since its start. */
+/** Returns the number of scrub passes that found no corruption since the member started. */
 export async function scrubPassesOf(endpoint: string): Promise<number> {
   return Number(/^raftwright_scrub_passes_total (\d+)$/m.exec(await metricsOf(endpoint))?.[1] ?? 0);
 }
 
-/** How often a member has found a leader; null if it knows none now. */
+/** Returns the number of leader changes that a member has seen, or null if it currently has no leader. */
 export async function leadersOf(endpoint: string): Promise<string | null> {
   const text = await metricsOf(endpoint);
   if (!/^etcd_server_has_leader 1$/m.test(text)) return null;
   return /^etcd_server_leader_changes_seen_total (\d+)$/m.exec(text)?.[1] ?? null;
 }
 
-/** The names of all members, each with its addresses for clients, in order. */
+/** Returns each member's name and client URLs, sorted. */
 export async function listMembers(endpoint: string): Promise<readonly string[]> {
   const { members } = JSON.parse(await post(endpoint, 'cluster/member/list', {}));
   const all = members as readonly { readonly name: string; readonly clientURLs?: string[] }[];
   return all.map(({ name, clientURLs = [] }) => `${name} ${clientURLs.join(' ')}`).sort();
 }
 
-/** Whether this member says that it leads. */
+/** Whether the member reports itself as the leader. */
 export async function isLeader(endpoint: string): Promise<boolean> {
   const { header, leader } = JSON.parse(await post(endpoint, 'maintenance/status', {}));
   return leader === header.member_id;
@@ -117,13 +116,13 @@ export async function isReadyVoter(endpoint: string): Promise<boolean> {
   return (await isReady().catch(() => false)) && (await isHealthyVoter(endpoint));
 }
 
-/** The id of a member's cluster; null if the member has never taken part, and so belongs to none. */
+/** Returns a member's cluster ID, or null if the member has not joined a cluster yet. */
 export async function clusterIdOf(endpoint: string): Promise<string | null> {
   const { header } = JSON.parse(await post(endpoint, 'maintenance/status', {}, briefMs));
   return Number(header.raft_term ?? 0) === 0 ? null : header.cluster_id;
 }
 
-/** Puts a key, without another attempt. */
+/** Puts a key without retrying. */
 export async function putOnce(
   endpoint: string,
   key: string,
@@ -148,7 +147,7 @@ export async function deletePrefix(endpoint: string, prefix: string): Promise<nu
   return Number(header.revision);
 }
 
-/** All keys, each with the revision that has put it. The read is linearizable. */
+/** Returns all keys with their mod revisions, using a linearizable read. */
 export async function keysAt(endpoint: string): Promise<ReadonlyMap<string, number>> {
   const request = { key: btoa('\0'), range_end: btoa('\0'), keys_only: true };
   const { kvs = [] } = JSON.parse(await post(endpoint, 'kv/range', request));
@@ -157,27 +156,27 @@ export async function keysAt(endpoint: string): Promise<ReadonlyMap<string, numb
 }
 
 export async function compact(endpoint: string, revision: number): Promise<void> {
-  // Another member is asked soon.
+  // Use the short timeout, because the caller then tries another member.
   await post(endpoint, 'kv/compaction', { revision: String(revision) }, briefMs);
 }
 
-/** Puts a value into a key that is there, and leaves its lease. */
+/** Updates an existing key, and keeps its lease. */
 export async function putAgain(endpoint: string, key: string, value: string): Promise<void> {
   await post(endpoint, 'kv/put', { key: btoa(key), value: btoa(value), ignore_lease: true });
 }
 
-/** Renews a lease. Resolves to the time that it has now, in seconds; 0 if it is over. */
+/** Renews a lease. Resolves to its new TTL in seconds, or 0 if it has expired. */
 export async function renew(endpoint: string, lease: bigint): Promise<number> {
   const [line = ''] = (await post(endpoint, 'lease/keepalive', { ID: String(lease) })).split('\n');
   return Number(JSON.parse(line).result?.TTL ?? 0);
 }
 
-/** Grants a lease that nobody renews. */
+/** Grants a lease without keeping it alive. */
 export async function grant(endpoint: string, ttlSeconds: number): Promise<bigint> {
   return BigInt(JSON.parse(await post(endpoint, 'lease/grant', { TTL: ttlSeconds })).ID);
 }
 
-/** All leases, as one member knows them, and its term. */
+/** Returns one member's lease IDs and current term. */
 export async function listLeases(
   endpoint: string,
 ): Promise<{ readonly term: number; readonly ids: readonly bigint[] }> {
@@ -186,7 +185,7 @@ export async function listLeases(
   return { term: Number(header.raft_term), ids };
 }
 
-/** The time that a lease has left, in seconds, and its keys in their order. */
+/** Returns a lease's remaining TTL in seconds, and its sorted keys. */
 export async function lookAtLease(
   endpoint: string,
   lease: bigint,
@@ -196,7 +195,7 @@ export async function lookAtLease(
   return { leftSeconds: Number(TTL), keys: (keys as readonly string[]).map(atob).sort() };
 }
 
-/** Waits for a lock. Resolves to its key, and to a revision at which it was there. */
+/** Acquires a lock. Resolves to the lock's key, and a revision at which that key existed. */
 export async function lock(
   endpoint: string,
   name: string,
@@ -221,7 +220,7 @@ export async function changeUser(
   await post(endpoint, `auth/user/${what}`, { name, ...options });
 }
 
-/** The state of one member, in etcd's format. */
+/** Downloads a member's snapshot, in etcd's format. */
 export async function backUp(endpoint: string): Promise<Buffer> {
   const lines = (await post(endpoint, 'maintenance/snapshot', {})).split('\n');
   const parts = lines.flatMap((line): Buffer[] => {

@@ -1,9 +1,9 @@
 /**
- * Part of preload.ts: sets the time of day, as an operator or NTP does. Monotonic clocks go on as before.
- * (clock_gettime(2))
+ * Shifts a member's wall clock, as an operator or NTP would; loaded by preload.ts. Monotonic clocks are unaffected (see
+ * clock_gettime(2)).
  */
 
-/** How far the time of day is ahead of the true one, in milliseconds. */
+/** The wall clock's offset from the real time, in milliseconds. */
 let aheadMs = 0;
 
 const trueMs = Date.now;

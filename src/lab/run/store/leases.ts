@@ -1,6 +1,6 @@
 /**
- * Leases that are renewed for some time, and then abandoned. Their keys must go together: not early, and
- * not never.
+ * Tests leases that are renewed for a while and then abandoned. Each must expire eventually but not early, and its keys
+ * must be deleted atomically.
  */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
@@ -14,15 +14,15 @@ import { Watcher } from './watcher.ts';
 
 const prefix = 'leased/';
 
-/** Between two renewals, in milliseconds. */
+/** The interval between renewals, in milliseconds. */
 const renewalMs = 1000;
 
-/** Leases that are no longer than this are renewed at the last moment, until it is too late. */
+/** Leases with at most this TTL are repeatedly renewed around their deadline, until a renewal comes too late. */
 const briefSeconds = 3;
-/** How long before and after the end of a brief lease it may be renewed, in milliseconds. */
+/** The window around a short lease's deadline in which it is renewed, in milliseconds. */
 const atLastMs = { before: 700, after: 500 };
 
-/** How often to look which leases there are, in milliseconds. */
+/** The polling interval for the list of leases, in milliseconds. */
 const lookMs = 500;
 
 export class LeaseTest {
@@ -74,9 +74,7 @@ export class LeaseTest {
     return [...this.times.faults, ...this.#ages.faults, ...this.#watcher.faults];
   }
 
-  /**
-   * Puts two keys with a lease, renews that for some time, and leaves.
-   */
+  /** Puts two keys with a lease, renews the lease for `renewedMs`, and then lets it expire. */
   async abandon(limit: TimeLimit, ttlSeconds: number, renewedMs: number): Promise<void> {
     const untilMs = this.#clock.now() + renewedMs;
     const first = this.count++;
@@ -96,15 +94,15 @@ export class LeaseTest {
       const leftMs = (): number => Math.min(limit.leftMs, untilMs - this.#clock.now());
       for (let at = 0; at === 0 || leftMs() > renewalMs; at++) {
         await sleep(this.#clock, renewalMs);
-        // The client renews it, too, but does not say when.
+        // The client library also renews the lease, but does not expose when.
         await this.#renew(endpointAt(at), key, lease);
         if (at > 0) continue;
         const found = await lookAtLease(endpointAt(at + 1), lease.id).catch(() => null);
         // On a slow link, the store grants more time than was asked for.
         if (found !== null) this.times.told(key, lease.ttlSeconds, found, this.#clock.now());
-        // Otherwise it ends by itself, without a key.
+        // Revoke every second one of the earlier leases. The others expire without any keys.
         if (first % 2 === 0) await earlier.release();
-        // Even if there is no answer, the key has the same lease as before.
+        // This put keeps the key's lease, so an unknown outcome does not matter.
         await putAgain(endpointAt(at), key, 'y').catch(() => {});
       }
     } catch {
@@ -123,7 +121,7 @@ export class LeaseTest {
     }
   }
 
-  /** Resolves to false if the lease is over. */
+  /** Resolves to false if the lease has expired. */
   async #renew(endpoint: string, key: string, lease: Lease): Promise<boolean> {
     const startMs = this.#clock.now();
     const left = await renew(endpoint, lease.id).catch(() => null);
@@ -133,7 +131,7 @@ export class LeaseTest {
     return left !== 0;
   }
 
-  /** Resolves when no abandoned key and no lease is left, or when some live too long. */
+  /** Resolves when all leases and their keys are gone, or when some have outlived their TTL by too much. */
   async end(): Promise<void> {
     let left = 1;
     const untilGone = async (): Promise<void> => {
@@ -145,16 +143,14 @@ export class LeaseTest {
         );
         const keys = await this.#client.count({ prefix }).catch(none);
         if (leases !== null && keys !== null) left = leases + keys;
-        // The last lease takes its keys with it.
+        // Keys must be deleted with their leases, so any key that remains now is a violation.
         if (leases === 0 && left > 0) return;
         if (left > 0) await sleep(this.#clock, 100);
       }
     };
     await happens(this.#clock, untilGone());
     if (left > 0 && !this.#isClosed && this.#ages.faults.length === 0) {
-      this.times.faults.push(
-        `${left} keys and leases are still there, although their time is over`,
-      );
+      this.times.faults.push(`${left} keys and leases still exist after their TTL`);
     }
     this.close();
   }
@@ -169,11 +165,11 @@ export class LeaseTest {
 
 const none = (): null => null;
 
-/** Judges when leases end, by the names of their keys: the second one has the name of the first in it. */
+/** Checks when leases expire. A lease is identified by its first key, which is a prefix of its second key. */
 export class LeaseTimes {
-  /** When the keys of each lease may go at the earliest. */
+  /** The earliest time at which each lease may expire. */
   readonly #notBeforeMs = new Map<string, number>();
-  /** When each key has gone, and in which revision. */
+  /** The time and revision at which each key was deleted. */
   readonly #gone = new Map<string, { readonly revision: number; readonly ms: number }>();
   readonly faults: string[] = [];
 
@@ -185,10 +181,10 @@ export class LeaseTimes {
   }
 
   saidToBeOver(key: string, nowMs: number): void {
-    this.#judge(key, 'was said to be over', nowMs);
+    this.#judge(key, 'was reported as expired', nowMs);
   }
 
-  /** A member was asked about the lease, when all its keys were there. */
+  /** Checks a TimeToLive response that was requested after both keys had been attached. */
   told(
     key: string,
     ttlSeconds: number,
@@ -197,22 +193,24 @@ export class LeaseTimes {
   ): void {
     const notBeforeMs = this.#notBeforeMs.get(key);
     if (notBeforeMs === undefined || notBeforeMs <= nowMs) return;
-    // A new leader may give it a second more.
+    // A new leader may extend the TTL by one second.
     if (leftSeconds < 0 || leftSeconds > ttlSeconds + 1) {
-      this.faults.push(`the lease of ${key} was said to have ${leftSeconds} s of ${ttlSeconds} s`);
+      this.faults.push(
+        `the lease of ${key} was reported to have ${leftSeconds} s of ${ttlSeconds} s`,
+      );
     }
     if (keys.join() === [key, `${key}/second`].join()) return;
-    this.faults.push(`the lease of ${key} was said to have the keys ${keys.join() || 'none'}`);
+    this.faults.push(`the lease of ${key} was reported to have the keys ${keys.join() || 'none'}`);
   }
 
   changed({ key, value, revision }: StoreEvent, nowMs: number): void {
-    // A key that has gone with its earlier lease is put again with this one.
+    // A put recreates a key that may have expired with its earlier lease.
     if (value !== null) return void this.#gone.delete(key);
     this.#gone.set(key, { revision, ms: nowMs });
     const name = key.replace(/\/second$/, '');
-    // Keys that go together are in order.
+    // Deletions within a revision are in key order, so the first key has already been recorded.
     if (this.#gone.get(name)?.revision !== revision) {
-      this.faults.push(`${name} and ${key} had one lease, but did not go in one revision`);
+      this.faults.push(`${name} and ${key} shared a lease, but were not deleted in one revision`);
     }
     this.#judge(name, 'ended', nowMs);
   }
@@ -228,16 +226,16 @@ export class LeaseTimes {
   }
 }
 
-/** A longer gap between two answers counts as only this long. */
+/** Caps the time that is counted between two responses. */
 const mostMs = 1000;
 
 /** How old a lease may become without a renewal, in milliseconds. */
 const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 
 /**
- * The age of each lease since its last renewal. It only counts time in which the store answers, because a
- * slow machine also stops the store's clocks. And it begins again with each term, because a new leader
- * gives such short leases their whole time.
+ * Tracks the time since each lease's last renewal. Only time during which the store responds counts, because a stalled
+ * machine also stops the store's clocks. Ages are reset in each term, because a new leader restores the full TTL of
+ * such short leases.
  */
 export class LeaseAges {
   readonly #leases = new Map<bigint, { readonly ttlSeconds: number; ageMs: number }>();
@@ -250,7 +248,7 @@ export class LeaseAges {
     this.#leases.set(id, { ttlSeconds, ageMs: 0 });
   }
 
-  /** A member has told its term, and which leases there are. */
+  /** Records a member's response with its term and its leases. */
   answered(term: number, ids: readonly bigint[], nowMs: number): void {
     const passedMs = Math.min(mostMs, nowMs - this.#answeredMs);
     this.#answeredMs = nowMs;
@@ -263,7 +261,7 @@ export class LeaseAges {
       if (lease.ageMs <= allowedMs(lease.ttlSeconds)) continue;
       this.#leases.delete(id);
       const age = `${(lease.ageMs / 1000).toFixed(0)} s after its last renewal`;
-      this.faults.push(`the lease ${id} of ${lease.ttlSeconds} s is still there ${age}`);
+      this.faults.push(`the lease ${id} of ${lease.ttlSeconds} s still exists ${age}`);
     }
   }
 }

@@ -1,16 +1,16 @@
 /**
- * Writes that are never changed or deleted, and the id of the cluster. A member that has forgotten
- * something, or has listened to another cluster, can hardly keep both right.
+ * Records writes that are never overwritten or deleted, and the cluster ID, and verifies both at the end. This detects
+ * members that lost data or replicated from a foreign cluster.
  */
 
 import { clusterIdOf, isNoSpace, keysAt, putOnce } from './gateway.ts';
 import { prefix as loadPrefix } from './load.ts';
 import type { TimeLimit } from './time-limit.ts';
 
-/** The time between two writes, and two questions to a member, in milliseconds. */
+/** The interval between writes, and between cluster ID requests, across all members, in milliseconds. */
 const pauseMs = 250;
 
-/** The keys of the ledgers of the cluster under test, and of the second cluster, begin with these. */
+/** The key prefixes for the cluster under test and for the foreign cluster. */
 const ledgerPrefixes = { own: 'kept/', stranger: 'stranger/' } as const;
 
 export interface Cluster {
@@ -26,7 +26,7 @@ export class Ledger {
   readonly #acknowledged = new Map<string, number>();
   /** The keys that were refused with NOSPACE. */
   readonly #refused = new Set<string>();
-  /** Each cluster_id, and who has told it first. */
+  /** Maps each cluster_id to the first member that reported it. */
   readonly clusterIds: Map<string, string> = new Map();
   #count = 0;
 
@@ -35,7 +35,7 @@ export class Ledger {
     this.#owner = owner;
   }
 
-  /** Writes to each member in turn, and asks each for its cluster. */
+  /** Repeatedly writes through each member, and records its cluster ID. */
   async run(limit: Pick<TimeLimit, 'leftMs' | 'sleep'>): Promise<void> {
     const { names, endpoints } = this.#cluster;
     const stayAt = async (endpoint: string, at: number): Promise<void> => {
@@ -73,7 +73,7 @@ export class Ledger {
     if (id !== null && !this.clusterIds.has(id)) this.clusterIds.set(id, name);
   }
 
-  /** Reads the keys of each member that answers. Call it when nothing more is written. */
+  /** Verifies the keys of each reachable member. Call this after the last write. */
   async judge(): Promise<string[]> {
     const faults = this.#cluster.names.map(async (name): Promise<string[]> => {
       const endpoint = this.#endpointOf(name);
@@ -90,8 +90,8 @@ export class Ledger {
 const ownPrefixes: readonly string[] = [ledgerPrefixes.own, loadPrefix];
 
 /**
- * @param keys all keys of a member, with the revisions that have put them
- * @param foreign the beginnings of keys that only the other cluster was given
+ * @param keys all keys of a member, with their mod revisions
+ * @param foreign the key prefixes that were written only to the other cluster
  */
 export function judgeKeys(
   name: string,
@@ -116,8 +116,8 @@ export function judgeKeys(
   ];
 }
 
-/** @param ids each cluster_id, and who has told it first */
+/** @param ids maps each cluster_id to the first member that reported it */
 export function judgeClusterIds(ids: ReadonlyMap<string, string>): string[] {
-  const told = [...ids].map(([id, name]) => `${name} has told ${id}`);
+  const told = [...ids].map(([id, name]) => `${name} reported ${id}`);
   return told.length > 1 ? [`cluster_id has changed: ${told.join(', then ')}`] : [];
 }

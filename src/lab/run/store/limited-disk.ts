@@ -53,7 +53,7 @@ function freeBytes({ directory, sizeBytes, takenBytes }: DiskLimit): number {
  * @throws Error with the code ENOSPC
  */
 function claim(fd: number, length: number, position: unknown): () => void {
-  // The member's own output is on another disk.
+  // stdout and stderr do not count towards the limit.
   const stats = limit === null || fd <= 2 ? null : fs.fstatSync(fd);
   if (limit === null || !stats?.isFile()) return () => {};
   const end = (typeof position === 'number' ? position : stats.size) + length;

@@ -30,13 +30,13 @@ export interface LoadOptions {
   readonly clock: Clock;
   readonly seed: number;
   readonly clients: number;
-  /** Calls a second, of all clients together. */
+  /** The total request rate of all clients, per second. */
   readonly rate: number;
-  /** The last revision that was to be compacted. */
+  /** The highest revision for which a compaction was requested. */
   readonly compactRevision: () => number;
 }
 
-/** All keys of the test begin with this, but for those of leases. */
+/** The prefix of this workload's keys. The lease test uses a different one. */
 export const prefix = 'k/';
 
 const keyCount = 8;
@@ -48,12 +48,12 @@ const watchedRevisions = 30;
 
 /** The longest time of a short watch, in milliseconds. */
 const maxWatchMs = 200;
-/** The longest time of one that stays at a member. Meanwhile, others change much. */
+/** The maximum duration of a watch that is pinned to one member. Long enough to span many writes. */
 const maxLongWatchMs = 12_000;
-/** How long a member may take to say how far a watch is. */
+/** The timeout for a watch progress notification. */
 const timeoutMs = 2000;
 
-/** The endpoints, with another one first for each client. */
+/** Rotates the endpoints, so that each client tries a different one first. */
 export const rotated = (endpoints: readonly string[], by: number): readonly string[] =>
   endpoints.map((_, at) => endpoints[(at + by) % endpoints.length] as string);
 
@@ -64,9 +64,9 @@ export class Load {
   readonly calls: Call[] = [];
   readonly ranges: RangeRead[] = [];
   readonly watched: Watched[] = [];
-  /** Reads that were refused without a reason. */
+  /** Violations: reads that were rejected without a valid reason. */
   readonly refusals: string[] = [];
-  /** The last revision that an answer has told. */
+  /** The highest revision seen in any response. */
   #newest = 1;
   #nextId = 1;
   #isOver = false;
@@ -105,7 +105,7 @@ export class Load {
     channel.close();
   }
 
-  /** A number from 0 on, and below `count`. */
+  /** Returns a random integer in [0, count). */
   #draw(count: number): number {
     return nextInteger(this.#random, 0, count);
   }
@@ -114,7 +114,7 @@ export class Load {
     return keyAt(this.#draw(keyCount));
   }
 
-  /** Sometimes one of those that only drawn transactions write. */
+  /** Picks a hot key, or occasionally one of the keys that only `drawTransaction` writes. */
   #anyKey(): string {
     return this.#draw(8) > 0 ? this.#key() : anyDrawnKey(this.#random, prefix);
   }
@@ -128,7 +128,7 @@ export class Load {
     return [...new Set(Array.from({ length: 1 + this.#draw(3) }, () => this.#key()))];
   }
 
-  /** Puts, by which the call is recognised, and perhaps a range of other keys to be deleted. */
+  /** Generates puts, whose values identify the request, and sometimes a range deletion of other keys. */
   #writes(id: number): readonly Write[] {
     const puts = this.#keys();
     const writes: Write[] = puts.map((key, at) => ({ key, value: `${id}.${at}` }));
@@ -161,7 +161,7 @@ export class Load {
     this.#note({ id, ...drawn, startMs, answer: await send(channel, drawn) });
   }
 
-  /** A transaction with everything that the API has. */
+  /** Sends a random transaction that may use any feature of the API. */
   async #transactAnyhow(channel: Channel): Promise<void> {
     const id = this.#nextId++;
     const drawn = drawTransaction(this.#random, id, prefix, this.#known);
@@ -198,9 +198,7 @@ export class Load {
     this.#note({ id: this.#nextId++, condition: null, reads, writes: [], startMs, answer });
   }
 
-  /**
-   * Watches at one member, whatever happens to it: also while it is cut off, and when it gets a snapshot.
-   */
+  /** Runs watches pinned to one member, including while it is partitioned or installing a snapshot. */
   async stayAt(endpoint: string, limit: TimeLimit): Promise<void> {
     const channel = new Channel(parseEndpoints([endpoint], undefined));
     while (limit.leftMs > 0) {
@@ -221,7 +219,7 @@ export class Load {
     const requests = Array.from({ length: 1 + this.#draw(4) }, (_, at) =>
       watchCreateRequest.create({
         ...this.#watchedKeys(),
-        // The store numbers the later ones, and must leave out the numbers that are taken.
+        // The store assigns IDs to the later watches, and must skip the IDs already in use.
         watchId: at < 2 ? at + 1 : 0,
         startRevision,
         prevKv: this.#draw(2) === 0,
@@ -234,7 +232,7 @@ export class Load {
     return watched !== null;
   }
 
-  /** All keys, one, those that begin with it, or a range. */
+  /** Picks the keys to watch: all keys, a single key, a prefix, or a range. */
   #watchedKeys(): Pick<WatchCreateRequest, 'key' | 'rangeEnd'> {
     const [key = '', last = ''] = [this.#anyKey(), this.#anyKey()].sort();
     const all = { key: prefix, rangeEnd: afterPrefix(prefix) ?? '' };

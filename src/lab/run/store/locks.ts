@@ -1,4 +1,4 @@
-/** Clients that all want one lock. Some leave without giving it back, or wait until their lease is over. */
+/** Tests clients that contend for one lock. Some never unlock, and some wait until their lease expires. */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -8,13 +8,13 @@ import { rotated } from './load.ts';
 import { sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
 
-/** Time in which a client had the lock. */
+/** An interval during which a client held the lock. */
 export interface Hold {
   readonly key: string;
-  /** When it was told so, and of which revision. */
+  /** The time at which the client received the lock response. `revision` is that response's revision. */
   readonly fromMs: number;
   readonly revision: number;
-  /** Until then, nobody else may have it: the client gives it back, or its lease may end. */
+  /** The end of exclusive ownership: the earlier of the unlock and the earliest expiry of the lease. */
   readonly untilMs: number;
 }
 
@@ -37,7 +37,7 @@ export class LockTest {
     this.#random = createRandom(seed + 4);
   }
 
-  /** Resolves when the time is over, and nobody waits any more. */
+  /** Resolves when the time limit has passed and no client is still waiting. */
   async run(limit: TimeLimit): Promise<void> {
     const contend = async (client: number): Promise<void> => {
       for (let at = client; limit.leftMs > 0; at++) {
@@ -48,7 +48,7 @@ export class LockTest {
     await Promise.all(Array.from({ length: clients }, (_, client) => contend(client)));
   }
 
-  /** @throws Error when there is no answer, or the lease has ended before */
+  /** @throws Error if a request fails, or if the lease expires before the lock is acquired */
   async #contend(endpoint: string): Promise<void> {
     const askedMs = this.#clock.now();
     const { least, most } = leaseTtlSeconds;
@@ -63,12 +63,12 @@ export class LockTest {
   }
 }
 
-/** Only one client may have the lock at a time: the one whose key was created first. */
+/** Checks mutual exclusion and fairness: only the client with the oldest key may hold the lock. */
 export function judgeLocks(holds: readonly Hold[], events: readonly StoreEvent[]): string[] {
   const faults: string[] = [];
-  /** The keys that are there, in the order of their creation. */
+  /** The existing lock keys, in creation order. */
   const waiting = new Set<string>();
-  /** Since which revision each key was the first. */
+  /** The revision at which each key reached the head of the queue. */
   const firstSince = new Map<string, number>();
   for (const { key, value, revision } of events) {
     if (!key.startsWith(`${name}/`)) continue;
@@ -81,7 +81,9 @@ export function judgeLocks(holds: readonly Hold[], events: readonly StoreEvent[]
   for (const hold of [...holds].sort((a, b) => a.fromMs - b.fromMs)) {
     const { key, revision, fromMs, untilMs } = hold;
     if ((firstSince.get(key) ?? Number.POSITIVE_INFINITY) > revision) {
-      faults.push(`${key} got the lock until revision ${revision}, and was not the first`);
+      faults.push(
+        `${key} acquired the lock by revision ${revision}, but was not first in the queue`,
+      );
     }
     const overlapMs = Math.min(last?.untilMs ?? 0, untilMs) - fromMs;
     if (last !== null && overlapMs > 0) {

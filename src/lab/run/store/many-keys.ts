@@ -1,6 +1,6 @@
 /**
- * A client with thousands of keys. So a store on disk has several tables on several levels, and must count
- * long ranges. What it reads is judged like other ranges.
+ * A client with thousands of keys, which forces the store to keep SSTables on several levels and to count large ranges.
+ * Its reads are checked like all other ranges.
  */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
@@ -25,11 +25,11 @@ const putCount = 100;
 const maxPauseMs = 500;
 
 const keyAt = (at: number): string => `bulk/${String(at).padStart(4, '0')}`;
-/** The end of all keys in the API. */
+/** The `range_end` value that means "no upper bound". */
 const noEnd = '\0';
 
 export class ManyKeys {
-  /** One for each member. */
+  /** One channel per member. */
   readonly #channels: readonly Channel[];
   readonly #random: Random;
   readonly ranges: RangeRead[] = [];
@@ -39,7 +39,7 @@ export class ManyKeys {
     this.#random = createRandom(seed + 7);
   }
 
-  /** Puts all keys. A store begins to count them when it is first asked for a long range. */
+  /** Puts all keys. The store builds its key counts at the first request for a large range. */
   async fill(): Promise<void> {
     for (let at = 0; at < keyCount; at += putCount) await this.#put(at);
   }

@@ -1,13 +1,13 @@
-/** The logs of the members under test. The test adds lines of its own, which say what a member may report. */
+/** The log files of the members under test. The test appends markers that delimit when errors are expected. */
 
 import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The markers that the test and limited-disk.ts write into a log. */
 export const marks = {
-  damaged: 'test: this file is damaged:',
-  whole: 'test: the damage is gone',
-  noSpace: 'test: a write finds no space',
+  damaged: 'test: corrupted file:',
+  whole: 'test: the corruption is repaired',
+  noSpace: 'test: a write failed with ENOSPC',
 } as const;
 
 export class MemberLogs {
@@ -21,7 +21,7 @@ export class MemberLogs {
     return join(this.#directory, `${name}.log`);
   }
 
-  /** Where the next line will begin, in bytes. */
+  /** Returns the byte offset of the end of the log. */
   endOf(name: string): number {
     return statSync(this.pathOf(name), { throwIfNoEntry: false })?.size ?? 0;
   }
@@ -38,11 +38,11 @@ export class MemberLogs {
   }
 }
 
-/** Whether a log line reports damage to the member's own files or keys. */
+/** Whether a log line reports corruption of the member's own files or keys. */
 export const tellsDamage = (line: string): boolean =>
   /"msg":"this member is damaged|"(cause|reason)":"[^"]* is damaged: /.test(line);
 
-/** Checks a member's log. The member must not report damage without a cause, or fill its disk with its own work. */
+/** Checks a member's log. The member must not report corruption that was not injected, or fill its own disk. */
 export function judgeLog(name: string, lines: readonly string[]): string[] {
   let isDamaged = false;
   const files = new Set<string>();
@@ -61,7 +61,7 @@ export function judgeLog(name: string, lines: readonly string[]): string[] {
   const say = (at: number, what: string): string[] =>
     at < 0 ? [] : [`${name} ${what}: see line ${at + 1} of ${name}.log`];
   return [
-    ...say(falseAlarm, 'calls itself damaged, and was not'),
+    ...say(falseAlarm, 'reported corruption that was not injected'),
     ...say(full, 'has filled its own disk'),
   ];
 }

@@ -1,4 +1,4 @@
-/** The members of a store under test, as processes. */
+/** Manages the member processes of a store under test. */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ export interface MembersOptions {
   readonly names: readonly string[];
   /** A program that takes etcd's flags; null for this package's own store. */
   readonly bin: string | null;
-  /** For the data and logs of the members. */
+  /** The directory for the members' data and logs. */
   readonly directory: string;
   readonly clock: Clock;
 }
@@ -31,7 +31,7 @@ const snapshotEntries = 50;
 /** A small size, so that the keys soon fill several levels of tables. */
 const memtableBytes = 32 * 1024;
 
-/** When to restart a member that has ended by itself, in milliseconds. */
+/** The delay before restarting a member that exited on its own, in milliseconds. */
 const restartMs = 1000;
 
 const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
@@ -49,10 +49,10 @@ export class StoreMembers {
   readonly #mayEnd = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();
-  /** Members that may exit because they are refused, and the processes that were such members. */
+  /** Members that may exit because the cluster rejects them. The next field tracks their processes. */
   readonly #excuses = new Set<{ readonly name: string; readonly when: 'always' | 'ifEmpty' }>();
   readonly #mayBeRefused = new WeakSet<ChildProcess>();
-  /** Processes that have started without a cluster. */
+  /** Processes whose data directory was not bound to a cluster when they started. */
   readonly #startedEmpty = new WeakSet<ChildProcess>();
   readonly #refused = new Set<string>();
   readonly #rejoining = new Set<string>();
@@ -65,7 +65,7 @@ export class StoreMembers {
   #isClosed = false;
   readonly #faults: string[] = [];
   #noteEnd: () => void = () => {};
-  /** Resolves when one has ended by itself for the first time. */
+  /** Resolves at the first unexpected exit of a member. */
   readonly oneHasEnded: Promise<void> = new Promise((resolve) => {
     this.#noteEnd = resolve;
   });
@@ -77,7 +77,7 @@ export class StoreMembers {
     this.logs = new MemberLogs(options.directory);
   }
 
-  /** The violations of the members' processes. */
+  /** Violations by the member processes, such as unexpected exits and false corruption reports. */
   get faults(): readonly string[] {
     const logged = this.names.flatMap((name) => judgeLog(name, this.logs.linesOf(name)));
     return [...this.#faults, ...logged];
@@ -89,7 +89,7 @@ export class StoreMembers {
     return members;
   }
 
-  /** Chooses addresses and flags, and starts no process. */
+  /** Allocates addresses and builds flags, without starting any process. */
   static async prepare(options: MembersOptions): Promise<StoreMembers> {
     const members = new StoreMembers(options);
     const listening = new Map<string, string>();
@@ -118,7 +118,7 @@ export class StoreMembers {
       if (options.bin === null && name === options.names[0]) {
         flags.push(['--keys-in-memory-bytes', '0'], ['--memtable-bytes', String(memtableBytes)]);
       }
-      // Otherwise members could hardly be changed while other faults go on.
+      // With the strict check on every member, membership changes would rarely succeed during other faults.
       if (options.bin === null && name === options.names.at(-1)) {
         flags.push(['--strict-reconfig-check=false']);
       }
@@ -131,7 +131,7 @@ export class StoreMembers {
     for (const name of this.names) this.restart(name);
   }
 
-  /** Starts a cluster with the same names and token, which ends with this one. */
+  /** Starts a foreign cluster with the same member names and token. It is closed together with this cluster. */
   async startSecondCluster(): Promise<StoreMembers> {
     const directory = join(this.#options.directory, 'stranger');
     mkdirSync(join(directory, 'data'), { recursive: true });
@@ -157,7 +157,7 @@ export class StoreMembers {
       ['--listen-peer-urls', peer],
       ['--initial-advertise-peer-urls', peer],
     ];
-    // Of two equal flags, the last one is used.
+    // If a flag is repeated, the last value wins.
     this.#flags.set(label, [...(this.#flags.get(name) ?? []), ...overrides.flat()]);
     this.restart(label);
     return { label, endpoint: new URL(client).host };
@@ -194,7 +194,7 @@ export class StoreMembers {
       ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
     ];
     const own = ['--import', preload, ownProgram, 'serve', ...flags];
-    // A terminal sends Ctrl-C to the whole group of this process. Members must go on until all is judged.
+    // Ctrl-C signals the whole process group, but the members must keep running until the checks are done.
     const detached = true;
     const limit = this.#limits.get(name) ?? null;
     const env = { ...process.env, [limitVariable]: JSON.stringify(limit) };
@@ -209,7 +209,7 @@ export class StoreMembers {
     this.#excuse();
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
-      // Connections may still log something after the reason.
+      // The fatal line may not be the last, because connections can still log after it.
       const line =
         this.logs.linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
       // A clone may also find that its member was removed.
@@ -219,7 +219,7 @@ export class StoreMembers {
         : this.#hadBadDisk.has(child) && blamesDisk(line);
       if (this.#mayBeRefused.has(child) && status === 1 && isRefusal(line)) this.#refused.add(name);
       else if (!isExpected) {
-        this.#faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
+        this.#faults.push(`${name} exited unexpectedly (${signal ?? status}): see ${name}.log`);
         this.#noteEnd();
       }
       this.#options.clock.after(restartMs, () => {
@@ -250,7 +250,7 @@ export class StoreMembers {
     );
   }
 
-  /** Announces damage to a member's file. Returns a function to call when the damage is gone. */
+  /** Records that a member's file is being corrupted. Returns a function to call after the repair. */
   expectDamage(name: string, file: string): () => void {
     this.#damaged.add(name);
     this.endLife(name);
@@ -262,9 +262,9 @@ export class StoreMembers {
   }
 
   /**
-   * Allows a member to exit with a refusal. Returns a function that forbids it again for its later processes.
+   * Allows a member to exit because the cluster rejects it. Returns a function that revokes this for later processes.
    *
-   * @param when `ifEmpty`: only for a process that has started without a cluster
+   * @param when with `ifEmpty`, applies only to processes whose directory was not bound to a cluster at startup
    */
   excuseRefusals(name: string, when: 'always' | 'ifEmpty' = 'always'): () => void {
     const excuse = { name, when };
@@ -282,7 +282,7 @@ export class StoreMembers {
     }
   }
 
-  /** Whether a member has exited with a refusal, since that was last excused. */
+  /** Whether a member has exited after a rejection since the last `allowRejection`. */
   wasRefused(name: string): boolean {
     return this.#refused.has(name);
   }
@@ -292,24 +292,24 @@ export class StoreMembers {
     return child?.exitCode === null && child.signalCode === null;
   }
 
-  /** Whether a member gets --rejoin at its next starts. */
+  /** Sets whether a member gets --rejoin on subsequent starts. */
   setRejoining(name: string, isRejoining: boolean): void {
     if (!isRejoining) return void this.#rejoining.delete(name);
     this.#rejoining.add(name);
     this.endLife(name);
   }
 
-  /** How often a member was replaced. */
+  /** Returns a member's incarnation: the number of times it has been replaced. */
   lifeOf(name: string): number {
     return this.#lives.get(name) ?? 0;
   }
 
-  /** The member is about to be replaced. Copies of its directory are those of a former member. */
+  /** Call this before a member is replaced. Existing copies of its directory then belong to an old incarnation. */
   endLife(name: string): void {
     this.#lives.set(name, this.lifeOf(name) + 1);
   }
 
-  /** The last lines that the members have written, of each one. */
+  /** Returns the last log lines of each member. */
   lastWords(): string {
     const words = this.names.flatMap((name) =>
       this.logs
@@ -317,10 +317,10 @@ export class StoreMembers {
         .slice(-3)
         .map((line) => `  ${name}: ${line}`),
     );
-    return words.join('\n') || '  they have written nothing';
+    return words.join('\n') || '  (the logs are empty)';
   }
 
-  /** From now on, it is no fault if the process ends. */
+  /** Allows a member's process to exit without that counting as a violation. */
   letEnd(name: string): void {
     this.#mayEnd.add(name);
   }
@@ -333,7 +333,7 @@ export class StoreMembers {
     await endOf(child);
   }
 
-  /** Ends all at once, because this process ends. Also kills those that are paused. */
+  /** Synchronously kills all members, including paused ones, when the test process exits. */
   abandon(): void {
     for (const child of this.#processes.values()) child.kill('SIGKILL');
     this.#second?.abandon();
@@ -345,7 +345,7 @@ export class StoreMembers {
     rmSync(join(this.#options.directory, 'data'), { recursive: true, force: true, ...retries });
   }
 
-  /** Sets a member's time of day ahead or back, until it restarts. Only for this package's own store. */
+  /** Shifts a member's wall clock until it restarts. Only for this package's own store. */
   setClock(name: string, aheadMs: number): void {
     this.#processes.get(name)?.send(aheadMs, () => {});
   }
@@ -364,7 +364,7 @@ export class StoreMembers {
     this.#processes.get(name)?.send(limit, () => {});
   }
 
-  /** The disk works again. A member for which something has failed must have ended, and is restarted. */
+  /** Ends a disk fault. A member whose log I/O failed must exit, and is then restarted. */
   async mendDisk(name: string): Promise<void> {
     const child = this.#processes.get(name);
     const report = await new Promise<DiskReport | null>((resolve) => {
@@ -376,10 +376,10 @@ export class StoreMembers {
       this.#mayEnd.delete(name);
       return;
     }
-    // A damaged member does not exit when its replica halts, but asks for the consent to heal.
+    // A corrupted member does not exit when its replica halts. It requests approval to repair itself.
     if (this.#damaged.has(name)) await this.kill(name);
     else if (!(await happens(this.#options.clock, endOf(child)))) {
-      this.#faults.push(`${name} goes on, although its disk has failed`);
+      this.#faults.push(`${name} kept running after its disk failed`);
       await this.kill(name);
     }
     this.restart(name);
@@ -389,7 +389,7 @@ export class StoreMembers {
     this.#processes.get(name)?.kill(signal);
   }
 
-  /** Starts a member without its data, which was added to the cluster again. */
+  /** Starts a re-added member with an empty data directory. */
   replace(name: string): void {
     rmSync(this.dataOf(name), { recursive: true, force: true });
     const flags = this.#flags.get(name) ?? [];
@@ -397,7 +397,7 @@ export class StoreMembers {
     this.restart(name);
   }
 
-  /** Kills all members, and lets `wal verify` read their files. Only for this package's own store. */
+  /** Kills all members, and runs `wal verify` on their files. Only for this package's own store. */
   async verify(): Promise<void> {
     await Promise.all(this.names.map((name) => this.kill(name)));
     for (const name of this.names) {

@@ -1,4 +1,4 @@
-/** The faults in a test of a store. Each kind comes and goes by itself, so they meet in every way. */
+/** Injects faults into a store test. Each kind has its own schedule, so faults overlap in all combinations. */
 
 import { nextInteger } from '../../../raft/index.ts';
 import { allPartitionShapes, drawPartition } from '../../ground/faults/partitions.ts';
@@ -66,21 +66,21 @@ export class Nemesis {
     return this.#context.injected;
   }
 
-  /** Resolves when a member has taken part that must not. */
+  /** Resolves when a member that should have been rejected acknowledges a write. */
   get isBroken(): Promise<void> {
     return this.#context.isBroken;
   }
 
-  /** Starts the members, with a fault if one of those chosen can strike then. Resolves when that is over. */
+  /** Bootstraps the cluster, with an identity fault if any is enabled. Resolves when that fault has ended. */
   async found(): Promise<void> {
     const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
     if (possible.length === 0) return this.#members.startAll();
     await foundWith(this.#context.one(possible), this.#context, this.#stranger);
-    // Later faults rest on this: a member that has never met the others cannot tell who has forgotten.
+    // Later faults depend on this: a member that has never contacted its peers cannot detect their data loss.
     await this.#context.untilHealthy(this.#members.names);
   }
 
-  /** Resolves when the time is over, and all faults have ended. */
+  /** Injects faults until the time limit, and resolves when all have ended. */
   async run(limit: TimeLimit, compact: Compact): Promise<void> {
     await Promise.all(this.#faults.map((fault) => this.#repeat(fault, limit, compact)));
   }
@@ -91,7 +91,7 @@ export class Nemesis {
     await this.#stranger.untilHealthy();
   }
 
-  /** Gives up all that is still not done. */
+  /** Aborts all faults in progress. */
   stop(): void {
     this.#context.stop();
   }
@@ -106,12 +106,12 @@ export class Nemesis {
     const pause = (): Promise<void> =>
       limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
     const span = { pause, isOver: () => limit.leftMs === 0 };
-    // A rollback's copy must get old first.
+    // A rollback starts immediately, because its copy needs time to become stale.
     if (fault !== 'rollback') await pause();
     for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span, compact);
   }
 
-  /** Resolves when one fault has come and gone. */
+  /** Injects one fault, and resolves when it has ended. */
   async #inject(fault: StoreFault, span: Span, compact: Compact): Promise<void> {
     switch (fault) {
       case 'wipe':
@@ -144,7 +144,7 @@ export class Nemesis {
     }
   }
 
-  /** Tells of a fault. Returns what ends it, and notes when. */
+  /** Logs a fault. Returns a function that ends the fault and records the end time. */
   #note(kind: StoreFault, text: string, members: readonly string[], end: End): End {
     const noteEnd = this.#context.note(kind, text, members);
     return async () => {
@@ -153,7 +153,7 @@ export class Nemesis {
     };
   }
 
-  /** Begins a fault. Returns what ends it. */
+  /** Starts a fault. Returns a function that ends it. */
   async #begin(fault: 'partition' | 'slow' | 'clock' | ProcessFault): Promise<End> {
     if (fault === 'partition') return this.#partition();
     const context = this.#context;
@@ -172,7 +172,10 @@ export class Nemesis {
     };
   }
 
-  /** Half of the faults aim at it. A new leader takes over leases, clients and half-finished commands. */
+  /**
+   * Returns the leader half of the time, and otherwise ''. Targeting the leader exercises the failover of leases,
+   * clients and in-flight commands.
+   */
   async #perhapsLeader(): Promise<string> {
     return this.#context.one([true, false]) ? await this.#findLeader() : '';
   }
@@ -182,7 +185,7 @@ export class Nemesis {
     const { clock, names } = this.#options;
     const answers = this.#members.endpoints.map(async (endpoint, at): Promise<string> => {
       if (await isLeader(endpoint)) return names[at] as string;
-      throw new Error('it follows');
+      throw new Error('not the leader');
     });
     const none = sleep(clock, lookMs).then(() => '');
     return await Promise.race([Promise.any(answers).catch(() => none), none]);
@@ -203,7 +206,7 @@ export class Nemesis {
     return this.#note('slow', `${ms} ms from and to ${member}`, [], async () => links.slow(null));
   }
 
-  /** Jumps by a second up to twelve days, and at the end back again. */
+  /** Shifts a member's clock by between one second and twelve days, until the fault ends. */
   #setClock(member: string): End {
     const seconds = 2 ** nextInteger(this.#context.random, 0, 21);
     const isAhead = nextInteger(this.#context.random, 0, 2) === 0;
@@ -267,7 +270,7 @@ export class Nemesis {
     releaseLoss();
   }
 
-  /** Asks all members in turn, until one has carried it out. */
+  /** Sends a membership change to each member in turn until it succeeds. */
   async #change(what: 'add' | 'remove', name: string): Promise<void> {
     const { endpoints } = this.#members;
     const peerURLs = [this.#members.peerUrlOf(name)];

@@ -1,6 +1,6 @@
 /**
- * Clients that stay at one member, whatever happens to it, and use its own copy of the keys. While the
- * member knows a leader, its copy must have what it has acknowledged.
+ * Tests serializable (local) reads with clients that are each pinned to one member. While a member has a leader, its
+ * local reads must include the writes that it has acknowledged.
  */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
@@ -47,11 +47,11 @@ export class OwnCopies {
     const found = await readRange(channel, rangeRequest.create({ key, serializable: true }));
     if (found === null || typeof found === 'string') return;
     const revision = found.kvs[0]?.modRevision ?? 0;
-    // If it had no leader for a moment, the copy may be older.
+    // A stale read is allowed if the member lost its leader in between.
     if (revision >= written.revision || leaders !== (await leadersOf(endpoint).catch(() => null)))
       return;
     this.faults.push(
-      `the member at ${endpoint} has acknowledged revision ${written.revision} of ${key}, and then read ${revision} in its own copy`,
+      `the member at ${endpoint} acknowledged revision ${written.revision} of ${key}, but a later serializable read returned revision ${revision}`,
     );
   }
 }

@@ -9,7 +9,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Grudge } from '../../ground/network/maelstrom-network.ts';
 import { Bandwidth } from './bandwidth.ts';
 
-/** The length and the kind of a frame; see src/transport/tcp/frames.ts. */
+/** The size of a frame header (length and kind); see src/transport/tcp/frames.ts. */
 const headerBytes = 5;
 
 interface Link {
@@ -17,7 +17,7 @@ interface Link {
   readonly to: string;
   readonly caller: Socket;
   readonly called: Socket;
-  /** What the caller sends, as fast as the bandwidth allows. */
+  /** The dialer's data, throttled to the link's bandwidth. */
   readonly sent: Readable;
 }
 
@@ -25,9 +25,9 @@ export class PeerLinks {
   readonly #links = new Set<Link>();
   readonly #servers: Server[] = [];
   readonly #clock: Clock;
-  /** Where each member listens. */
+  /** Each member's real peer port. */
   readonly #ports = new Map<string, number>();
-  /** Addresses of members that lead to another port. */
+  /** The members whose proxies are redirected, with the target ports. */
   readonly #diversions = new Map<string, number>();
   #grudge: Grudge = new Map();
   #slow: { readonly member: string; readonly ms: number } | null = null;
@@ -39,7 +39,7 @@ export class PeerLinks {
     this.#clock = clock;
   }
 
-  /** Opens the way to a member. Returns the port at which the others reach it. */
+  /** Starts the proxy for a member. Returns the port that its peers should dial. */
   async open(to: string, port: number): Promise<number> {
     this.#ports.set(to, port);
     const server = createServer((caller) => this.#called(caller, to));
@@ -53,7 +53,7 @@ export class PeerLinks {
     return this.#ports.get(member) ?? 0;
   }
 
-  /** The address of a member leads to this port, or with null to the member again. Its connections end. */
+  /** Redirects a member's proxy to `port`, or back to the member if null. Closes its existing connections. */
   divert(member: string, port: number | null): void {
     if (port === null) this.#diversions.delete(member);
     else this.#diversions.set(member, port);
@@ -66,7 +66,7 @@ export class PeerLinks {
     for (const link of this.#links) this.#follow(link);
   }
 
-  /** Delays everything from and to a member by `ms`. Null makes all links quick again. */
+  /** Delays everything from and to a member by `ms`. Null removes the delay. */
   slow(slow: { readonly member: string; readonly ms: number } | null): void {
     this.#slow = slow;
   }
@@ -106,7 +106,7 @@ export class PeerLinks {
     else link.sent.resume();
   }
 
-  /** Waits for the first frame, which tells who calls. */
+  /** Accepts a connection, and waits for the handshake frame, which identifies the dialer. */
   #called(caller: Socket, to: string): void {
     caller.on('error', () => {});
     let first = Buffer.alloc(0);

@@ -1,11 +1,11 @@
-/** Loaded into a member's process before its program. Carries out the test's orders for the clock and the disk. */
+/** Preloaded into each member's process. Applies the clock and disk faults that the test sends over IPC. */
 
 import process from 'node:process';
 import type { DiskLimit } from './disk-limit.ts';
 import { type DiskState, diskReport, setDisk } from './failing-disk.ts';
 import { setClock } from './jumping-clock.ts';
 
-// Node.js keeps early messages only until there is a listener. One that a later module adds would miss them.
+// Node.js buffers early messages only for the first listener, so a listener in a later module would miss them.
 process.on('message', (wanted: number | DiskLimit | DiskState) => {
   if (typeof wanted === 'number') return setClock(wanted);
   setDisk(wanted);

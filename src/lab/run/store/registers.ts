@@ -1,7 +1,7 @@
 /**
- * Shows the calls of a store test as other tests show theirs: as reads, writes and compare-and-sets of
- * registers, one for each key. A transaction becomes one operation on each of its keys. Whatever the
- * store says of revisions, these must be linearizable, so this is also a second judge.
+ * Converts the requests of a store test to the history format of the other tests: reads, writes and compare-and-sets on
+ * one register per key. A transaction becomes one operation on each of its keys. This history must be linearizable
+ * regardless of the revisions that the store reports, so it also serves as an independent check.
  */
 
 import {
@@ -16,7 +16,7 @@ import type { ClientEvent } from '../../ground/history/history.ts';
 
 type Operation = Pick<ClientEvent, 'f' | 'key' | 'value'>;
 
-/** A key that is not there has the value null, also at the beginning. */
+/** Returns synthetic writes that initialize every key to null, which represents a missing key. */
 function beginningOf(calls: readonly Call[]): ClientEvent[] {
   const keys = new Set(calls.flatMap((call) => operationsOf(call).map(({ key }) => key)));
   const firstMs = calls.reduce((ms, { startMs }) => Math.min(ms, startMs), Number.MAX_VALUE);
@@ -34,10 +34,10 @@ function beginningOf(calls: readonly Call[]): ClientEvent[] {
 }
 
 /**
- * The operations in order, as if each process did one thing at a time.
+ * Returns the events in time order, assigned to processes so that each has one operation in flight at a time.
  *
- * @param isPlain forgets what successful transactions have read from keys that they have written. What is
- * wrong without that can be shown with much fewer operations
+ * @param isPlain omits what successful transactions read from keys that they also wrote. Violations that are detectable
+ * without these reads have much smaller counterexamples
  */
 export function registerEvents(calls: readonly Call[], isPlain = false): ClientEvent[] {
   const moments = calls.flatMap((call) => {
@@ -73,7 +73,7 @@ function typeOf({ answer }: Call): 'ok' | 'fail' | 'info' {
   return answer.kind === 'refused' ? 'fail' : 'info';
 }
 
-/** What a call has done with each of its keys, as far as one can tell. */
+/** Returns the per-key operations that can be inferred from a request and its response. */
 function operationsOf({ condition, reads, writes, answer }: Call, isPlain = false): Operation[] {
   const isOk = answer.kind === 'ok';
   const found = new Map<string, string | null>();
@@ -97,7 +97,7 @@ export interface Registers {
   readonly checked: CheckResult;
 }
 
-/** Checks the calls, without what is not needed to find a fault. */
+/** Checks linearizability, trying the simplified history first because it gives smaller counterexamples. */
 export function checkRegisters(calls: readonly Call[]): Registers {
   const check = (isPlain: boolean): Registers => {
     const events = registerEvents(calls, isPlain);

@@ -1,4 +1,4 @@
-/** The pages of a store test: the report that every run has, and the smallest history that is wrong. */
+/** Writes the HTML pages of a store test: the standard report and the minimal counterexample. */
 
 import type { ConditionSpan, Fault } from '../../../observe/pages/timeline.ts';
 import { describeResult } from '../../check/checker/index.ts';
@@ -18,23 +18,23 @@ export interface StoreReport {
   readonly names: readonly string[];
   readonly facts: readonly (readonly [name: string, value: string])[];
   readonly calls: readonly Call[];
-  /** The violations that the judge has found. */
+  /** The violations that the checkers have found. */
   readonly faults: readonly string[];
   readonly injected: readonly Injected[];
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** The file with the calls, which only a store test has. */
+/** The name of the request log. Only store tests write this file. */
 export const storeCallsName = 'calls.jsonl';
 
-/** The most faults that are on the page. */
+/** The maximum number of violations listed in the report. */
 const maxReasons = 10;
 
 /**
- * Writes the pages, and the history as other tests have it.
+ * Writes the pages, and the history in the standard format.
  *
- * @returns the smallest history that is wrong by itself, in lines; or nothing
+ * @returns the lines of the minimal counterexample; empty if there is none
  */
 export function writeReport(report: StoreReport): readonly string[] {
   const { directory, names, faults, facts, endMs, startMs } = report;

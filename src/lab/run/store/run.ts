@@ -48,7 +48,7 @@ export interface StoreTestOptions {
   readonly startedAt: Date;
   readonly clock: Clock;
   readonly print: (line: string) => void;
-  /** Ends the test early. What was recorded until then is judged. */
+  /** Ends the test early. The history recorded so far is still checked. */
   readonly interrupt: AbortSignal;
 }
 
@@ -57,22 +57,22 @@ export interface StoreTestResult {
   readonly calls: readonly Call[];
   readonly revisions: number;
   readonly leases: number;
-  /** How often a client had the lock. */
+  /** The number of lock acquisitions. */
   readonly locks: number;
   readonly compactions: number;
   readonly backups: number;
   readonly directory: string;
-  /** The smallest history that is wrong by itself, in lines; none if there is none. */
+  /** The lines of the minimal counterexample; empty if there is none. */
   readonly smallest: readonly string[];
 }
 
 const watcherCount = 4;
-/** Only a long lease can lose some of its time while the members elect a leader. */
+/** Includes long TTLs, because only a long lease can reveal time lost during an election. */
 const leaseTtlSeconds = { least: 2, most: 12 };
 const maxRenewedSeconds = 8;
 /** The longest time between two new leases, in milliseconds. */
 const maxBetweenLeasesMs = 1000;
-/** The longest time without faults at the end of a run. Many errors show only when clients get many answers. */
+/** The maximum fault-free period at the end of a run. Many bugs appear only when many requests succeed. */
 const maxCalmSeconds = 20;
 
 export async function runStoreTest(options: StoreTestOptions): Promise<StoreTestResult> {
@@ -89,7 +89,7 @@ export async function runStoreTest(options: StoreTestOptions): Promise<StoreTest
   }
 }
 
-/** The test could not begin. */
+/** Thrown when the cluster fails to start. */
 export class MembersFailure extends Error {}
 
 class StoreTest {
@@ -105,13 +105,13 @@ class StoreTest {
   readonly #agreement: Agreement;
   readonly #ledger: Ledger;
   readonly #nemesis: Nemesis;
-  /** Resolves, and is aborted, when the store is known to be wrong. */
+  /** This promise resolves, and the signal below is aborted, when a violation is detected during the run. */
   readonly #isBroken: Promise<void>;
   readonly #broken: AbortSignal;
-  /** Aborted when the test is interrupted, or need not go on. */
+  /** Aborted when the test is interrupted or has detected a violation. */
   readonly #over: AbortSignal;
   readonly #startMs: number;
-  /** The violations found before the judge runs. */
+  /** The violations found before the final checks. */
   readonly #faults: string[] = [];
   /** The client that writes until it succeeds. */
   #writing: StoreClient<string> | null = null;
@@ -154,13 +154,13 @@ class StoreTest {
     await this.#manyKeys.fill();
     await this.#disturb(load, leases);
     await this.#upkeep.compactLast();
-    const last = await this.#rest(this.#untilWritten(), 'the store takes no writes');
+    const last = await this.#rest(this.#untilWritten(), 'the store accepts no writes');
     // The histories of all members are compared, too.
     for (const [at, name] of this.#members.names.entries()) {
       this.#watch(`at ${name}`, [endpoints[at] as string], Math.max(2, compactRevision()));
     }
     const watching = this.#watchers.map((watcher) => watcher.until(last ?? 0));
-    await this.#rest(Promise.all(watching), 'some watches get nothing more');
+    await this.#rest(Promise.all(watching), 'some watches stopped receiving events');
     if (!this.#over.aborted) {
       const areListed = (): Promise<boolean> => this.#upkeep.areListed(this.#members.names);
       await this.#demand(areListed, 'a member does not list all members');
@@ -172,13 +172,13 @@ class StoreTest {
     await this.#upkeep.compare(this.#over.aborted);
     for (const watcher of this.#watchers) watcher.close();
     const ofIdentity = await this.#judgeIdentity();
-    // An unfinished fault may have left damage.
+    // An unfinished fault may have left corrupted files.
     if (this.#options.bin === null && this.#unfinished === '') await this.#members.verify();
     return this.#judge(load, leases, last ?? 0, ofIdentity);
   }
 
   /**
-   * Starts the members. Resolves to false if a fault of the founding has broken the store.
+   * Starts the members. Resolves to false if the store did not survive a bootstrap fault.
    *
    * @throws MembersFailure when the store does not work without any fault
    */
@@ -194,7 +194,7 @@ class StoreTest {
     this.#giveUp();
     this.#nemesis.stop();
     this.#agreement.close();
-    if (!hasBegun) this.#faults.push(`the cluster is not founded${this.#unfinished}`);
+    if (!hasBegun) this.#faults.push(`the cluster failed to bootstrap${this.#unfinished}`);
     if (this.#nemesis.injected.length > 0) return false;
     const [why = 'the members do not serve clients: see their logs'] = faults;
     throw new MembersFailure(`${why} in ${this.#directory.path}\n${this.#members.lastWords()}`);
@@ -206,7 +206,7 @@ class StoreTest {
     return open.map(({ kind, text }) => ` (${kind}: ${text})`).join('');
   }
 
-  /** Resolves to the revision of a write, as soon as the store takes one; to 0 after `#giveUp`. */
+  /** Retries a write until it succeeds, and resolves to its revision. Resolves to 0 after `#giveUp`. */
   async #untilWritten(): Promise<number> {
     const client = connect({ endpoints: this.#members.endpoints });
     this.#writing = client;
@@ -223,7 +223,7 @@ class StoreTest {
     this.#writing = null;
   }
 
-  /** Waits for what a store must do as soon as all faults are over. */
+  /** Waits for something that must happen once all faults have ended. Records a violation on timeout. */
   async #rest<T>(something: Promise<T>, fault: string): Promise<T | null> {
     if (await happens(this.#options.clock, something, this.#isBroken)) return something;
     this.#giveUp();
@@ -250,12 +250,12 @@ class StoreTest {
     );
     const agreement = this.#demand(
       () => this.#agreement.compare(),
-      'the members do not tell one hash of their keys',
+      'the members do not report the same key hash',
     );
     await Promise.all([...readiness, agreement]);
   }
 
-  /** The watcher that has seen the most. */
+  /** The watcher with the highest revision. */
   get #newest(): Watcher | undefined {
     return this.#watchers.reduce((a, b) => (b.revision > a.revision ? b : a));
   }
@@ -265,7 +265,7 @@ class StoreTest {
     this.#watchers.push(new Watcher({ name, endpoints, prefix: '', from, compactRevision }));
   }
 
-  /** Resolves when the time is over, all faults and leases have ended, and all calls were answered. */
+  /** Runs the workloads and faults. Resolves after the time limit, once all faults, leases and requests have ended. */
   async #disturb(load: Load, leases: LeaseTest): Promise<void> {
     const { clock, timeLimitSeconds, seed } = this.#options;
     const over = this.#over;
@@ -288,7 +288,7 @@ class StoreTest {
     while (limit.leftMs > 0) {
       const renewedMs = 1000 * nextInteger(random, 0, maxRenewedSeconds + 1);
       const { least, most } = leaseTtlSeconds;
-      // None lasts much longer than the test.
+      // Limit the TTL, so that no lease outlasts the test by much.
       const leftSeconds = Math.floor(limit.leftMs / 1000 + timeLimitSeconds / 8);
       const longest = nextInteger(random, 0, 2) === 0 ? least : Math.min(most, least + leftSeconds);
       const ttlSeconds = nextInteger(random, least, longest + 1);
@@ -297,14 +297,14 @@ class StoreTest {
     }
     await this.#rest(Promise.all(others), 'a member does not recover');
     if (this.#faults.length > 0 || this.#broken.aborted) this.#nemesis.stop();
-    // Meanwhile the clients go on, and see what the faults have left.
+    // The clients keep running during this wait, to observe any lasting effect of the faults.
     if (!over.aborted) await Promise.race([leases.end(), this.#isBroken]);
     leases.close();
     load.stop();
     await running;
   }
 
-  /** Lost writes, keys of another cluster, and ids. */
+  /** Checks for lost writes, keys from the foreign cluster, and changed cluster IDs. */
   async #judgeIdentity(): Promise<string[]> {
     return [...(await this.#ledger.judge()), ...(await this.#nemesis.judge())];
   }
@@ -389,7 +389,7 @@ class StoreTest {
       facts: [
         ['program', bin ?? 'the store of this package'],
         ['clients', String(clients)],
-        ['rate', `${rate} calls a second, for ${timeLimitSeconds} s${ending}`],
+        ['rate', `${rate} calls per second, for ${timeLimitSeconds} s${ending}`],
         ['faults', this.#options.faults.join(', ') || 'none'],
         ['seed', String(seed)],
       ],

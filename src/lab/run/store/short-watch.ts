@@ -1,6 +1,6 @@
 /**
- * Watches that begin a little in the past, together on one stream. They end as soon as the store says that
- * they have seen all until some revision, and then they must have.
+ * Runs several short watches on one stream, starting from a recent revision. They end at the first progress
+ * notification, and must have received all events up to its revision.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -14,21 +14,21 @@ import type { Channel } from '../../../store/client/channel.ts';
 import type { Watched } from '../../check/store/judge.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 
-/** How often to ask how far the watches are, in milliseconds. */
+/** The interval between progress requests, in milliseconds. */
 const askMs = 50;
 
 export interface ShortWatches {
-  /** The first of several has a number, and is cancelled at once. */
+  /** If there are several requests, the first has an explicit watch ID and is cancelled immediately. */
   readonly requests: readonly WatchCreateRequest[];
-  /** Resolves when it is time to ask how far they are. */
+  /** Resolves when it is time to send progress requests. */
   readonly wait: () => Promise<void>;
-  /** How long the stream may take. */
+  /** The timeout for the whole stream. */
   readonly timeoutMs: number;
-  /** The last revision that was to be compacted. */
+  /** The highest revision for which a compaction was requested. */
   readonly compactRevision: () => number;
 }
 
-/** Resolves to null if the stream fails. Then nothing is known. */
+/** Resolves to each watch's events, or to null if the stream fails and nothing can be checked. */
 export async function watchShortly(
   channel: Channel,
   clock: Clock,
@@ -38,7 +38,7 @@ export async function watchShortly(
   if (client === null) return null;
   const seen = requests.map((): StoreEvent[] => []);
   const cancelled = requests.length > 1 ? (requests[0]?.watchId ?? null) : null;
-  /** The place of each watch among the requests, by its number. */
+  /** Maps each watch ID to its index in `requests`. */
   const places = new Map<number | bigint, number>();
   const afterCancel: StoreEvent[] = [];
   let isOver = false;
@@ -91,7 +91,7 @@ export async function watchShortly(
   return requests.map((request, at): Watched => {
     const from = request.startRevision;
     return at === 0 && cancelled !== null
-      ? { name: 'that was cancelled', from, until: 0, seen: afterCancel }
-      : { name: 'that ended soon', from, until, seen: seen[at] ?? [], request };
+      ? { name: '(cancelled)', from, until: 0, seen: afterCancel }
+      : { name: '(short-lived)', from, until, seen: seen[at] ?? [], request };
   });
 }

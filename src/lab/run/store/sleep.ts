@@ -1,4 +1,4 @@
-/** Waiting, on the clock of the test. */
+/** Helpers for sleeping, polling and timeouts on the test's clock. */
 
 import type { Clock } from '../../../replica/index.ts';
 
@@ -6,18 +6,18 @@ export const sleep = (clock: Clock, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.after(Math.max(0, ms), resolve));
 
 /**
- * How long a store may take for what it does in seconds when all faults are over, in milliseconds. After
- * that it will never do it, however slow the machine is.
+ * The timeout for recovery after all faults have ended, in milliseconds. Recovery normally takes seconds, so exceeding
+ * this means that the store is stuck, even on a slow machine.
  */
 const patienceMs = 120_000;
 
-/** The time limit once the store is known to be wrong, and may never finish. */
+/** The shorter timeout once a violation has been detected, because the store may never recover. */
 const shortPatienceMs = 5000;
 
 /**
- * Resolves to false if something does not happen. Time in which the machine is suspended does not count.
+ * Waits for a promise, and resolves to false on timeout. Time during which the machine is suspended does not count.
  *
- * @param isBroken resolves when the store is known to be wrong
+ * @param isBroken resolves when a violation is detected, which shortens the timeout
  */
 export async function happens(
   clock: Clock,
@@ -44,9 +44,9 @@ export async function happens(
 }
 
 /**
- * Resolves to true as soon as something holds, or to false when it is time to give up.
+ * Polls a condition. Resolves to true once it holds, or to false once `isOver` returns true.
  *
- * @param everyMs how often to look, in milliseconds
+ * @param everyMs the polling interval, in milliseconds
  */
 export async function until(
   clock: Clock,

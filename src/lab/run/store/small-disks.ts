@@ -1,7 +1,7 @@
 /**
- * The fault `space`: some members have a small disk for the whole test. Clients repeatedly fill it, and then follow the
- * advice of the warning: they delete keys, and compact. Sometimes another program takes the last byte first. The
- * majority does not wait for a full member. If that member reports that it stays behind, the disks are enlarged.
+ * The `space` fault: some members have a small disk for the whole test. Clients repeatedly fill it, and then delete
+ * keys and compact, as the store's warning advises. Sometimes another program first uses up the remaining space. The
+ * majority does not wait for a full member. If that member reports that it cannot catch up, the disks are enlarged.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -46,7 +46,7 @@ export class SmallDisks {
     const context = this.#context;
     const isTaken = context.one([true, false]);
     const disks = `the ${this.#sizeBytes / mebibyte} MiB of ${this.#names.join(', ')}`;
-    const other = isTaken ? ', and another program takes the last byte' : '';
+    const other = isTaken ? ', and another program uses the remaining space' : '';
     const noteEnd = context.note('space', `clients fill ${disks}${other}`, []);
     let isLate = false;
     // Other faults may slow the clients down so much that their writes would take the rest of the test.
@@ -74,7 +74,7 @@ export class SmallDisks {
       const hasRecovered = async (): Promise<boolean> => {
         if (await context.takesWrites(name)) return true;
         if (enlarged === '' && this.#staysBehind(name)) {
-          enlarged = `; ${name} has stayed behind until it got more space`;
+          enlarged = `; ${name} lagged until its disk was enlarged`;
           this.#sizeBytes *= 2;
           this.#limit(false);
         }
@@ -82,17 +82,17 @@ export class SmallDisks {
       };
       if (!(await until(context.clock, hasRecovered, context.isStopped))) return;
     }
-    noteEnd(`${filled}, and writes go on after a deletion and a compaction${enlarged}`);
+    noteEnd(`${filled}, and writes resumed after a deletion and a compaction${enlarged}`);
   }
 
-  /** Whether a member has warned that it stays behind, and has not logged the end of that. */
+  /** Whether a member has warned that it lacks the space to catch up, and has not logged its recovery since. */
   #staysBehind(name: string): boolean {
     const lines = this.#context.members.logs.linesOf(name);
     const last = lines.findLast((line) => line.includes('and stays behind'));
     return last?.includes('"level":"warn"') ?? false;
   }
 
-  /** @param isTaken whether another program takes all that is free now */
+  /** @param isTaken whether another program uses all currently free space */
   #limit(isTaken: boolean): void {
     const { members } = this.#context;
     const sizeBytes = this.#sizeBytes;
@@ -104,8 +104,8 @@ export class SmallDisks {
   }
 
   /**
-   * Writes until the store refuses, or has accepted more than a small disk holds, which it may while those are a
-   * minority. Returns which happened.
+   * Writes until the store returns NOSPACE, or has accepted more than a small disk holds, which is allowed if only a
+   * minority has small disks. Returns a description of the outcome.
    */
   async #write(isOver: Span['isOver']): Promise<string> {
     const context = this.#context;
@@ -125,7 +125,7 @@ export class SmallDisks {
     };
     const write = (): Promise<boolean> => until(context.clock, writeOne, isOver);
     await Promise.all(Array.from({ length: clientCount }, write));
-    return `${isRefused ? 'NOSPACE has come' : 'the clients have ended'} after about ${Math.round(bytes / mebibyte)} MiB`;
+    return `${isRefused ? 'NOSPACE was returned' : 'the clients stopped'} after about ${Math.round(bytes / mebibyte)} MiB`;
   }
 
   async #free(compact: Compact): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * The fault `stranger`: a second cluster with the same token and names, and with writes of its own. For a
- * while, addresses of each cluster lead to members of the other one. Both must stay unharmed.
+ * The `stranger` fault: a foreign cluster with the same token and member names, and its own writes. For a while, peer
+ * addresses of each cluster are routed to members of the other. Neither cluster's data may be affected.
  */
 
 import type { FaultContext, Span } from './fault-context.ts';
@@ -16,7 +16,7 @@ export class Stranger {
     this.#context = context;
   }
 
-  /** Resolves when the second cluster has a history. Empty members would have nothing to tell apart. */
+  /** Bootstraps the foreign cluster and writes to it. Empty members would be indistinguishable from ours. */
   async found(): Promise<{ readonly members: StoreMembers; readonly ledger: Ledger }> {
     if (this.#cluster !== null) return this.#cluster;
     const context = this.#context;
@@ -28,7 +28,7 @@ export class Stranger {
     return this.#cluster;
   }
 
-  /** A foreign member answers at the address of one of ours, and foreign members call one of ours. */
+  /** Routes one of our peer addresses to a foreign member, and one foreign peer address to one of our members. */
   async cross({ pause, isOver }: Span): Promise<void> {
     const context = this.#context;
     const { members: own } = context;
@@ -36,10 +36,10 @@ export class Stranger {
     const callable = own.names.filter((name) => !context.undecided.has(name));
     if (isOver() || callable.length === 0) return;
     const [hidden, called] = [context.one(own.names), context.one(callable)];
-    const text = `its ${hidden} has the address of ours, and its members call our ${called}`;
+    const text = `the foreign ${hidden} takes over the address of our ${hidden}, and foreign members dial our ${called}`;
     const noteEnd = context.note('stranger', text, []);
     context.undecided.add(called);
-    // An empty directory cannot tell whose member it was, so it exits when either cluster answers.
+    // A member with an empty directory does not know its cluster, so it exits when either cluster responds.
     const endExcuses = own.names.map((name) => own.excuseRefusals(name, 'ifEmpty'));
     own.links.divert(hidden, members.links.portOf(hidden));
     members.links.divert(called, own.links.portOf(called));
@@ -55,13 +55,13 @@ export class Stranger {
     context.undecided.delete(called);
   }
 
-  /** Resolves when all its members have caught up and vote. */
+  /** Resolves when all foreign members are caught-up voters. */
   async untilHealthy(): Promise<void> {
     const members = this.#cluster?.members;
     if (members) await this.#context.untilHealthy(members.names, members);
   }
 
-  /** Call it when all faults are over. */
+  /** Checks the foreign cluster's data and ID. Call this after all faults have ended. */
   async judge(): Promise<string[]> {
     if (this.#cluster === null) return [];
     const { members, ledger } = this.#cluster;

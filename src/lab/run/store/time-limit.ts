@@ -1,4 +1,4 @@
-/** The time of a test. It ends earlier when the user interrupts the test. */
+/** The time limit of a test. It expires early if the user interrupts the test. */
 
 import type { Clock } from '../../../replica/index.ts';
 
@@ -6,7 +6,7 @@ export class TimeLimit {
   readonly #clock: Clock;
   readonly #untilMs: number;
   readonly #interrupt: AbortSignal;
-  /** Each one ends a `sleep`. */
+  /** The callbacks that wake pending `sleep` calls. */
   readonly #sleeping = new Set<() => void>();
 
   constructor(clock: Clock, seconds: number, interrupt: AbortSignal) {
@@ -18,12 +18,12 @@ export class TimeLimit {
     });
   }
 
-  /** 0 when the time is over. */
+  /** The remaining time, or 0 once the limit has expired. */
   get leftMs(): number {
     return this.#interrupt.aborted ? 0 : Math.max(0, this.#untilMs - this.#clock.now());
   }
 
-  /** Resolves after `ms`, or when the time is over. */
+  /** Resolves after `ms`, or when the limit expires. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {

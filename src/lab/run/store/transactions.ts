@@ -1,4 +1,4 @@
-/** Sends the calls of a test in the store's own API, so that the answer tells all that it can. */
+/** Sends a test's requests through the raw gRPC API, so that all response fields can be checked. */
 
 import {
   type Compare,
@@ -21,10 +21,10 @@ import { isNoSpace } from './gateway.ts';
 
 export type Transaction = Pick<Call, 'condition' | 'reads' | 'writes'>;
 
-/** So short that clients soon try again when the members have no leader. */
+/** A short timeout, so that clients retry soon while there is no leader. */
 const timeoutMs = 2000;
 
-/** The deletions must come last, and be of keys that follow each other: they are sent as one range. */
+/** Sends a transaction. Deletions must come last and have consecutive keys, because they are sent as one range. */
 export function send(channel: Channel, transaction: Transaction): Promise<Answer> {
   return (isOnePut(transaction) ? put : transact)(channel, transaction).catch(failure);
 }

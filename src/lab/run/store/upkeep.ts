@@ -1,4 +1,4 @@
-/** What operators do with a store while clients use it: they compact its history, and make backups. */
+/** Runs maintenance operations, compactions and backups, while clients use the store. */
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { createRandom, nextInteger } from '../../../raft/index.ts';
@@ -15,9 +15,9 @@ import type { UserTest } from './users.ts';
 export interface UpkeepOptions {
   readonly endpoints: readonly string[];
   readonly seed: number;
-  /** Where a backup may be written. */
+  /** The path for temporary backup files. */
   readonly file: string;
-  /** The last events that a watch has seen. What comes before one of them may be compacted. */
+  /** The latest events received by a watch. History up to any of them may be compacted. */
   readonly seen: () => readonly StoreEvent[];
   readonly users: UserTest;
 }
@@ -27,7 +27,7 @@ const maxPauseMs = 3000;
 
 export class Upkeep {
   readonly #options: UpkeepOptions;
-  /** The last revision that was to be compacted. */
+  /** The highest revision for which a compaction was requested. */
   compactRevision = 0;
   compactions = 0;
   readonly backups: Backup[] = [];
@@ -54,7 +54,7 @@ export class Upkeep {
     ]);
   }
 
-  /** Compacts up to a deletion, which watches must still see. etcd once lost these. */
+  /** Compacts at the revision of a deletion, which watches must still receive. etcd once lost such events. */
   async #compact(members: readonly string[], part: number): Promise<void> {
     const deletions = this.#options
       .seen()
@@ -71,7 +71,7 @@ export class Upkeep {
   }
 
   async #compactAt(members: readonly string[], revision: number): Promise<boolean> {
-    // Even if there is no answer, it may happen.
+    // Record the revision first, because the compaction may take effect even without a response.
     this.compactRevision = revision;
     for (const member of members) {
       // A second attempt is refused when the first one has succeeded.
@@ -86,12 +86,12 @@ export class Upkeep {
     return false;
   }
 
-  /** Compacts once more when all faults are over, so that watches begin behind it. */
+  /** Compacts once more after all faults have ended, so that the final watches start at a compacted revision. */
   async compactLast(): Promise<void> {
     await this.#compact(this.#options.endpoints, 0.5);
   }
 
-  /** Whether each member lists all members, with the addresses for clients. */
+  /** Whether each member lists all members, with their client URLs. */
   async areListed(names: readonly string[]): Promise<boolean> {
     const { endpoints } = this.#options;
     const right = names.map((name, at) => `${name} http://${endpoints[at]}`).sort();
@@ -100,9 +100,9 @@ export class Upkeep {
   }
 
   /**
-   * Compares the members.
+   * Takes a final backup of each member, and checks its users and leases.
    *
-   * @param hasLeases whether some leases may still be there
+   * @param hasLeases whether unexpired leases may remain
    */
   async compare(hasLeases: boolean): Promise<void> {
     for (const endpoint of this.#options.endpoints) await this.#backUp(endpoint, true, hasLeases);
@@ -111,7 +111,7 @@ export class Upkeep {
   async #backUp(endpoint: string, isLast = false, hasLeases = true): Promise<void> {
     const { file } = this.#options;
     const bytes = await backUp(endpoint).catch(() => null);
-    // The member had a fault.
+    // The request may fail because of an injected fault.
     if (bytes === null) return;
     writeFileSync(file, bytes);
     try {
@@ -122,7 +122,7 @@ export class Upkeep {
         this.faults.push(...this.#options.users.judge(endpoint, names));
       }
       if (!hasLeases && left > 0) {
-        this.faults.push(`the member at ${endpoint} has ${left} leases whose time is over`);
+        this.faults.push(`the member at ${endpoint} still has ${left} expired leases`);
       }
     } catch (error) {
       this.faults.push(`a backup cannot be read: ${(error as Error).message}`);

@@ -1,4 +1,4 @@
-/** Users that are added and deleted. At the end, each member must have the right users. */
+/** Adds and deletes users, and checks that each member has the expected users at the end. */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import { changeUser } from './gateway.ts';
@@ -10,7 +10,7 @@ const maxPauseMs = 2000;
 export class UserTest {
   readonly #endpoints: readonly string[];
   readonly #random: Random;
-  /** Whether each user must be there. After a change without an answer, that is unknown, and left out. */
+  /** Whether each user must exist. Omits users whose last change had an unknown outcome. */
   readonly #users = new Map<string, boolean>();
 
   constructor(endpoints: readonly string[], seed: number) {
@@ -32,7 +32,7 @@ export class UserTest {
     this.#users.delete(name);
     const isThere = await changeUser(endpoint, what, name).then(
       () => what === 'add',
-      // The store has lost a user that was to be deleted. At the end, that will be missing.
+      // "Not found" means that the store has lost the user. Keep expecting it, so that the final check fails.
       (error: Error) => (/not found/.test(error.message) ? true : null),
     );
     if (isThere !== null) this.#users.set(name, isThere);

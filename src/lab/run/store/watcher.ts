@@ -1,4 +1,4 @@
-/** A watch that goes on until it is closed, whatever happens to members. */
+/** A long-running watch that survives member failures until it is closed. */
 
 import { connect, type StoreClient } from '../../../store/client/index.ts';
 import type { Watched } from '../../check/store/judge.ts';
@@ -10,7 +10,7 @@ export interface WatcherOptions {
   readonly endpoints: readonly string[];
   readonly prefix: string;
   readonly from: number;
-  /** The last revision that was to be compacted. */
+  /** The highest revision for which a compaction was requested. */
   readonly compactRevision: () => number;
   readonly onEvent?: (event: StoreEvent) => void;
 }
@@ -33,7 +33,7 @@ export class Watcher {
     void this.#run();
   }
 
-  /** Where the store had compacted what comes next, a new part begins. */
+  /** The received events, in contiguous parts. A new part starts whenever the watch restarts after a compaction. */
   get parts(): readonly Watched[] {
     return this.#parts;
   }
@@ -60,21 +60,21 @@ export class Watcher {
       const isKnown = event.before !== undefined || revision > compactRevision();
       const isOld = isRepeated(seen, key, revision);
       seen.push({ key, value, revision, ...(isKnown && { before }) });
-      if (isOld) return this.#end(`got ${key} of revision ${revision} too late, or twice`);
+      if (isOld) return this.#end(`got ${key} of revision ${revision} out of order, or twice`);
       this.revision = revision;
       onEvent?.({ key, value, revision });
       this.#wake();
     }
   }
 
-  /** Records a fault and closes the watch, which could repeat the fault for ever. */
+  /** Records a violation and closes the watch, which could otherwise repeat the violation forever. */
   #end(what: string): void {
     this.faults.push(`the watch ${this.#options.name} ${what}`);
     this.close();
     this.#wake();
   }
 
-  /** Resolves when it has seen a revision, or has failed. */
+  /** Resolves when the watch has reached `revision`, or has failed. */
   async until(revision: number): Promise<void> {
     while (this.revision < revision && this.faults.length === 0) {
       await new Promise<void>((resolve) => {
@@ -89,7 +89,7 @@ export class Watcher {
   }
 }
 
-/** Whether an event is not behind all others. None of the test's transactions changes a key twice. */
+/** Whether an event is a duplicate or out of order. None of the test's transactions changes a key twice. */
 function isRepeated(seen: readonly StoreEvent[], key: string, revision: number): boolean {
   for (let at = seen.length - 1; at >= 0; at--) {
     const earlier = seen[at] as StoreEvent;
@@ -100,8 +100,8 @@ function isRepeated(seen: readonly StoreEvent[], key: string, revision: number):
 }
 
 /**
- * The whole history, from all watches together. Nothing is compacted before one of them has seen it. If
- * they do not agree, the judge finds out.
+ * Merges the events of all watches into the complete history. No revision is compacted before some watch has seen it.
+ * `checkWatches` detects any disagreement between the watches.
  */
 export function historyOf(watched: readonly Watched[]): StoreEvent[] {
   const revisions = new Map<number, StoreEvent[]>();

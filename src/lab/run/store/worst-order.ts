@@ -1,15 +1,15 @@
 /**
- * The worst order for a member that forgets. A minority is down, and the others acknowledge a write. Then
- * these stop too. The member comes back first, and is a majority with those that lack the write.
+ * The worst-case restart order for a member that loses data. While a minority is down, the other members acknowledge a
+ * write, and then stop too. The affected member restarts first, and forms a majority with those that lack the write.
  */
 
 import { shuffle } from '../../ground/faults/targets.ts';
 import type { FaultContext } from './fault-context.ts';
 
-/** How often to try the write. Other faults may prevent it. */
+/** The maximum number of write attempts, which other faults may cause to fail. */
 const maxWrites = 4;
 
-/** Only for a fault that has all members. */
+/** The caller must hold the locks of all members. */
 export class WorstOrder {
   readonly #context: FaultContext;
   readonly #name: string;
@@ -29,7 +29,7 @@ export class WorstOrder {
     return `, with ${this.#behind.join(', ')} behind and ${this.#witnesses.join(', ')} down`;
   }
 
-  /** Leaves the member and the witnesses down, and starts those that are behind. */
+  /** Performs the write, and then leaves only the lagging members running. */
   async begin(): Promise<void> {
     const { members, ledger } = this.#context;
     await Promise.all(this.#behind.map((other) => members.kill(other)));
@@ -38,7 +38,7 @@ export class WorstOrder {
     for (const other of this.#behind) members.restart(other);
   }
 
-  /** Starts the witnesses. */
+  /** Restarts the members that have the write. */
   end(): void {
     for (const other of this.#witnesses) this.#context.members.restart(other);
   }

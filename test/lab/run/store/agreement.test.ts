@@ -15,7 +15,7 @@ const members = [
   { newest: 6, hashes: { 6: 'other' } },
 ] as const;
 
-test('members that differ at one revision are found, also if one has fewer revisions', async (t) => {
+test('the store test detects different hashes at one revision, even if a member lags', async (t) => {
   const endpoints: string[] = [];
   for (const { newest, hashes } of members) {
     const server = createServer(async (request, response) => {
@@ -35,7 +35,7 @@ test('members that differ at one revision are found, also if one has fewer revis
   t.after(() => agreement.close());
   await agreement.isBroken;
   assert.match(agreement.faults.join(), /different keys at revision 6: n1 .* six, n2 .* other/);
-  // What such a store may never do is not waited for, however long it could take otherwise.
+  // Once a divergence is detected, waits use the short timeout.
   const clock = {
     ...realClock,
     after: (_: number, action: () => void) => realClock.after(0, action),

@@ -21,7 +21,7 @@ test('the connections of a link share its bandwidth', async () => {
   for (const arrived of connections) assert.equal((await arrived()).length, 50_000);
 });
 
-test('a short message does not wait for a long one on another connection', async () => {
+test('on a throttled link, a short message does not wait for a long one on another connection', async () => {
   const clock = new VirtualClock();
   const bandwidth = new Bandwidth(clock, () => 100_000);
   send(bandwidth, Buffer.alloc(1_000_000));
@@ -30,7 +30,7 @@ test('a short message does not wait for a long one on another connection', async
   assert.equal(String(await arrived()), 'heartbeat');
 });
 
-test('when the limit is lifted, the rest arrives unchanged', async () => {
+test('the remaining bytes arrive unchanged when a bandwidth limit is lifted', async () => {
   const clock = new VirtualClock();
   let limit: number | null = 1000;
   const bytes = Buffer.alloc(100_000, 'a value ');

@@ -7,19 +7,19 @@ import { compact } from '../../../../src/lab/run/store/gateway.ts';
 import { SmallDisks } from '../../../../src/lab/run/store/small-disks.ts';
 import { start, withFaults } from './small-cluster.ts';
 
-test('a member whose log is damaged heals itself, and the record names the file', () =>
+test('a member with a corrupted log repairs itself, and the fault log names the file', () =>
   withFaults(1, async (context, recover) => {
     await recover(start(context));
     const choose = (): string => '0000000001.wal';
     await recover(damageAndWait(context, { name: 'n2', harm: 'bit', isStopped: true, choose }));
     assert.match(
       context.injected[0]?.text ?? '',
-      /^0+1\.wal gets a changed bit at byte \d+, while n2 is stopped; n2 has set its files aside and rejoined$/,
+      /^0+1\.wal has a flipped bit at byte \d+, while n2 is stopped; n2 has quarantined its files and rejoined$/,
     );
   }));
 
 test('clients fill small disks until NOSPACE, and a deletion and a compaction free them', () =>
-  // With this seed, all three disks are small, and another program takes their last byte.
+  // With this seed, all three disks are small, and another program uses their remaining space.
   withFaults(17, async (context, recover) => {
     const disks = new SmallDisks(context);
     await recover(start(context));
@@ -30,5 +30,8 @@ test('clients fill small disks until NOSPACE, and a deletion and a compaction fr
       );
     const span = { pause: async () => {}, isOver: context.isStopped };
     await recover(disks.fill(compactUpTo, span));
-    assert.match(context.injected[0]?.text ?? '', /last byte; NOSPACE has come .* writes go on/);
+    assert.match(
+      context.injected[0]?.text ?? '',
+      /remaining space; NOSPACE was returned .* writes resumed/,
+    );
   }));

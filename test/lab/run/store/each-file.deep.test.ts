@@ -1,4 +1,4 @@
-/** Each kind of file of a running cluster is damaged in turn, and the cluster must heal without help. */
+/** Each kind of file of a running cluster is corrupted in turn, and the cluster must heal without help. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -23,10 +23,10 @@ const kinds = [
 ];
 
 for (const harm of harms) {
-  test(`a running cluster heals each kind of file: ${harm}`, (t) =>
+  test(`a running cluster repairs each kind of file after corruption of type "${harm}"`, (t) =>
     withFaults(1, async (context, recover) => {
       const { members, clock, injected } = context;
-      /** Writes until a member has all kinds. It gets tables with its first snapshot. */
+      /** Writes until a member has every kind of file. It gets tables with its first snapshot. */
       const fill = async (name: string): Promise<void> => {
         const hasAll = async (): Promise<boolean> => {
           await putOnce(members.endpointOf(name), 'key').catch(() => {});

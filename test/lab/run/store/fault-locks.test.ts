@@ -7,7 +7,7 @@ import { realClock } from '../../../../src/replica/index.ts';
 
 const never = (): boolean => false;
 
-test('while a fault waits for members, no other one finds them free', async () => {
+test('MemberLocks does not list members as free while a fault waits for them', async () => {
   const memberLocks = new MemberLocks(['n1', 'n2', 'n3'], realClock);
   const releaseFirst = memberLocks.take(['n1']);
   const waiting = memberLocks.wait(['n1', 'n2'], never);
@@ -17,7 +17,7 @@ test('while a fault waits for members, no other one finds them free', async () =
   assert.deepEqual(memberLocks.free, ['n1', 'n2', 'n3']);
 });
 
-test('permits go in the order of asking, and one that gives up blocks nobody', async () => {
+test('fault permits are granted in FIFO order, and a cancelled waiter blocks no other', async () => {
   const permits = new Permits(1, realClock);
   const releaseFirst = await permits.wait(never);
   let looks = 0;

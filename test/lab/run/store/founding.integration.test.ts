@@ -1,4 +1,4 @@
-/** Each fault of identity really strikes, and the store stands it while it is founded. */
+/** Each identity fault is really injected during bootstrap, and the store survives it. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { happens } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock as clock } from '../../../../src/replica/index.ts';
 
 for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
-  test(`a cluster is founded in spite of the fault ${fault}`, async (t) => {
+  test(`a cluster bootstraps despite the "${fault}" fault`, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-founding-'));
     mkdirSync(join(directory, 'data'));
     const names = ['n1', 'n2', 'n3'];
@@ -40,7 +40,7 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
   });
 }
 
-test('only a fatal line that names the cause is a refusal', () => {
+test('only a fatal log line with a known cause counts as a rejection by the cluster', () => {
   const refuses = (level: string, reason: string) => isRefusal(JSON.stringify({ level, reason }));
   assert.ok(refuses('fatal', 'n1 runs on an older copy of its directory: it has acknowledged'));
   assert.ok(!refuses('warn', 'n1 runs on an older copy of its directory: it has acknowledged'));

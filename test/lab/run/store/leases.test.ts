@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaseAges, LeaseTimes } from '../../../../src/lab/run/store/leases.ts';
 
-/** A lease of 5 s whose two keys go in some revisions, at some time. */
+/** Runs `then` against a lease with a TTL of 5 s and two keys, and returns the violations. */
 function lease(then: (times: LeaseTimes) => void): string {
   const times = new LeaseTimes();
   times.renewed('a', 5, 1000);
@@ -15,7 +15,7 @@ const go = (times: LeaseTimes, ms: number, revisions: readonly [number, number] 
   }
 };
 
-test('a lease may end when its time is over, and with all its keys', () => {
+test('the lease checker allows expiry only after the TTL, with all keys deleted together', () => {
   assert.equal(
     lease((times) => go(times, 6000)),
     '',
@@ -26,25 +26,25 @@ test('a lease may end when its time is over, and with all its keys', () => {
   );
   assert.match(
     lease((times) => go(times, 6000, [7, 8])),
-    /did not go in one revision/,
+    /were not deleted in one revision/,
   );
 });
 
-test('a renewal gives a lease its whole time, even if it comes just when the lease ends', () => {
+test('the lease checker requires a renewal at the deadline to restore the full TTL', () => {
   const renewed = (goneMs: number): string =>
     lease((times) => {
       go(times, goneMs);
-      // The answer comes later than the news of the end.
+      // The renewal response arrives after the deletion event.
       times.renewed('a', 5, 6010);
     });
   assert.match(renewed(6020), /was renewed after it had ended, 4990 ms early/);
   assert.equal(renewed(11_010), '');
 });
 
-test('a lease whose time is not over must not be said to be over', () => {
+test('the lease checker detects a lease that is reported as expired too early', () => {
   assert.match(
     lease((times) => times.saidToBeOver('a', 5000)),
-    /was said to be over 1000 ms early/,
+    /was reported as expired 1000 ms early/,
   );
   assert.equal(
     lease((times) => times.saidToBeOver('a', 6000)),
@@ -52,8 +52,8 @@ test('a lease whose time is not over must not be said to be over', () => {
   );
 });
 
-test('a lease that lives several times too long is found, unless the store or its leader was away', () => {
-  /** Looks at a lease of 4 s after each of these times, in seconds. */
+test('the lease checker detects a lease far past its TTL, except after an outage or leader change', () => {
+  /** Polls a lease of 4 s after each of these times, in seconds. */
   const judge = (pausesSeconds: readonly number[], terms = 1): string => {
     const ages = new LeaseAges();
     ages.answered(1, [], 0);
@@ -66,23 +66,20 @@ test('a lease that lives several times too long is found, unless the store or it
     return ages.faults.join();
   };
   assert.equal(judge(Array(14).fill(1)), '');
-  assert.match(
-    judge(Array(15).fill(1)),
-    /lease 7 of 4 s is still there 15 s after its last renewal/,
-  );
+  assert.match(judge(Array(15).fill(1)), /lease 7 of 4 s still exists 15 s after its last renewal/);
   assert.equal(judge([1, 60, 1]), '');
   assert.equal(judge(Array(15).fill(1), 10), '');
 });
 
-test('a lease must have its keys, and no more time than it was granted', () => {
+test('the lease checker verifies the reported keys and remaining TTL of a lease', () => {
   const judge = (leftSeconds: number, keys: readonly string[]): string =>
     lease((times) => times.told('a', 5, { leftSeconds, keys }, 5000));
   assert.equal(judge(5, ['a', 'a/second']), '');
-  assert.match(judge(15, ['a', 'a/second']), /was said to have 15 s of 5 s/);
-  assert.match(judge(5, ['a']), /was said to have the keys a/);
+  assert.match(judge(15, ['a', 'a/second']), /was reported to have 15 s of 5 s/);
+  assert.match(judge(5, ['a']), /was reported to have the keys a/);
 });
 
-test('a key that went with its earlier lease says nothing about the next one', () => {
+test("the lease checker ignores a deletion caused by the key's previous lease", () => {
   const times = new LeaseTimes();
   const change = (value: string | null, revision: number, nowMs: number): void =>
     times.changed({ key: 'k', value, revision } as Parameters<LeaseTimes['changed']>[0], nowMs);

@@ -9,32 +9,32 @@ const acknowledged = mapOf({ 'kept/0': 2, 'kept/1': 3 });
 const judge = (keys: { readonly [key: string]: number }): string[] =>
   judgeKeys('n1', mapOf(keys), acknowledged, ['stranger/']);
 
-test('a member may have writes that were not acknowledged', () => {
+test('the final key check allows writes that were not acknowledged', () => {
   assert.deepEqual(judge({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 }), []);
 });
 
-test('an acknowledged write is lost if it is missing, or of another revision', () => {
+test('the final key check reports an acknowledged write that is missing or has another revision', () => {
   assert.deepEqual(judge({ 'kept/1': 2 }), [
     'n1 has lost an acknowledged write: kept/0 of revision 2, and 1 more',
   ]);
 });
 
-test('a key of the other cluster is named', () => {
+test('the final key check reports a key from the foreign cluster', () => {
   assert.deepEqual(judge({ 'kept/0': 2, 'kept/1': 3, 'stranger/7': 4 }), [
     'n1 has a key of the other cluster: stranger/7',
   ]);
 });
 
-test('a write that was refused with NOSPACE must not take effect', () => {
+test('the final key check reports a write that took effect despite NOSPACE', () => {
   const keys = mapOf({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 });
   assert.deepEqual(judgeKeys('n1', keys, acknowledged, [], new Set(['kept/2', 'kept/3'])), [
     'n1 has a write that was refused with NOSPACE: kept/2',
   ]);
 });
 
-test('a cluster has one id', () => {
+test('the store test reports a cluster ID that changes', () => {
   assert.deepEqual(judgeClusterIds(mapOf({ 11: 'n1' })), []);
   assert.deepEqual(judgeClusterIds(mapOf({ 11: 'n1', 22: 'n3' })), [
-    'cluster_id has changed: n1 has told 11, then n3 has told 22',
+    'cluster_id has changed: n1 reported 11, then n3 reported 22',
   ]);
 });

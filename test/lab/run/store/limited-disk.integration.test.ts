@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { limitVariable } from '../../../../src/lab/run/store/disk-limit.ts';
 import { repositoryFile } from '../../../support/process.ts';
 
-/** For each way of writing: whether one byte too many fits, whether all that is free fits, and what is left. */
+/** For each write API, reports whether free space + 1 byte fits, whether the free space fits, and the remainder. */
 const program = `
   import { closeSync, openSync, rmSync, write, writeFileSync, writeSync } from 'node:fs';
   import { open, statfs, writeFile } from 'node:fs/promises';
@@ -37,7 +37,7 @@ const program = `
   }
 `;
 
-test('exactly the space that statfs reports as free can be written', (t) => {
+test('a size-limited test disk accepts exactly as many bytes as statfs reports as free', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-limited-disk-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const limit = { directory, sizeBytes: 65_536, takenBytes: 4096 };

@@ -13,7 +13,7 @@ const events = [
 const first = { key: 'lock/a', revision: 2, fromMs: 10, untilMs: 30 };
 const second = { key: 'lock/b', revision: 6, fromMs: 40, untilMs: 50 };
 
-test('a lock belongs to one client at a time, the first that has asked', () => {
+test('the lock checker requires mutual exclusion and FIFO order', () => {
   assert.deepEqual(judgeLocks([second, first], events), []);
   assert.match(
     judgeLocks([first, { ...second, fromMs: 25 }], events).join(),
@@ -23,10 +23,10 @@ test('a lock belongs to one client at a time, the first that has asked', () => {
     { ...second, revision: 5 },
     { ...second, key: 'lock/c' },
   ]) {
-    assert.match(judgeLocks([first, early], events).join(), /was not the first/);
+    assert.match(judgeLocks([first, early], events).join(), /was not first in the queue/);
   }
 });
 
-test('a client whose lease was over when it got the lock had it for no time', () => {
+test('the lock checker sees no overlap if a lease expired before its lock was acquired', () => {
   assert.deepEqual(judgeLocks([first, { ...second, fromMs: 25, untilMs: 20 }], events), []);
 });

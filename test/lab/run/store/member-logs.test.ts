@@ -8,7 +8,7 @@ const line = (msg: string, fields: object): string => JSON.stringify({ msg, ...f
 const damaged = `${marks.damaged} lock`;
 const cause = 'data/n1/store.json is damaged: its checksum is wrong';
 
-test('a member may report damage only while it is damaged', () => {
+test('the log checker allows corruption reports only while injected corruption exists', () => {
   for (const claim of [
     line('this member is damaged, and is not ready', { cause: 'the keys in data/n1 differ' }),
     line('the member has stopped', { reason: cause }),
@@ -16,17 +16,17 @@ test('a member may report damage only while it is damaged', () => {
   ]) {
     assert.deepEqual(judgeLog('n1', [damaged, claim, marks.whole]), []);
     assert.deepEqual(judgeLog('n1', [damaged, marks.whole, claim]), [
-      'n1 calls itself damaged, and was not: see line 3 of n1.log',
+      'n1 reported corruption that was not injected: see line 3 of n1.log',
     ]);
   }
 });
 
-test('a member may report the repair of a damaged file later', () => {
+test('the log checker allows a late report that a corrupted file was repaired', () => {
   const repair = line('a damaged file is written again', { cause: 'data/n1/lock is damaged: cut' });
   assert.deepEqual(judgeLog('n1', [damaged, marks.whole, repair]), []);
 });
 
-test('a write without space is a fault, even if the member goes on', () => {
+test('the log checker reports a write that hit ENOSPC, even if the member keeps running', () => {
   assert.deepEqual(judgeLog('n2', [`${marks.noSpace} for 4096 bytes`, line('ready', {})]), [
     'n2 has filled its own disk: see line 1 of n2.log',
   ]);

@@ -1,4 +1,4 @@
-/** A member whose disk fails stops, and says why. One whose clock is set goes on. */
+/** A member exits with an error when its disk fails, and keeps running when its clock jumps. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -23,7 +23,7 @@ async function untilServing(members: StoreMembers, name: string): Promise<void> 
   store.close();
 }
 
-test('a fault of the disk can begin and end while the member starts', async (t) => {
+test('a disk fault can begin and end while a member is starting', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
   mkdirSync(join(directory, 'data'));
   const members = await StoreMembers.start({
@@ -42,7 +42,7 @@ test('a fault of the disk can begin and end while the member starts', async (t) 
   assert.deepEqual(members.faults, []);
 });
 
-test('a member waits on a full disk, stops on a failing one, and comes back', async (t) => {
+test('a member waits on a full disk, exits on I/O errors, and recovers', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
   mkdirSync(join(directory, 'data'));
   const names = ['n1', 'n2', 'n3'];
@@ -77,7 +77,7 @@ test('a member waits on a full disk, stops on a failing one, and comes back', as
   assert.deepEqual(members.faults, []);
 });
 
-test('only a failure of the disk excuses an exit after the disk was mended', () => {
+test('after a disk fault has ended, an exit is allowed only if the member logged an I/O error', () => {
   const blames = (level: string, reason: string) => blamesDisk(JSON.stringify({ level, reason }));
   assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
   assert.ok(!blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
@@ -85,7 +85,7 @@ test('only a failure of the disk excuses an exit after the disk was mended', () 
   assert.ok(!blames('warn', 'EIO: i/o error, fsync'));
 });
 
-test('a lease keeps its time when the clock is set ten years back', async (t) => {
+test("a lease's TTL is unaffected when the wall clock jumps back ten years", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-clocks-'));
   mkdirSync(join(directory, 'data'));
   const members = await StoreMembers.start({

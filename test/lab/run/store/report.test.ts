@@ -1,4 +1,4 @@
-/** When a store test finds a fault, it shows the smallest history that is wrong. */
+/** A store test that finds a violation reports a minimal counterexample. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import type { Call } from '../../../../src/lab/check/store/judge.ts';
 import { RunDirectory } from '../../../../src/lab/run/bench/run-directory.ts';
 import { writeReport } from '../../../../src/lab/run/store/report.ts';
 
-/** Fifty transactions that each read both keys and write one, as they must be. */
+/** Fifty correct transactions that each read both keys and write one. */
 function rightCalls(): Call[] {
   const values = new Map<string, string | null>([
     ['a', null],
@@ -56,13 +56,13 @@ function report(calls: readonly Call[], faults: readonly string[]) {
   }
 }
 
-test('what is right has a report, and a history that other tools find right, too', () => {
+test('a valid store run gets a report, and a history that the register checker accepts', () => {
   const { text, verdict, page } = report(rightCalls(), []);
   assert.deepEqual([text, verdict], ['', 'valid']);
   assert.match(page, /store: 3 members/);
 });
 
-test('the smallest part of a history that is wrong has few operations', () => {
+test('the counterexample of an invalid store run has only a few operations', () => {
   const late: Call = {
     id: 50,
     startMs: 600,

@@ -11,7 +11,7 @@ import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
-test('the store stands all faults together', async () => {
+test('the store survives all faults combined', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
   const flags = ['--time-limit', isDeep ? '120' : '20'];
   const { status, stdout } = await run(repositoryFile('bin/raftwright'), [
@@ -23,7 +23,7 @@ test('the store stands all faults together', async () => {
   rmSync(directory, { recursive: true });
 });
 
-test('a program that cannot run the store ends the test at once, and says why', async (t) => {
+test('the store test fails immediately, with the reason, if the store program cannot start', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const program = '#!/bin/sh\necho "no such cluster" >&2\nexit 3\n';
@@ -34,11 +34,11 @@ test('a program that cannot run the store ends the test at once, and says why', 
   assert.equal(status, 254, stderr);
   assert.match(
     stderr,
-    /n\d has ended by itself \(3\): see n\d\.log in store.*\n.*: no such cluster/,
+    /n\d exited unexpectedly \(3\): see n\d\.log in store.*\n.*: no such cluster/,
   );
 });
 
-test('members that never list their addresses are a fault, and the test stops asking them', async (t) => {
+test('the store test reports members that never list their client URLs, and stops polling them', async (t) => {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
   t.after(() => rmSync(store, { recursive: true }));
   const bin = join(store, 'program');
@@ -46,7 +46,7 @@ test('members that never list their addresses are a fault, and the test stops as
   writeFileSync(bin, `#!/bin/sh\nexec ${serve} --advertise-client-urls http://wrong:1\n`, {
     mode: 0o755,
   });
-  // The timeout is counted in timers of a second. They run fast while the members are asked for their lists.
+  // The timeout is counted in one-second timers. Speed them up while the member lists are polled.
   const asking = t.mock.method(Upkeep.prototype, 'areListed');
   let hurried = 0;
   const after: Clock['after'] = (ms, action) => {
@@ -74,7 +74,7 @@ test('members that never list their addresses are a fault, and the test stops as
   assert.equal(asking.mock.callCount(), asked);
 });
 
-test('minutes in which the machine stands still are not counted', async () => {
+test('store test timeouts exclude time during which the machine is suspended', async () => {
   const timers: (() => void)[] = [];
   const after = (_: number, action: () => void): (() => void) => {
     timers.push(action);
@@ -85,13 +85,13 @@ test('minutes in which the machine stands still are not counted', async () => {
     happen = resolve;
   });
   const hasHappened = happens({ ...realClock, after }, something);
-  // The machine goes on, and all timers are due.
+  // The machine resumes, and all timers are due.
   for (const fire of timers.splice(0)) fire();
   setImmediate(happen);
   assert.equal(await hasHappened, true);
 });
 
-test('an interrupted test judges what it has, and leaves no process and no data', async (t) => {
+test('an interrupted store test checks its partial history, and leaves no process or data behind', async (t) => {
   if (!existsSync('/proc/self/cmdline')) return t.skip('needs /proc');
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -120,7 +120,7 @@ test('an interrupted test judges what it has, and leaves no process and no data'
     });
   });
   assert.ok(left().length > 0);
-  // As a terminal does it: to the whole group.
+  // Signal the whole process group, as a terminal does.
   process.kill(-(child.pid ?? 0), 'SIGINT');
   assert.equal(await ended, 0, text);
   assert.match(text, /interrupted: checking the history so far\n.*\nVALID\n$/s);

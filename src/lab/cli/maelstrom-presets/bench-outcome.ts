@@ -1,4 +1,4 @@
-/** Reads `results.json` of the bench for the table. Missing fields are left out. */
+/** Reads the test harness's `results.json` for the summary table. Missing fields are omitted. */
 
 import { countByName } from '../../ground/collections.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
@@ -13,7 +13,7 @@ const verdicts: { readonly [said: string]: Verdict } = {
   valid: 'valid',
   invalid: 'invalid',
   unknown: 'unknown',
-  crashed: 'broke off',
+  crashed: 'aborted',
 };
 
 export function readBenchOutcome(files: RunFiles): Results {
@@ -22,11 +22,11 @@ export function readBenchOutcome(files: RunFiles): Results {
   try {
     partitions = countByName(shapes(files.text('history.jsonl') ?? ''));
     const text = files.text('results.json');
-    if (text === null) return { ...noResults, reasons: ['it left no results.json'] };
+    if (text === null) return { ...noResults, reasons: ['results.json is missing'] };
     results = fieldsOf(JSON.parse(text));
   } catch (error) {
     if (!(error instanceof SyntaxError) && !(error instanceof RunFault)) throw error;
-    return { ...noResults, reasons: [`its results cannot be read: ${error.message}`] };
+    return { ...noResults, reasons: [`cannot read the results: ${error.message}`] };
   }
   const { verdict } = results;
   const reasons = Array.isArray(results['reasons']) ? results['reasons'].map(String) : [];

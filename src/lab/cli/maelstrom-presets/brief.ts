@@ -9,7 +9,7 @@ const closingOf: { readonly [opening: string]: string } = { '{': '}', '[': ']', 
 /** Limits for the length of a shown part, in characters. -1 shows no data at all. */
 const partLengths = [200, 100, 50, 25, 0, -1];
 
-/** At most `most` characters of a text. */
+/** Shortens `text` to at most `maxLength` characters. */
 export function brief(text: string, most: number): string {
   if (text.length <= most) return text;
   const ends = groupEnds(text);
@@ -18,19 +18,19 @@ export function brief(text: string, most: number): string {
     shown = withoutLongParts(text, ends, length, most);
     if (shown.length <= most) return shown;
   }
-  // There is too much around the data.
+  // The text is too long even without its data, so truncate it.
   const end = shown.lastIndexOf(' ', most - 2);
   return `${shown.slice(0, end < 0 ? most - 2 : end)} …`;
 }
 
-/** Where each group in brackets ends, by where it begins. */
+/** Maps the offset of each opening bracket to the offset of its closing bracket. */
 function groupEnds(text: string): ReadonlyMap<number, number> {
   const ends = new Map<number, number>();
   const open: number[] = [];
   let isQuoted = false;
   for (let at = 0; at < text.length; at++) {
     const character = text[at] ?? '';
-    // Quotes matter within data only: prose has apostrophes, and inches.
+    // Track quotes only inside brackets, because quotes in prose may be unbalanced.
     if (character === '"' && open.length > 0) isQuoted = !isQuoted;
     if (isQuoted) {
       if (character === '\\') at++;
@@ -41,7 +41,7 @@ function groupEnds(text: string): ReadonlyMap<number, number> {
   return ends;
 }
 
-/** The text, up to a little more than `most` characters. */
+/** Replaces long bracketed groups with an ellipsis. Stops once the result exceeds `maxLength` characters. */
 function withoutLongParts(
   text: string,
   ends: ReadonlyMap<number, number>,

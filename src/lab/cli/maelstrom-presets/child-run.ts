@@ -1,4 +1,4 @@
-/** Runs Maelstrom or the bench as a child process, and reads its output. */
+/** Runs Maelstrom or the test harness as a child process, and reads its output. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -6,19 +6,19 @@ import type { Readable } from 'node:stream';
 import type { Command } from './command.ts';
 import { type LogFindings, LogReader, stackFrame } from './log-warnings.ts';
 
-/** The last lines but for stack traces, for when it breaks off. */
+/** The number of trailing output lines, excluding stack traces, to print if the run aborts. */
 const tailLines = 40;
 
 export interface ChildResult {
-  /** Null when it was ended by a signal, or could not be started. */
+  /** The exit status, or null if the process was killed by a signal or failed to start. */
   readonly status: number | null;
   readonly tail: readonly string[];
   readonly findings: LogFindings;
 }
 
 /**
- * Ctrl-C, told to the run that is under way, once; a second one ends it at once. The child has a
- * process group of its own, so that it does not hear it twice.
+ * Forwards Ctrl-C to the current run; a second Ctrl-C kills it. The child has its own process group, so that it does
+ * not also receive the signal from the terminal.
  */
 export class Interrupt {
   #child: ChildProcess | null = null;
@@ -33,7 +33,7 @@ export class Interrupt {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
     try {
-      // The child alone the first time: it may have its nodes to end. Then all that is left.
+      // First signal only the child, so that it can stop its nodes. The second time, kill its process group.
       if (this.#times === 1) process.kill(pid, 'SIGINT');
       else process.kill(-pid, 'SIGKILL');
     } catch (error) {

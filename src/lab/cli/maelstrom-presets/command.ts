@@ -1,4 +1,4 @@
-/** The command that runs a preset, under Maelstrom or under the bench. */
+/** Builds the command that runs a preset under Maelstrom or the test harness. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import type { Selection } from './selection.ts';
 
 const repository = fileURLToPath(new URL('../../../../../', import.meta.url));
 
-/** The command line of this project, which stands beside `maelstrom/` wherever it is installed. */
+/** The path of the raftwright CLI. `bin/` is next to `maelstrom/` in every installation. */
 export const raftwright: string = join(repository, 'bin', 'raftwright');
 
 export interface Command {
@@ -19,13 +19,13 @@ export interface Command {
   readonly env: Environment;
 }
 
-/** The flags of a preset, with those that win over them. */
+/** Returns a preset's flags, followed by the user's overrides. */
 export function flagsOf(preset: Preset, { moreFlags }: Selection): readonly string[] {
   return [...preset.flags, ...moreFlags];
 }
 
 /**
- * `maelstrom` is the path of its script; null runs the bench.
+ * `maelstrom` is the path of Maelstrom's script, or null to run the test harness.
  *
  * @throws UsageError when the node program is missing
  */

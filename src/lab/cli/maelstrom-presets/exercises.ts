@@ -52,9 +52,9 @@ export const exercises: readonly Preset[] = [
     '--node-count 3 --rate 100 --time-limit 20 --nemesis partition',
     'a grow-only counter with partitions',
   ),
-  exercise('5a', 'kafka', `--node-count 1 ${busy}`, 'logs of messages on one node'),
-  exercise('5b', 'kafka', `--node-count 2 ${busy}`, 'logs of messages on two nodes'),
-  exercise('5c', 'kafka', `--node-count 2 ${busy}`, 'logs of messages on two nodes, efficiently'),
+  exercise('5a', 'kafka', `--node-count 1 ${busy}`, 'a Kafka-style log on one node'),
+  exercise('5b', 'kafka', `--node-count 2 ${busy}`, 'a Kafka-style log on two nodes'),
+  exercise('5c', 'kafka', `--node-count 2 ${busy}`, 'an efficient Kafka-style log on two nodes'),
   exercise(
     '6a',
     'txn-rw-register',

@@ -11,19 +11,19 @@ export interface Environment {
   readonly [name: string]: string | undefined;
 }
 
-/** Class files of its libraries are of Java 11 (jepsen-io/maelstrom, issue 53). */
+/** Maelstrom's libraries are compiled for Java 11 (jepsen-io/maelstrom, issue 53). */
 const leastJava = 11;
 
 const whereToGetIt = `Get maelstrom.tar.bz2 from https://github.com/jepsen-io/maelstrom/releases, unpack it, and set
 MAELSTROM to the directory: MAELSTROM=/path/to/maelstrom maelstrom/run …
-It needs a JDK, ${leastJava} or newer (17 serves), gnuplot and Graphviz; on Debian:
+It needs a JDK, ${leastJava} or newer (17 works), gnuplot and Graphviz; on Debian:
   apt install openjdk-17-jdk-headless gnuplot graphviz
-Without any of that, maelstrom/run --bench … runs the same presets under this project's own bench.`;
+maelstrom/run --bench … needs none of these: it runs the same presets under the built-in test harness.`;
 
 /**
  * The path of Maelstrom's script.
  *
- * @throws UsageError when there is none; says where to get it
+ * @throws UsageError with installation instructions, if Maelstrom is not found
  */
 export function findMaelstrom(env: Environment): string {
   const given = env['MAELSTROM'] ?? '';
@@ -40,16 +40,16 @@ export function findMaelstrom(env: Environment): string {
 }
 
 /**
- * Looks for the programs that Maelstrom calls; returns what is worth a warning.
+ * Checks that Maelstrom's dependencies are installed. Returns warnings about missing optional ones.
  *
- * @throws UsageError when one is missing without which no run can be good
+ * @throws UsageError if a required program is missing
  */
 export function demandPrograms(env: Environment): readonly string[] {
   const missing = [javaProblem(env), gnuplotProblem(env)].filter((problem) => problem !== null);
   if (missing.length > 0) throw new UsageError(missing.join('\n'));
   if (onPath('dot', env) !== null) return [];
   return [
-    'dot is missing, with which Maelstrom draws anomalies of transactions; on Debian: apt install graphviz',
+    'dot is missing, which Maelstrom needs to draw transaction anomalies; on Debian: apt install graphviz',
   ];
 }
 
@@ -60,15 +60,15 @@ function javaProblem(env: Environment): string | null {
   const text = `${stderr ?? ''}${stdout ?? ''}`;
   const version = /version "(?:1\.)?(\d+)/.exec(text)?.[1];
   if (status !== 0 || version === undefined) {
-    return `java -version says no version: ${text.trim().slice(0, 200)}. ${wanted}`;
+    return `cannot parse the output of java -version: ${text.trim().slice(0, 200)}. ${wanted}`;
   }
   return Number(version) < leastJava ? `java is version ${version}. ${wanted}` : null;
 }
 
-/** Jepsen calls a run unknown when it cannot draw its plots. */
+/** Jepsen's verdict is "unknown" if it cannot draw its plots. */
 function gnuplotProblem(env: Environment): string | null {
   if (onPath('gnuplot', env) !== null) return null;
-  return 'gnuplot is missing, and without it Maelstrom calls every run unknown; on Debian: apt install gnuplot';
+  return 'gnuplot is missing, and without it the verdict of every run is unknown; on Debian: apt install gnuplot';
 }
 
 function onPath(program: string, env: Environment): string | null {

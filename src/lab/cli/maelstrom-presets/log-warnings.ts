@@ -7,9 +7,9 @@
 
 import { brief } from './brief.ts';
 
-/** Different warnings of which the text is kept; more are only counted. */
+/** The maximum number of distinct warnings whose text is kept. Further warnings are only counted. */
 const maxDistinct = 20;
-/** Lines kept of one entry: what is wrong stands before the stack trace. */
+/** The maximum number of lines kept per log entry. The error message precedes the stack trace. */
 const maxEntryLines = 60;
 const maxLineLength = 2000;
 const maxSummaryLength = 300;
@@ -21,9 +21,9 @@ export interface Warning {
 }
 
 export interface LogFindings {
-  /** A node has misbehaved. */
+  /** Warnings that indicate a bug in a node. */
   readonly ofNodes: readonly Warning[];
-  /** Anything else: plots that cannot be drawn, clients that waited in vain, the JVM. */
+  /** All other warnings, such as failed plots, client timeouts and JVM warnings. */
   readonly others: readonly Warning[];
 }
 
@@ -40,10 +40,10 @@ const consoleEntry = /^(TRACE|DEBUG|INFO|WARN|ERROR|FATAL) \[[^\]]*\] (.*?) - (\
 const fileEntry =
   /^\d{4}-\d\d-\d\d \S+\t(TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\t\[([^\]]*)\] (\S+): ?(.*)$/;
 
-/** A line of a stack trace of Java's. */
+/** Matches a line of a Java stack trace. */
 export const stackFrame: RegExp = /^\tat \S/;
 
-/** Maelstrom runs a node's streams and sets it up in threads with the node's name. */
+/** Maelstrom names the threads for a node's setup and standard streams after the node. */
 const nodeThread = /^(?:node )?\S+ (?:stdin|stdout|stderr)$|^node \S+$/;
 const nodeLoggers = ['maelstrom.process', 'maelstrom.net', 'maelstrom.db', 'maelstrom.client'];
 const nodeFaults =
@@ -51,14 +51,14 @@ const nodeFaults =
 
 const receiverGone = /Invalid dest for message|No such node in network/;
 
-/** Reads a log line by line, console or file. */
+/** Parses Maelstrom's log line by line, in console or file format. */
 export class LogReader {
   #entry: Entry | null = null;
   /** Whether the run has ended. Clients stop first, then the nodes, so a node may still write to a stopped one. */
   #isOver = false;
-  /** Messages to receivers that are gone, since the last operation. The run may have ended. */
+  /** Warnings about missing recipients since the last operation. They are harmless if the run has ended. */
   readonly #undecided: Entry[] = [];
-  /** Nodes that are down by a fault: what they said last may have been cut in the middle. */
+  /** Nodes that the nemesis has killed. Their last output line may be truncated. */
   readonly #killed = new Set<string>();
   readonly #ofNodes = new Map<string, number>();
   readonly #others = new Map<string, number>();
@@ -91,7 +91,7 @@ export class LogReader {
     }
   }
 
-  /** To be called once, at the end. */
+  /** Returns the collected warnings. Call this once, after the last line. */
   findings(): LogFindings {
     this.#close();
     this.#decide(this.#ofNodes);
@@ -119,7 +119,7 @@ export class LogReader {
 function count(entry: Entry, counts: Map<string, number>): void {
   const text = summary(entry);
   const isKept = counts.has(text) || counts.size < maxDistinct;
-  const key = isKept ? text : 'more of other texts';
+  const key = isKept ? text : 'further distinct warnings';
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
@@ -129,7 +129,7 @@ function isOfNode({ thread, logger, lines }: Entry): boolean {
   );
 }
 
-/** All before the stack trace, in one line: data may go over several. */
+/** Joins the lines before the stack trace into one, because data may span several lines. */
 function summary({ thread, logger, lines }: Entry): string {
   const trace = lines.findIndex((line) => stackFrame.test(line));
   const told = lines.slice(0, trace < 0 ? lines.length : trace).join(' ');
@@ -144,20 +144,20 @@ function warningsIn(counts: ReadonlyMap<string, number>): Warning[] {
   return [...counts].map(([text, times]) => ({ text, times }));
 }
 
-/** The node's fault that the message of an exception describes, or null. */
+/** Extracts the node error from an exception message. Returns null if there is none. */
 export function faultOfNode(text: string): string | null {
   const at = text.search(nodeFaults);
   return at < 0 ? null : inOneLine(text.slice(at));
 }
 
-/** The findings of a whole text. */
+/** Returns the warnings in a complete log. */
 export function findingsIn(log: string): LogFindings {
   const reader = new LogReader();
   for (const line of log.split(/\r?\n/)) reader.push(line);
   return reader.findings();
 }
 
-/** Both, where the same may stand in both: what the console shows is in the file as well. */
+/** Merges two sets of findings without double counting, because console output also appears in the log file. */
 export function mergeFindings(a: LogFindings, b: LogFindings): LogFindings {
   const merge = (some: readonly Warning[], more: readonly Warning[]): Warning[] => {
     const counts = new Map(some.map(({ text, times }) => [text, times]));

@@ -12,7 +12,7 @@ import { brief } from './brief.ts';
 import { faultOfNode, findingsIn, type LogFindings } from './log-warnings.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';
 
-/** A longer history is not read for its latencies and faults: that would take longer than it is worth. */
+/** Longer histories are not parsed for latencies and faults, because that would take too long. */
 const maxHistoryCharacters = 64 * 1024 * 1024;
 const maxReasonLength = 300;
 
@@ -24,7 +24,7 @@ export function readMaelstromOutcome(files: RunFiles): {
   const findings = readLog(files);
   try {
     const text = files.text('results.edn');
-    if (text === null) return { results: brokeOff('it left no results.edn'), findings };
+    if (text === null) return { results: brokeOff('results.edn is missing'), findings };
     const [form] = readEdn(text);
     if (form === undefined) return { results: brokeOff('results.edn is empty'), findings };
     return {
@@ -40,7 +40,7 @@ export function readMaelstromOutcome(files: RunFiles): {
   }
 }
 
-/** Maelstrom accepts a run of lin-kv in which all nodes have forgotten a key. */
+/** Rechecks a lin-kv run with kills in strict mode, because Maelstrom misses a key that all nodes have lost. */
 function withStrictCheck(results: Results, files: RunFiles): Results {
   const text = results.verdict === 'valid' ? (files.text('history.edn') ?? '') : '';
   if (!text.includes(':f :kill') || workloadIn(text) !== linKv) return results;
@@ -62,7 +62,7 @@ function readLog(files: RunFiles): LogFindings {
   }
 }
 
-/** Adds the exceptions that the results list, although they call the run valid. The log may be missing. */
+/** Adds node errors from the exceptions in `results.edn`, which even a valid run can have. The log may be missing. */
 function withExceptions(findings: LogFindings, results: Edn): LogFindings {
   const exceptions = at(results, 'exceptions', 'exceptions');
   if (exceptions === undefined || findings.ofNodes.length > 0) return findings;
@@ -73,7 +73,7 @@ function withExceptions(findings: LogFindings, results: Edn): LogFindings {
   return findings;
 }
 
-/** All strings, however deep. */
+/** Collects all strings in a form, recursively. */
 function textsIn(form: Edn): string[] {
   switch (form.kind) {
     case 'string':
@@ -133,7 +133,7 @@ function verdictOf(form: Edn | undefined): Verdict | null {
   return isKeyword(form, 'unknown') ? 'unknown' : null;
 }
 
-/** A line for each part that is not valid, such as the workload's checker or the plots. */
+/** Returns one line for each checker whose result is not valid, such as the workload's or the plots'. */
 function reasonsIn(results: Edn): string[] {
   if (results.kind !== 'map') return [];
   return results.entries.flatMap(([key, part]) => {
@@ -150,7 +150,7 @@ function reasonsIn(results: Edn): string[] {
   });
 }
 
-/** The first line of an error in a part, or in a part of it; of an exception its type and message. */
+/** Finds an error in a checker's result, recursively. Returns its first line, or an exception's type and message. */
 function errorIn(part: Edn): string | null {
   const error = at(part, 'error');
   const via = at(error, 'via');
@@ -204,7 +204,7 @@ function latencies(operations: readonly Edn[]): Results['latencyMs'] {
   return median === undefined || p99 === undefined ? null : { median, p99 };
 }
 
-/** The nemesis says first which shape it wants, as a keyword, and then what was done. */
+/** Returns the partition shapes. The nemesis logs the requested shape as a keyword, and then the actual partition. */
 function shapes(operations: readonly Edn[]): string[] {
   return operations.flatMap((operation) => {
     if (!isKeyword(at(operation, 'f'), 'start-partition')) return [];

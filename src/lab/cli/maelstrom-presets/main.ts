@@ -11,12 +11,12 @@ import { runPreset } from './preset-run.ts';
 import { parseSelection, type Selection } from './selection.ts';
 import { describeOutcome, renderTable } from './table.ts';
 
-/** As a shell says it. */
+/** The shell's exit status for SIGINT. */
 const interruptedStatus = 130;
 
-/** Runs what is asked for, and returns the exit status. */
+/** Runs the selected presets, and returns the exit status. */
 export async function main(args: readonly string[], env: Environment): Promise<number> {
-  // The reader of the output may have ended. The runs continue, and the exit status tells how they ended.
+  // Ignore a closed stdout pipe. The runs continue, and the exit status reports their result.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
   });

@@ -8,15 +8,15 @@ export type Verdict =
   | 'invalid'
   | 'unknown'
   /** The run left no results. */
-  | 'broke off'
+  | 'aborted'
   | 'interrupted'
-  /** This Maelstrom does not know the workload, or the fault. */
+  /** The installed Maelstrom does not support the workload or the fault. */
   | 'not supported';
 
-/** The results of a run, of Maelstrom or of the bench. */
+/** The results of a run under Maelstrom or the test harness. */
 export interface Results {
   readonly verdict: Verdict;
-  /** Why it is not valid, for people. */
+  /** Human-readable reasons why the run is not valid. */
   readonly reasons: readonly string[];
   /** The run is invalid, but only because too few operations ended ok for `--availability`. */
   readonly lacksOnlyAvailability: boolean;
@@ -26,20 +26,20 @@ export interface Results {
     readonly fail: number;
     readonly info: number;
   } | null;
-  /** Ok among all, 0 to 1. */
+  /** The fraction of operations that ended ok, from 0 to 1. */
   readonly okShare: number | null;
   /** The latency of operations that ended ok. */
   readonly latencyMs: { readonly median: number; readonly p99: number } | null;
   /** For sets: the time from the acknowledgement of an element until the last read without it. */
   readonly stableLatencyMs: { readonly median: number; readonly max: number } | null;
-  /** Between servers. */
+  /** Server-to-server messages per client operation. */
   readonly messagesPerOperation: number | null;
-  /** How often each shape of partition was drawn, by its name. */
+  /** The number of partitions of each shape. */
   readonly partitions: ReadonlyMap<string, number>;
 }
 
 export const noResults: Results = {
-  verdict: 'broke off',
+  verdict: 'aborted',
   reasons: [],
   lacksOnlyAvailability: false,
   operations: null,
@@ -61,13 +61,13 @@ export interface Outcome extends Results {
   readonly otherWarnings: readonly Warning[];
   /** The preset was selected through a group, and this version of Maelstrom does not support it. */
   readonly isSkipped: boolean;
-  /** Null when it left none. */
+  /** The run's results directory, or null if none was created. */
   readonly directory: string | null;
-  /** The file there that `raftwright check` reads; null when the run ended before it was written. */
+  /** The history file in `directory`, for `raftwright check`. Null if the run ended before it was written. */
   readonly historyName: string | null;
 }
 
-/** Whether it has failed as a Raft must, and in no other way. */
+/** Whether the run failed only because it requires total availability, which Raft cannot provide. */
 export function isAtLimit(outcome: Outcome): boolean {
   const { isBeyondRaft, verdict, lacksOnlyAvailability, nodeWarnings } = outcome;
   return (

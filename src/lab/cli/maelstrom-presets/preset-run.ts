@@ -16,18 +16,18 @@ import type { Chosen, Selection } from './selection.ts';
 
 export interface RunSetup {
   readonly selection: Selection;
-  /** The path of its script; null: the bench. */
+  /** The path of Maelstrom's script, or null to run the test harness. */
   readonly maelstrom: string | null;
   readonly env: Environment;
   readonly interrupt: Interrupt;
   readonly print: (line: string) => void;
 }
 
-/** How both Maelstrom and the bench refuse a flag's value. */
+/** Matches the errors of Maelstrom and the test harness for an unsupported workload or fault. */
 const refusal =
   /Failed to validate "(?:-w|--workload|--nemesis)\b.*|--(?:workload|nemesis) must be one of .*/;
 
-/** An outcome for each run: more than one with --test-count. */
+/** Runs a preset, and returns one outcome per run. There are several runs with --test-count. */
 export async function runPreset(chosen: Chosen, setup: RunSetup): Promise<Outcome[]> {
   const { selection, maelstrom, env, interrupt, print } = setup;
   const { preset } = chosen;
@@ -62,14 +62,14 @@ export async function runPreset(chosen: Chosen, setup: RunSetup): Promise<Outcom
   };
   const whole = withOutput(last, result.findings, outcomes);
   const ended = withEnd(whole, result, { ...selection, isInterrupted: interrupt.isRaised });
-  if (ended.verdict === 'broke off' && !selection.isVerbose) {
+  if (ended.verdict === 'aborted' && !selection.isVerbose) {
     for (const line of result.tail) print(`  | ${line}`);
   }
   const isSkipped = ended.verdict === 'not supported' && !chosen.isNamed;
   return [...outcomes, { ...ended, isSkipped }];
 }
 
-/** The directories of runs of a workload: those that were not there before. */
+/** Finds the run directories of a workload that appeared after this object was created. */
 class RunDirectories {
   readonly #path: string;
   readonly #before: ReadonlySet<string>;
@@ -83,7 +83,7 @@ class RunDirectories {
     return this.#all().filter((path) => !this.#before.has(path));
   }
 
-  /** The oldest first; `latest` is a link, and no directory. */
+  /** Lists the run directories, oldest first. Skips `latest`, which is a symlink. */
   #all(): string[] {
     try {
       return readdirSync(this.#path, { withFileTypes: true })
@@ -138,8 +138,8 @@ function withEnd(
   }
   if (last.verdict === 'valid' && status !== 0) {
     const how = status === null ? 'by a signal' : `with status ${status}`;
-    const reason = `its results are good, but it ended ${how}`;
-    return { ...last, verdict: 'broke off', reasons: [...last.reasons, reason] };
+    const reason = `the results are valid, but the process ended ${how}`;
+    return { ...last, verdict: 'aborted', reasons: [...last.reasons, reason] };
   }
   return last;
 }
@@ -147,7 +147,7 @@ function withEnd(
 function refusedReason(line: string, isBench: boolean): string {
   const isOfFaults = !isBench && line.includes('--nemesis');
   const why = isOfFaults
-    ? '; kill and pause came to Maelstrom in July 2026, after its release 0.2.4'
+    ? '; kill and pause were added to Maelstrom in July 2026, after its release 0.2.4'
     : '';
   return `${line.trim()}${why}`;
 }

@@ -1,26 +1,26 @@
-/** A run of Maelstrom that has a name. */
+/** A named configuration for a Maelstrom run. */
 
 export interface Preset {
   readonly name: string;
   /** The preset's purpose, in one line. */
   readonly about: string;
   readonly workload: string;
-  /** Flags of `maelstrom test` but for the workload and the node program; words without spaces. */
+  /** Flags for `maelstrom test`, except the workload and the node program. Elements contain no spaces. */
   readonly flags: readonly string[];
   /** The node program in `bin`, if it is not the one for the workload. */
   readonly program?: string;
   readonly goals?: Goals;
-  /** The preset demands total availability during partitions. */
+  /** The preset requires total availability during partitions. */
   readonly isBeyondRaft?: boolean;
 }
 
-/** Figures that a run should stay below. Maelstrom does not judge them. */
+/** Performance targets that a run should stay below. Maelstrom does not check them. */
 export interface Goals {
   readonly messagesPerOperation: number;
-  /** Of stable latencies: see `Results.stableLatencyMs`. */
+  /** Targets for the median and maximum stable latency: see `Results.stableLatencyMs`. */
   readonly medianMs: number;
   readonly maxMs: number;
 }
 
 export const whyBeyondRaft =
-  'it demands an answer to every request, but a Raft node that is cut off from the majority must refuse';
+  'it requires every request to succeed, but a Raft node that is cut off from the majority must reject requests';

@@ -11,17 +11,16 @@ const linKv = (name: string, flags: string, about: string): Preset =>
   preset(name, 'lin-kv', flags, about);
 
 /**
- * One for every workload, by its name. The flags are those of Maelstrom's own guide and of the
- * exercises that were written for it, with partitions added, and
- * with consensus's promise where they ask for another: strict serializability for transactions, and
- * nowhere `--availability total`, since a minority behind a partition cannot answer.
+ * One preset per workload, named after it. The flags come from Maelstrom's guide and the exercises written for it, with
+ * partitions added and the guarantees adapted to consensus: transactions must be strictly serializable, and no preset
+ * has `--availability total`, because a partitioned minority cannot respond.
  */
 const workloads: readonly Preset[] = [
   preset(
     'echo',
     'echo',
     '--node-count 3 --time-limit 10 --rate 10 --nemesis partition --nemesis-interval 3',
-    'every message comes back as it came',
+    'every message is echoed unchanged',
   ),
   preset(
     'unique-ids',
@@ -33,7 +32,7 @@ const workloads: readonly Preset[] = [
     'g-set',
     'g-set',
     '--node-count 5 --time-limit 20 --rate 10 --nemesis partition --nemesis-interval 5',
-    'what was added to a set is in it at the end',
+    'every element added to a set is in the final reads',
   ),
   preset(
     'broadcast',
@@ -45,19 +44,19 @@ const workloads: readonly Preset[] = [
     'g-counter',
     'g-counter',
     '--node-count 3 --time-limit 20 --rate 100 --nemesis partition --nemesis-interval 5',
-    'a counter is the sum of what was added',
+    'a counter equals the sum of its increments',
   ),
   preset(
     'pn-counter',
     'pn-counter',
     '--node-count 3 --time-limit 20 --rate 100 --nemesis partition --nemesis-interval 5',
-    'the same, with subtraction',
+    'a counter with increments and decrements',
   ),
   preset(
     'kafka',
     'kafka',
     '--node-count 3 --time-limit 20 --rate 1000 --concurrency 2n --nemesis partition --nemesis-interval 5',
-    'logs of messages: none is lost, moved, or read twice',
+    'a Kafka-style log: no message is lost, reordered or duplicated',
   ),
   preset(
     'txn-list-append',
@@ -82,7 +81,7 @@ const highlights: readonly Preset[] = [
   linKv(
     'tutorial',
     '--node-count 3 --time-limit 10 --rate 10 --concurrency 2n',
-    'as the Raft chapter of the guide of Maelstrom begins',
+    "the first test of the Raft chapter in Maelstrom's guide",
   ),
   linKv(
     'hard',
@@ -94,18 +93,18 @@ const highlights: readonly Preset[] = [
     '--node-count 3 --time-limit 60 --rate 100 --concurrency 4n --latency 20 --latency-dist exponential --nemesis partition',
     'a slow network that reorders, with partitions',
   ),
-  // A fault is one of four shapes, drawn at random, and begins some thirty times in two minutes:
-  // without a ring in one run of five thousand. With three nodes a ring is one-way all around.
+  // About 30 partitions occur in two minutes, each with one of four random shapes, so only one run in 5,000 has no
+  // ring. With three nodes, every link of a ring is one-way.
   linKv(
     'ring',
     '--node-count 3 --time-limit 120 --rate 50 --concurrency 4n --nemesis partition --nemesis-interval 2',
-    'long enough that each shape of partition comes, majorities in a ring too',
+    'long enough to include every partition shape, including majorities-ring',
   ),
-  // The line with which that chapter ends.
+  // The last command of the Raft chapter in Maelstrom's guide.
   linKv(
     'soak',
     '--node-count 3 --time-limit 60 --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 10 --test-count 10',
-    'as that chapter ends: ten runs of a minute, one after the other',
+    "the last test of the Raft chapter in Maelstrom's guide: ten one-minute runs",
   ),
   {
     ...linKv(
@@ -133,7 +132,7 @@ const steady: readonly Preset[] = [
   linKv(
     'storm5',
     '--node-count 5 --time-limit 60 --rate 100 --concurrency 4n --nemesis partition --nemesis-interval 2',
-    'partitions, often',
+    'frequent partitions',
   ),
   linKv(
     'slow3',
@@ -143,7 +142,7 @@ const steady: readonly Preset[] = [
   linKv(
     'slow5',
     '--node-count 5 --time-limit 60 --rate 50 --concurrency 4n --latency 20 --latency-dist exponential --nemesis partition',
-    'the same, with partitions',
+    'a slow network that reorders, with partitions',
   ),
 ];
 
@@ -157,12 +156,12 @@ const restarts: readonly Preset[] = [
   linKv(
     'pause5',
     '--node-count 5 --time-limit 60 --rate 100 --concurrency 4n --nemesis pause --nemesis-interval 5',
-    'nodes stand still for a while',
+    'nodes are paused and resumed',
   ),
   linKv(
     'chaos5',
     '--node-count 5 --time-limit 60 --rate 100 --concurrency 4n --nemesis kill,pause,partition --nemesis-interval 5',
-    'all of that at once',
+    'kills, pauses and partitions together',
   ),
 ];
 
@@ -171,7 +170,7 @@ const restartsOfOthers: readonly Preset[] = [
     'kafka-kill',
     'kafka',
     '--node-count 3 --time-limit 30 --rate 100 --concurrency 2n --nemesis kill --nemesis-interval 5',
-    'logs of messages on nodes that are killed',
+    'a Kafka-style log on nodes that are killed',
   ),
   preset(
     'txn-kill',
@@ -192,7 +191,7 @@ export const presets: readonly Preset[] = [
 
 const namesOf = (some: readonly Preset[]): readonly string[] => some.map(({ name }) => name);
 
-/** Names that stand for several presets. */
+/** Named groups of presets. */
 export const groups: readonly {
   readonly name: string;
   readonly presets: readonly string[];
@@ -204,7 +203,7 @@ export const groups: readonly {
   { name: 'all', presets: namesOf(presets) },
 ];
 
-/** The value of a flag where it stands last, as both Maelstrom and the bench read it. */
+/** Returns the value of a flag's last occurrence, which is the one that Maelstrom and the test harness use. */
 export function flagValue(flags: readonly string[], name: string): string | null {
   for (let at = flags.length - 1; at >= 0; at--) {
     const flag = flags[at] ?? '';
@@ -214,10 +213,10 @@ export function flagValue(flags: readonly string[], name: string): string | null
   return null;
 }
 
-/** An estimate of what starting, the ten quiet seconds before last reads, and judging add to a run. */
+/** The estimated time per run for startup, the 10 s recovery period before final reads, and checking. */
 const overheadSeconds = 15;
 
-/** About how long a preset runs. */
+/** Estimates a preset's running time. */
 export function secondsOf({ flags }: Preset): number {
   const number = (name: string, otherwise: number): number =>
     Number(flagValue(flags, name) ?? otherwise);

@@ -4,7 +4,7 @@ import { UsageError } from '../../../cli/exit-status.ts';
 import type { Preset } from './preset.ts';
 import { flagValue, groups, presets, secondsOf } from './presets.ts';
 
-export const help = `Usage: maelstrom/run PRESET … [flags] [-- MORE FLAGS OF MAELSTROM [-- ARGUMENTS OF THE NODE]]
+export const help = `Usage: maelstrom/run PRESET … [flags] [-- MAELSTROM FLAGS [-- NODE ARGUMENTS]]
 
 Runs presets under Maelstrom, one after the other. Checks the results of each run and the messages
 about nodes in Maelstrom's log. PRESET may also be the name of a group. Results go to store/ in the
@@ -17,9 +17,9 @@ current directory.
 Maelstrom is found through the variable MAELSTROM, which is the path of its script or of the
 script's directory, and otherwise as maelstrom on PATH.
 
-Exit status: 0 every run was good, 1 a run was not, 130 interrupted, 254 wrong flags, or something
-that Maelstrom needs is missing. Some presets demand total availability, which Raft cannot give.
-A run that lacks only this is marked LIMIT, and gives status 1 only if you name its preset yourself.
+Exit status: 0 all runs passed, 1 a run failed, 130 interrupted, 254 invalid flags or a missing
+dependency. Some presets require total availability, which Raft cannot provide. A run that fails
+only for this reason is marked LIMIT, and causes status 1 only if you name its preset explicitly.
 `;
 
 export interface Selection {
@@ -34,12 +34,12 @@ export interface Selection {
 
 export interface Chosen {
   readonly preset: Preset;
-  /** Whether it was named itself, not only through a group. */
+  /** Whether the user named the preset explicitly, rather than through a group. */
   readonly isNamed: boolean;
 }
 
 /**
- * Returns the selection, or a text to print instead of running anything.
+ * Returns the selection, or a message to print instead of running anything.
  *
  * @throws UsageError
  */
@@ -71,7 +71,7 @@ export function parseSelection(args: readonly string[]): Selection | string {
     isBench: flags.includes('--bench'),
     isVerbose: flags.includes('--verbose'),
     moreFlags,
-    // Only the first two -- are ours.
+    // Any `--` after the first two is passed to the node.
     nodeArguments: nodeArguments.flatMap((part, at) => (at === 0 ? part : ['--', ...part])),
   };
 }
@@ -85,7 +85,7 @@ function splitAt(words: readonly string[], separator: string): string[][] {
   return parts;
 }
 
-/** In the order in which they are named, each once. */
+/** Expands names to presets, in command-line order and without duplicates. */
 function choose(names: readonly string[]): Chosen[] {
   const chosen = new Map<string, Chosen>();
   for (const name of names) {
@@ -105,7 +105,7 @@ function choose(names: readonly string[]): Chosen[] {
 function describePresets(): string {
   const lines = presets.map(
     ({ name, about, workload, flags, isBeyondRaft }) =>
-      `${name.padEnd(20)} ${about}${isBeyondRaft ? '; a Raft passes only by luck' : ''}\n${' '.repeat(21)}-w ${workload} ${flags.join(' ')}`,
+      `${name.padEnd(20)} ${about}${isBeyondRaft ? '; expected to fail with Raft' : ''}\n${' '.repeat(21)}-w ${workload} ${flags.join(' ')}`,
   );
   const sums = groups.map(({ name, presets: members }) => {
     const seconds = members

@@ -10,7 +10,7 @@ import { whyBeyondRaft } from './preset.ts';
 
 const maxWarningsShown = 5;
 
-/** After a run. */
+/** Returns the lines to print after a run. */
 export function describeOutcome(outcome: Outcome): string[] {
   const { operations, latencyMs, messagesPerOperation, nodeWarnings, otherWarnings } = outcome;
   const isSuspicious = outcome.verdict === 'valid' && nodeWarnings.length > 0;
@@ -20,7 +20,7 @@ export function describeOutcome(outcome: Outcome): string[] {
   ];
   if (isAtLimit(outcome)) lines.push(`  as expected, and nothing else is wrong: ${whyBeyondRaft}`);
   if (outcome.isBeyondRaft && isGood(outcome)) {
-    lines.push('  only because no partition cut a node off for long');
+    lines.push('  passed only because no partition isolated a node for long');
   }
   if (operations !== null) {
     const { count, ok, fail, info } = operations;
@@ -29,7 +29,7 @@ export function describeOutcome(outcome: Outcome): string[] {
   if (latencyMs !== null)
     lines.push(`  latency of ok operations, median/p99: ${latency(outcome)} ms`);
   if (messagesPerOperation !== null) {
-    lines.push(`  ${messages(outcome)} messages between servers for each operation`);
+    lines.push(`  ${messages(outcome)} messages between servers per operation`);
   }
   lines.push(...describeGoals(outcome));
   if (outcome.partitions.size > 0) {
@@ -55,13 +55,13 @@ function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome
     return `  goal, ${what} below ${limit}: ${result}`;
   };
   return [
-    line('messages for each operation', goals.messagesPerOperation, messagesPerOperation),
+    line('messages per operation', goals.messagesPerOperation, messagesPerOperation),
     line('median stable latency in ms', goals.medianMs, stableLatencyMs?.median),
     line('longest stable latency in ms', goals.maxMs, stableLatencyMs?.max),
   ];
 }
 
-/** The directory of the run, and the commands that read it; none when it broke off too early. */
+/** Returns the run's directory and the commands to inspect it. Omits them if the run aborted too early. */
 function whereToLook({ directory, historyName, workload }: Outcome): string[] {
   if (directory === null) return [];
   if (historyName === null) return [`  ${shown(directory)}`];
@@ -69,7 +69,7 @@ function whereToLook({ directory, historyName, workload }: Outcome): string[] {
   const run = shellWord(shown(directory));
   return [
     `  ${shown(directory)}`,
-    `  judge it again: ${program} check -w ${workload} ${shellWord(shown(join(directory, historyName)))}`,
+    `  check it again: ${program} check -w ${workload} ${shellWord(shown(join(directory, historyName)))}`,
     `  make a report:  ${program} report ${run}`,
   ];
 }
@@ -102,7 +102,7 @@ function mark(outcome: Outcome): string {
   return outcome.isSkipped ? '-' : 'BAD';
 }
 
-/** Cut, not rounded: what is not everything does not read as 100 %. */
+/** Formats the success rate. Rounds down, so that only complete success prints as 100 %. */
 function share({ okShare }: Outcome): string {
   return okShare === null ? '-' : `${(Math.floor(1000 * okShare) / 10).toFixed(1)} %`;
 }
@@ -119,7 +119,7 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, number) => total + number, 0);
 }
 
-/** From here, where that is shorter. */
+/** Makes a path relative if it is inside the working directory. */
 function shown(path: string): string {
   const fromHere = relative(process.cwd(), path);
   return fromHere.startsWith('..') ? path : fromHere;

@@ -1,4 +1,4 @@
-/** What Maelstrom says is shortened without cutting data in the middle. */
+/** Maelstrom's messages are shortened without truncating Clojure data in the middle. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,13 +28,13 @@ const cases: readonly (readonly [most: number, text: string, shown: string])[] =
 ];
 
 for (const [most, text, shown] of cases) {
-  test(`${most} characters of ${text.slice(0, 30)}…`, () => {
+  test(`abbreviate shortens "${text.slice(0, 30)}…" to at most ${most} characters`, () => {
     assert.equal(brief(text, most), shown);
     assert.ok(shown.length <= most);
   });
 }
 
-test('large data is shortened quickly', () => {
+test('abbreviate shortens large data quickly', () => {
   const data = `{:valid? false, :errors [${'{:key 1, :ops [1 2 3]} '.repeat(100_000)}]}`;
   assert.equal(brief(data, 100), '{:valid? false, :errors […]}');
 });

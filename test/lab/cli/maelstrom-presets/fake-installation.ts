@@ -23,7 +23,7 @@ export class FakeInstallation {
   readonly directory: string;
   readonly #programs: string;
 
-  /** With all that Maelstrom needs. It goes when the test is over. */
+  /** Creates an installation with all dependencies. It is removed after the test. */
   constructor(t: TestContext) {
     this.directory = mkdtempSync(join(tmpdir(), 'maelstrom-presets-'));
     t.after(() => rmSync(this.directory, { recursive: true, force: true }));
@@ -50,12 +50,12 @@ export class FakeInstallation {
     rmSync(join(this.#programs, name));
   }
 
-  /** With which arguments Maelstrom was called last. */
+  /** The arguments of the last Maelstrom invocation. */
   get maelstromArguments(): string {
     return (JSON.parse(readFileSync(this.path('arguments.json'), 'utf8')) as string[]).join(' ');
   }
 
-  /** `maelstrom/run`; `fake` is what the fake Maelstrom does. */
+  /** Runs `maelstrom/run`. `fake` selects the fake Maelstrom's behaviour. */
   run(
     args: readonly string[],
     { fake = 'valid', env = {} }: { fake?: string; env?: Record<string, string> } = {},

@@ -17,7 +17,7 @@ function flag(name: string, otherwise: string): string {
 const workload = flag('-w', 'lin-kv');
 const time = '2023-08-31 07:34:14,717';
 
-/** One entry of the log, in both of its forms. */
+/** A log entry, which can be printed in console or file format. */
 interface Entry {
   readonly level: string;
   readonly thread: string;
@@ -64,7 +64,7 @@ const lines = (form: 'console' | 'file'): string =>
     entry('INFO', 'jepsen worker 0', 'jepsen.util', '0\t:invoke\t:read\t[0 nil]'),
     ...(warnings[fake] ?? []),
     entry('INFO', 'jepsen node n0', 'maelstrom.db', 'Tearing down n0'),
-    // The last node still speaks to those that are gone.
+    // The last node still sends to nodes that have been stopped.
     invalidDest('n0'),
     entry('INFO', 'jepsen results', 'jepsen.store', `Wrote results`),
   ]
@@ -122,7 +122,7 @@ const words: { readonly [verdict: string]: readonly [status: number, text: strin
   ':unknown': [2, 'Errors occurred during analysis, but no anomalies found. ಠ~ಠ'],
 };
 
-/** Refuses what it does not know, as those before July 2026 do. */
+/** Unsupported faults are rejected, as by Maelstrom versions before July 2026. */
 const unknownFault = flag('--nemesis', 'partition')
   .split(',')
   .find((fault) => fault !== 'partition');
@@ -135,7 +135,7 @@ if (fake === 'old' && unknownFault !== undefined) {
   mkdirSync('store', { recursive: true });
   writeFileSync(join('store', 'began'), '');
   process.once('SIGINT', () => process.exit(130));
-  // Until it is interrupted, and not for ever when that does not come.
+  // Run until interrupted, with a timeout in case no signal arrives.
   setTimeout(() => {}, 20_000);
 } else {
   for (let run = 0; run < Number(flag('--test-count', '1')); run++) {

@@ -23,7 +23,7 @@ const counts = (log: string): [ofNodes: number, others: number] => {
   return [ofNodes.length, others.length];
 };
 
-test('what a node must not do is found, on the console and in the file', () => {
+test('LogReader finds node errors in both the console and the file format', () => {
   const faults: readonly (readonly [thread: string, logger: string, text: string])[] = [
     [
       'n1 stdout',
@@ -65,7 +65,7 @@ test('what a node must not do is found, on the console and in the file', () => {
   }
 });
 
-test('what Jepsen and the JVM warn of otherwise is no fault of a node', () => {
+test('LogReader does not attribute other Jepsen and JVM warnings to nodes', () => {
   const warnings = [
     console(
       'WARN',
@@ -84,7 +84,7 @@ test('what Jepsen and the JVM warn of otherwise is no fault of a node', () => {
   for (const warning of warnings) assert.deepEqual(counts(warning), [0, 1], warning);
 });
 
-test('what is no entry of the log, and what nodes write to stderr, counts for nothing', () => {
+test('LogReader ignores lines that are not log entries, and the stderr output of nodes', () => {
   assert.deepEqual(
     counts('SLF4J: Class path contains multiple SLF4J bindings.\nWARNING: illegal access'),
     [0, 0],
@@ -93,7 +93,7 @@ test('what is no entry of the log, and what nodes write to stderr, counts for no
   assert.deepEqual(counts(console('INFO', 'n1 stderr', 'maelstrom.process', ownWords)), [0, 0]);
 });
 
-test('nodes that speak to those that are gone already, at the end, do no wrong', () => {
+test('LogReader tolerates messages to stopped nodes during teardown', () => {
   const late = file(
     'WARN',
     'n1 stdout',
@@ -110,7 +110,7 @@ test('nodes that speak to those that are gone already, at the end, do no wrong',
   assert.deepEqual(counts(`${start}\n${end}\n${broken}`), [1, 0]);
 });
 
-test('a node that restarts at the very end may answer clients that have left', () => {
+test('LogReader tolerates replies to closed clients from a node that restarts at the very end', () => {
   const late = file(
     'WARN',
     'n1 stdout',
@@ -126,7 +126,7 @@ test('a node that restarts at the very end may answer clients that have left', (
   assert.deepEqual(counts([complete, start, late, operation].join('\n')), [1, 0], 'the next test');
 });
 
-test('half a line of a node that was killed as it wrote is no fault; a bad one before or after is', () => {
+test('LogReader tolerates malformed output only from a node that is being killed', () => {
   const db = (text: string): string => file('INFO', 'jepsen node n1', 'maelstrom.db', text);
   const half = (node: string): string =>
     file(
@@ -140,14 +140,14 @@ test('half a line of a node that was killed as it wrote is no fault; a bad one b
   assert.deepEqual(counts([db('Killing n1'), db('Setting up n1'), half('n1')].join('\n')), [1, 0]);
 });
 
-test('a summary says who warned of what, and equal ones are counted', () => {
+test('LogReader summarizes each warning with its source, and counts duplicates', () => {
   const bad = file('WARN', 'n1 stdout', 'maelstrom.process', 'Error!\nException: nonsense\n\tat x');
   assert.deepEqual(findingsIn(`${bad}\n${bad}`).ofNodes, [
     { text: 'n1 stdout (maelstrom.process): Error! Exception: nonsense', times: 2 },
   ]);
 });
 
-test('a log full of different warnings is summed up in bounds', () => {
+test('LogReader limits the number of distinct warnings that it keeps', () => {
   const line = (at: number): string =>
     file('WARN', 'n1 stdout', 'maelstrom.process', `fault ${at}`);
   const { ofNodes } = findingsIn(Array.from({ length: 1000 }, (_, at) => line(at)).join('\n'));
@@ -158,7 +158,7 @@ test('a log full of different warnings is summed up in bounds', () => {
   );
 });
 
-test('what the console and the file both have counts once', () => {
+test('mergeFindings counts a warning once if both the console and the file have it', () => {
   const of = (entry: typeof file): ReturnType<typeof findingsIn> =>
     findingsIn(entry('WARN', 'n1 stdout', 'maelstrom.process', 'Error!\nnonsense'));
   const merged = mergeFindings(of(file), of(console));
@@ -168,7 +168,7 @@ test('what the console and the file both have counts once', () => {
   );
 });
 
-test('the exceptions in results are looked through as well', () => {
+test('node errors are also extracted from the exceptions in results.edn', () => {
   assert.equal(
     faultOfNode('Error: Malformed RPC response. Node n0 said:\n\n{:type "ok",\n :id 3}\n'),
     'Malformed RPC response. Node n0 said: {:type "ok", :id 3}',
@@ -176,7 +176,7 @@ test('the exceptions in results are looked through as well', () => {
   assert.equal(faultOfNode('Client read timeout'), null);
 });
 
-test('a summary has what was said wrong, up to the stack trace', () => {
+test('a warning summary includes the error text up to the stack trace', () => {
   const said = 'Malformed network message. Node n1 tried to send:\n\n{:src "n1",\n :body nil}';
   const bad = file('WARN', 'n1 stdout', 'maelstrom.process', `Error!\n${said}\n\tat x.y(z.clj)`);
   assert.deepEqual(findingsIn(bad).ofNodes, [

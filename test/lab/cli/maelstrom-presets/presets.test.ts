@@ -15,13 +15,13 @@ import { repositoryFile } from '../../../support/process.ts';
 
 const names = presets.map(({ name }) => name);
 
-test('names are distinct, of presets and groups together, and groups name presets', () => {
+test('preset and group names are unique, and groups contain only existing presets', () => {
   const all = [...names, ...groups.map(({ name }) => name)];
   assert.equal(new Set(all).size, all.length);
   for (const group of groups) for (const name of group.presets) assert.ok(names.includes(name));
 });
 
-test('every workload of Maelstrom has a preset of its name', () => {
+test('every Maelstrom workload has a preset with the same name', () => {
   const workloads = ['echo', 'unique-ids', 'g-set', 'broadcast', 'g-counter', 'pn-counter'];
   workloads.push('kafka', 'txn-list-append', 'txn-rw-register', 'lin-kv');
   for (const workload of workloads) {
@@ -29,7 +29,7 @@ test('every workload of Maelstrom has a preset of its name', () => {
   }
 });
 
-test('presets say so when they ask for total availability during faults', () => {
+test('presets that require total availability during faults are marked as impossible for Raft', () => {
   for (const { name, flags, isBeyondRaft = false } of presets) {
     assert.equal(
       isBeyondRaft,
@@ -39,7 +39,7 @@ test('presets say so when they ask for total availability during faults', () => 
   }
 });
 
-test('except in exercises, presets ask for all that consensus can promise, and no more', () => {
+test('presets other than the exercises require exactly the guarantees that consensus provides', () => {
   for (const { name, workload, flags } of presets) {
     if (name.startsWith('glomers-')) continue;
     assert.equal(flagValue(flags, '--availability'), null, name);
@@ -48,14 +48,14 @@ test('except in exercises, presets ask for all that consensus can promise, and n
   }
 });
 
-test('the bench takes the flags of every preset', () => {
+test('the test harness accepts the flags of every preset', () => {
   for (const { name, workload, flags } of presets) {
     const args = ['-w', workload, '--bin', repositoryFile('bin/lin-kv'), ...flags];
     assert.doesNotThrow(() => parseTestFlags(args, () => {}), name);
   }
 });
 
-test('the default group fits in ten minutes', () => {
+test('the default preset group fits in ten minutes', () => {
   const group = groups.find(({ name }) => name === 'default');
   const seconds = presets
     .filter(({ name }) => group?.presets.includes(name))
@@ -63,7 +63,7 @@ test('the default group fits in ten minutes', () => {
   assert.ok(seconds <= 600, `${seconds} s`);
 });
 
-test('a flag counts where it stands last', () => {
+test('flagValue returns the last occurrence of a flag', () => {
   assert.equal(flagValue(['--rate', '5', '--rate=7'], '--rate'), '7');
   assert.equal(flagValue(['--rate=7', '--rate', '5'], '--rate'), '5');
   assert.equal(flagValue(['--rate-limit', '5'], '--rate'), null);
@@ -83,14 +83,14 @@ test('presets run in the order in which they are named, each once', () => {
   );
 });
 
-test('what comes after the second -- is the node’s, further -- included', () => {
+test('maelstrom/run passes everything after the second -- to the node, including any further --', () => {
   const selection = parseSelection(['hard', '--', '--rate', '5', '--', '--seed', '1', '--', 'x']);
   assert.ok(typeof selection !== 'string');
   assert.deepEqual(selection.moreFlags, ['--rate', '5']);
   assert.deepEqual(selection.nodeArguments, ['--seed', '1', '--', 'x']);
 });
 
-test('--list shows every preset with its flags, and every group with about how long it takes', () => {
+test('maelstrom/run --list prints every preset with its flags, and every group with its duration', () => {
   const list = parseSelection(['--list']);
   assert.ok(typeof list === 'string');
   for (const { workload, flags } of presets) {
@@ -100,6 +100,6 @@ test('--list shows every preset with its flags, and every group with about how l
     assert.match(list, new RegExp(`^${name} +about \\d+ minutes`, 'm'));
 });
 
-test('nothing to run is a mistake', () => {
+test('maelstrom/run without a preset is a usage error', () => {
   assert.throws(() => parseSelection([]), UsageError);
 });

@@ -1,4 +1,4 @@
-/** `maelstrom/run` from the outside, with a fake Maelstrom. */
+/** End-to-end tests of `maelstrom/run`, with a fake Maelstrom. */
 
 import assert from 'node:assert/strict';
 import { existsSync, watch } from 'node:fs';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { type Ended, repositoryFile } from '../../../support/process.ts';
 import { FakeInstallation } from './fake-installation.ts';
 
-/** The rows of the table, which comes last, each as its cells. */
+/** Parses the final summary table into rows of cells. */
 function table(stdout: string): string[][] {
   const lines = stdout.trimEnd().split('\n');
   const head = lines.findLastIndex((line) => /^ +preset +workload/.test(line));
@@ -15,7 +15,7 @@ function table(stdout: string): string[][] {
   return lines.slice(head + 1).map((line) => line.split(/ {2,}/));
 }
 
-test('a valid run is good: verdict, counts, availability, latency and messages are told', async (t) => {
+test('maelstrom/run prints the verdict, counts, availability, latency and messages of a valid run', async (t) => {
   const { status, stdout, stderr } = await new FakeInstallation(t).run(['tutorial']);
   assert.equal(status, 0, stdout + stderr);
   assert.match(stdout, /tutorial: valid/);
@@ -31,21 +31,21 @@ test('a valid run is good: verdict, counts, availability, latency and messages a
   assert.match(row?.[10] ?? '', /^store\/lin-kv\/20230831T/);
 });
 
-test('an invalid run is bad, and the part that is not valid is named', async (t) => {
+test('maelstrom/run fails on an invalid run, and names the failing checker', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'invalid' });
   assert.equal(status, 1);
   assert.match(stdout, /workload is invalid/);
   assert.equal(table(stdout)[0]?.[0], 'BAD');
 });
 
-test('an unknown verdict is bad, and says what kept Maelstrom from deciding', async (t) => {
+test('maelstrom/run fails on an unknown verdict, and prints the reason', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'unknown' });
   assert.equal(status, 1);
   assert.match(stdout, /perf is unknown: .*verify gnuplot is installed and reachable\n/);
   assert.equal(table(stdout)[0]?.[5], 'unknown');
 });
 
-test('a warning of a node makes a valid run bad', async (t) => {
+test('maelstrom/run fails on a valid run with a warning about a node', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], {
     fake: 'node-warning',
   });
@@ -56,7 +56,7 @@ test('a warning of a node makes a valid run bad', async (t) => {
   assert.deepEqual([row?.[0], row?.[5], row?.[9]], ['BAD', 'valid', '2']);
 });
 
-test('other warnings are told, and leave a run good', async (t) => {
+test('maelstrom/run prints warnings that do not concern nodes, without failing', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], {
     fake: 'harmless-warnings',
   });
@@ -64,32 +64,32 @@ test('other warnings are told, and leave a run good', async (t) => {
   assert.match(stdout, /3 other warnings, not about nodes/);
 });
 
-test('a Maelstrom that breaks off is bad: its last words are shown, and that a node has crashed', async (t) => {
+test('maelstrom/run fails if Maelstrom aborts, and prints its last output and the node crash', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'crash' });
   assert.equal(status, 1);
   assert.match(stdout, /\| clojure.lang.ExceptionInfo: Node n2 crashed with exit status 1/);
   assert.match(stdout, /WARNING about a node, 1 time: .*Node n2 crashed/);
   assert.doesNotMatch(stdout, / (?:check|report) /, 'there is no history to read');
-  assert.equal(table(stdout)[0]?.[5], 'broke off');
+  assert.equal(table(stdout)[0]?.[5], 'aborted');
 });
 
-test('a Maelstrom that leaves nothing at all is bad', async (t) => {
+test('maelstrom/run fails if Maelstrom writes no results', async (t) => {
   const installation = new FakeInstallation(t);
   installation.program('maelstrom', 'exit 3');
   const { status, stdout } = await installation.run(['tutorial']);
   assert.equal(status, 1);
-  assert.deepEqual(table(stdout)[0]?.slice(5), ['broke off', '-', '-', '-', '0', '-']);
+  assert.deepEqual(table(stdout)[0]?.slice(5), ['aborted', '-', '-', '-', '0', '-']);
 });
 
-test('every run of --test-count has a row', async (t) => {
+test('maelstrom/run prints one row for each run of --test-count', async (t) => {
   const { stdout } = await new FakeInstallation(t).run(['soak', '--', '--test-count', '3']);
   assert.equal(table(stdout).length, 3);
 });
 
-test('one bad run among several makes the whole bad', async (t) => {
+test('maelstrom/run fails if any one of several runs fails', async (t) => {
   const installation = new FakeInstallation(t);
   await installation.run(['tutorial']);
-  // Only what this call has run counts.
+  // Results from earlier invocations are ignored.
   const { status, stdout } = await installation.run(['calm3', 'tutorial'], { fake: 'invalid' });
   assert.equal(status, 1);
   assert.deepEqual(
@@ -98,7 +98,7 @@ test('one bad run among several makes the whole bad', async (t) => {
   );
 });
 
-test('without Maelstrom it says where to get it, and what it needs', async (t) => {
+test('maelstrom/run prints installation instructions if Maelstrom is missing', async (t) => {
   const installation = new FakeInstallation(t);
   installation.remove('maelstrom');
   const { status, stderr } = await installation.run(['tutorial']);
@@ -109,7 +109,7 @@ test('without Maelstrom it says where to get it, and what it needs', async (t) =
   assert.match(elsewhere.stderr, /MAELSTROM=\/nowhere: \/nowhere is not an executable file/);
 });
 
-test('MAELSTROM may be the script, or the directory with it', async (t) => {
+test('the MAELSTROM variable may point to the script or its directory', async (t) => {
   const installation = new FakeInstallation(t);
   const directory = installation.path('programs');
   for (const MAELSTROM of [directory, `${directory}/maelstrom`]) {
@@ -119,7 +119,7 @@ test('MAELSTROM may be the script, or the directory with it', async (t) => {
   }
 });
 
-test('what Maelstrom needs is looked for before the run', async (t) => {
+test("maelstrom/run checks Maelstrom's dependencies before the first run", async (t) => {
   const installation = new FakeInstallation(t);
   installation.remove('dot');
   assert.match((await installation.run(['tutorial'])).stdout, /warning: dot is missing/);
@@ -133,7 +133,7 @@ test('what Maelstrom needs is looked for before the run', async (t) => {
   assert.match((await installation.run(['calm3'])).stderr, /java is missing/);
 });
 
-test('flags after -- win over those of the preset; those after a second -- go to the node', async (t) => {
+test('flags after -- override the preset, and flags after a second -- go to the node', async (t) => {
   const installation = new FakeInstallation(t);
   await installation.run(['hard', '--', '--node-count', '3', '--', '--metrics-port', '0']);
   assert.match(
@@ -143,13 +143,13 @@ test('flags after -- win over those of the preset; those after a second -- go to
   assert.match(installation.maelstromArguments, / --node-count 3 -- --metrics-port 0$/);
 });
 
-test('faults that this Maelstrom does not know: skipped in a group, bad when asked for', async (t) => {
+test('a preset with an unsupported fault is skipped in a group, but fails if named explicitly', async (t) => {
   const installation = new FakeInstallation(t);
   const named = await installation.run(['kill5'], { fake: 'old' });
   assert.equal(named.status, 1);
   assert.match(
     named.stdout,
-    /Must be one of partition; kill and pause came to Maelstrom in July 2026/,
+    /Must be one of partition; kill and pause were added to Maelstrom in July 2026/,
   );
   assert.equal(table(named.stdout)[0]?.[0], 'BAD');
   const { status, stdout } = await installation.run(['tutorial', 'restarts'], { fake: 'old' });
@@ -163,7 +163,7 @@ test('faults that this Maelstrom does not know: skipped in a group, bad when ask
   assert.match(alone.stdout, /Nothing ran: this Maelstrom supports none of these presets/);
 });
 
-test('Ctrl-C ends it with a table of what has run', async (t) => {
+test('Ctrl-C stops maelstrom/run, and prints the table of the runs so far', async (t) => {
   const installation = new FakeInstallation(t);
   await installation.run(['calm3']);
   await mkdir(installation.path('store'), { recursive: true });
@@ -186,7 +186,7 @@ test('Ctrl-C ends it with a table of what has run', async (t) => {
   assert.doesNotMatch(stdout, / (?:check|report) /);
 });
 
-test('a wrong name or flag is refused, and says what to do', async (t) => {
+test('maelstrom/run rejects an unknown preset or flag with a hint', async (t) => {
   const installation = new FakeInstallation(t);
   const name = await installation.run(['gentle']);
   assert.equal(name.status, 254);
@@ -197,7 +197,7 @@ test('a wrong name or flag is refused, and says what to do', async (t) => {
   assert.match(workload.stderr, /-w is set by the preset/);
 });
 
-test('an exercise that a Raft cannot pass says so before and after, and fails if it is named', async (t) => {
+test('an exercise that Raft cannot pass is flagged before and after the run, and fails if named explicitly', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['glomers-6c']);
   assert.equal(status, 1);
   assert.match(stdout, /expect it to be invalid: .*majority.*\nglomers-6c: invalid\n/);
@@ -205,13 +205,13 @@ test('an exercise that a Raft cannot pass says so before and after, and fails if
   assert.match(stdout, /^LIMIT: invalid, because .*majority/m);
 });
 
-test('a group is good when its exercises fail only as a Raft must', async (t) => {
+test('a preset group passes if its exercises fail only on total availability', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['glomers']);
   assert.equal(status, 0, stdout);
   assert.equal(stdout.match(/^LIMIT +glomers/gm)?.length, 3);
 });
 
-test('an expected failure excuses nothing else', async (t) => {
+test('an expected availability failure does not hide other errors in the run', async (t) => {
   const installation = new FakeInstallation(t);
   for (const fake of ['invalid', 'unknown', 'node-warning']) {
     assert.equal(
@@ -226,7 +226,7 @@ test('an expected failure excuses nothing else', async (t) => {
 
 test('the goals of an exercise are shown as met or missed', async (t) => {
   const { stdout } = await new FakeInstallation(t).run(['glomers-3d']);
-  assert.match(stdout, /messages for each operation below 30: met, 2\.2/);
+  assert.match(stdout, /messages per operation below 30: met, 2\.2/);
   assert.match(stdout, /median stable latency in ms below 400: MISSED, 452/);
   assert.match(stdout, /longest stable latency in ms below 600: met, 594/);
 });
@@ -237,8 +237,8 @@ test('--bench runs the same preset without Maelstrom', async (t) => {
   const runFor = async (seconds: number): Promise<Ended> => {
     const flags = ['--time-limit', `${seconds}`, '--rate', '200', '--seed', '1'];
     const ended = await installation.run(['partition3', '--bench', '--', ...flags]);
-    // On a busy machine there may be too little to judge by, or nodes that start too slowly.
-    const isTooShort = ['unknown', 'broke off'].includes(table(ended.stdout)[0]?.[5] ?? '');
+    // On a busy machine, too few operations may succeed for a verdict, or nodes may start too slowly.
+    const isTooShort = ['unknown', 'aborted'].includes(table(ended.stdout)[0]?.[5] ?? '');
     return isTooShort && seconds < 60 ? runFor(2 * seconds) : ended;
   };
   const { status, stdout, stderr } = await runFor(2);

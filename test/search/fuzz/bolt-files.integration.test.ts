@@ -1,4 +1,4 @@
-/** bbolt files, as backups have them. */
+/** Fuzzes the parser for bbolt files, the format of backups. */
 
 import assert from 'node:assert/strict';
 import { nextInteger } from '../../../src/raft/index.ts';
@@ -9,7 +9,7 @@ import { fuzz } from './harness.ts';
 import { mutateBytes } from './mutators.ts';
 
 fuzz<Uint8Array>({
-  name: 'a spoilt bbolt file is refused, or read to its end',
+  name: 'a corrupted bbolt file is either rejected or read completely',
   file: import.meta.url,
   seeds: 250,
   generate(random) {

@@ -11,12 +11,12 @@ import { mutateBytes, mutateText, splitBytes } from './mutators.ts';
 
 interface Stream {
   readonly lines: readonly Uint8Array[];
-  /** Where the stream is cut. */
+  /** The offsets at which the stream is split into chunks. */
   readonly cuts: readonly number[];
 }
 
 fuzz<Stream>({
-  name: 'each client is answered once',
+  name: 'a Maelstrom node sends exactly one reply to each fuzzed client request',
   file: import.meta.url,
   seeds: 8,
   generate(random) {
@@ -64,7 +64,7 @@ function add(answers: Answers, src: string, id: unknown, code: number | null): v
 async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
   const node = await FedNode.start(['n1']);
   await node.feed(chunks);
-  // What came last may lack its end.
+  // The last line may lack its newline.
   await node.feed([Buffer.from('\n')]);
   await node.finish();
   const before = node.messages.length;
@@ -111,7 +111,7 @@ function expectedAnswers(bytes: Buffer): Answers {
   return answers;
 }
 
-/** The code that these requests must get, or null when it depends. */
+/** The error code that this request must get, or null if several replies are valid. */
 function codeFor(body: { readonly [member: string]: Json }): number | null {
   const { type } = body;
   if (typeof type !== 'string' || type === '') return 12;
@@ -125,7 +125,7 @@ function codeFor(body: { readonly [member: string]: Json }): number | null {
   return type === 'cas' && typeof create !== 'boolean' ? 12 : null;
 }
 
-/** JSON that is nested too deeply, or has a number too long for a node, still tells who has sent it. */
+/** Parses a line. The sender is identifiable even if the JSON exceeds a node's nesting or number limits. */
 function readOrNull(text: string): { readonly value: Json; readonly isTooMuch: boolean } {
   try {
     return { value: parseJson(text), isTooMuch: false };
@@ -151,7 +151,7 @@ const words = [
   ],
 ];
 
-/** A line with its end: a request, or one that was spoilt, or none at all. */
+/** Generates a terminated line: a valid request, a mutated one, or garbage. */
 function someLine(random: Random, id: number): Buffer {
   const end = pick(random, '\n', '\n', '\n', '\r\n', '\n\n');
   const kind = pick(random, 0, 1, 2, 3, 4, 5);
@@ -185,7 +185,7 @@ function request(random: Random, id: number): string {
     ...several(random, 1, () => `"create_if_not_exists":${create}`),
     ...several(random, 2, () => `${quoted(random, pick(random, '__proto__', 'x'))}:${json()}`),
   ];
-  // Whatever else is there, mostly one can be told whom to answer.
+  // Usually keep the sender identifiable, however invalid the rest is.
   const members = all.filter((_, at) => at === 1 || happens(random, 0.95));
   const src = stringifyJson(pick(random, 'c1', 'c2', 'n1', '__proto__', '\ud800', 'é'));
   return `{"src":${src},"dest":"n1","body":{${members.join(',')}}}`;

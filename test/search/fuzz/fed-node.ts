@@ -50,12 +50,12 @@ export class FedNode {
     );
   }
 
-  /** A node of a cluster of these; n1 is always itself. */
+  /** Starts n1 in a cluster of the given nodes. */
   static async start(nodeIds: readonly string[]): Promise<FedNode> {
     const node = new FedNode();
     node.streamed.send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: nodeIds }, 'c0');
     await node.clock.advance(0);
-    // Enough for a node alone to elect itself.
+    // Long enough for a single node to elect itself.
     await node.clock.advance(nodeIds.length === 1 ? 500 : 0);
     return node;
   }
@@ -65,10 +65,10 @@ export class FedNode {
     await this.clock.advance(0);
   }
 
-  /** Lets the time pass in which everything must have been answered. */
+  /** Advances the clock past the deadline of all requests. */
   async finish(): Promise<void> {
     await this.clock.advance(requestTimeoutMs + 20);
-    // An answer is written one turn after it was given.
+    // A reply is written one event loop turn after it is produced.
     await this.clock.advance(0);
   }
 
@@ -88,7 +88,7 @@ export class FedNode {
       });
   }
 
-  /** Ends the node, and waits until it has. */
+  /** Stops the node, and waits for it to finish. */
   async end(): Promise<void> {
     this.streamed.end();
     let hasEnded = false;

@@ -19,7 +19,7 @@ const testFlags = [
   ...['--availability', '--topology', '--help', '-h', '--strict', '--version'],
 ];
 
-/** What people type. */
+/** Realistic arguments. */
 const plausible: readonly (readonly string[])[] = [
   ['-w', 'lin-kv'],
   ...['4n', '2n', '5n', '10', '12', '20', '3'].map((it) => ['--concurrency', it]),
@@ -73,7 +73,7 @@ function checkMessage(error: unknown): void {
   assert.doesNotMatch(error.message, /undefined|\[object|is not a function/, 'a message of no use');
 }
 
-/** What the program said, and with which status it ended. */
+/** Runs the CLI, and returns its exit status and output. */
 async function runQuietly(args: readonly string[]): Promise<{ status: number; said: string }> {
   const { stdout, stderr } = process;
   const writes = [stdout.write, stderr.write] as const;
@@ -92,7 +92,7 @@ async function runQuietly(args: readonly string[]): Promise<{ status: number; sa
 }
 
 fuzz<string[]>({
-  name: 'the command line ends with a status and a message',
+  name: 'the CLI exits with a status and a message for arbitrary arguments',
   file: import.meta.url,
   seeds: 375,
   generate(random) {
@@ -103,7 +103,7 @@ fuzz<string[]>({
     return happens(random, 0.95) ? [command, ...args] : args;
   },
   async check(args) {
-    // What would run for long is judged by its flags alone, below.
+    // Long-running commands are not executed. The targets below fuzz only their flag parsing.
     if (args[0] === 'test' && !args.some((arg) => ['--help', '-h', '--strict'].includes(arg)))
       return;
     if (args[0] === 'test' && args.includes('--')) return;
@@ -117,7 +117,7 @@ fuzz<string[]>({
 });
 
 fuzz<string[]>({
-  name: 'flags of the bench are refused, or within their limits',
+  name: 'fuzzed test harness flags are rejected or parsed within their limits',
   file: import.meta.url,
   seeds: 625,
   generate(random) {
@@ -148,7 +148,7 @@ fuzz<string[]>({
 });
 
 fuzz<string[]>({
-  name: 'flags of a node are refused, or within their limits',
+  name: 'fuzzed node flags are rejected or parsed within their limits',
   file: import.meta.url,
   seeds: 250,
   generate: (random) => someArguments(random, nodeFlags),

@@ -2,7 +2,7 @@
 
 import { nextFraction, nextInteger, type Random } from '../../../src/raft/index.ts';
 
-/** Whether something with this chance happens. */
+/** Returns true with the given probability. */
 export function happens(random: Random, chance: number): boolean {
   return nextFraction(random) < chance;
 }
@@ -11,13 +11,13 @@ export function pick<T>(random: Random, ...choices: readonly T[]): T {
   return choices[nextInteger(random, 0, choices.length)] as T;
 }
 
-/** Any number of things, few more often than many. */
+/** Generates an array of random length, biased towards short ones. */
 export function several<T>(random: Random, most: number, make: () => T): T[] {
   const length = nextInteger(random, 0, nextInteger(random, 0, most + 1) + 1);
   return Array.from({ length }, make);
 }
 
-/** Numerals at the limits of doubles, and other spellings of them. All are JSON. */
+/** Numerals at the limits of doubles, in various notations. All are valid JSON. */
 export const oddNumerals: readonly string[] = [
   ...['0', '-0', '-0.0', '0e5', '1', '-1', '1.0', '10e-1', '1.5', '1e2', '1E+2', '100', '-1e-2'],
   ...['2147483648', '4294967296', '999999999999999', '9007199254740991', '-9007199254740991'],
@@ -34,13 +34,13 @@ export const oddNumerals: readonly string[] = [
   ...['1e308', '1e400', '-1e400', '5e-324', '1e-400', '1e999999999', '1e1000000000000'],
 ];
 
-/** What looks like a number and is none. */
+/** Strings that look like numbers, but are not valid JSON numbers. */
 export const falseNumerals: readonly string[] = [
   ...['NaN', '-NaN', 'Infinity', '-Infinity', '01', '+1', '.5', '1.', '1e', '0x10', '1_000'],
   ...['--1', '1n', '１', '1e1000000000001', '1e99999999999999999999'],
 ];
 
-/** Names that mean something to JavaScript, or to what is being parsed. */
+/** Property names that are special to JavaScript or to the parsed formats. */
 export const oddNames: readonly string[] = [
   ...['__proto__', 'constructor', 'toString', 'valueOf', 'hasOwnProperty', 'toJSON', 'then'],
   ...['length', 'prototype', '', ' ', 'null', 'kind', 'type', '1.0', '1e400', '-0'],
@@ -52,7 +52,7 @@ const oddCharacters: readonly string[] = [
   ...['\udc00\ud800', '😀', 'é', 'e\u0301', 'ß', 'İ', '\u202e', '"', "'", '\\', '\\u006e', '/'],
 ];
 
-/** Text: mostly short words, now and then what no editor would type, seldom very long. */
+/** Generates a string: usually short words, sometimes unusual characters, rarely very long. */
 export function someText(random: Random): string {
   const kind = nextFraction(random);
   if (kind < 0.3) return pick(random, 'a', 'b', 'x', 'abc', '', '0', 'n1', 'true');
@@ -103,7 +103,7 @@ export function jsonText(random: Random, depth = 4): string {
   return `{${spaced(random, members)}}`;
 }
 
-/** Brackets, far more than any reader needs, or just as many as are still allowed. */
+/** Generates nested brackets, either at one of the depth limits or far beyond them. */
 export function deepText(random: Random, limits: readonly number[]): string {
   const levels = pick(random, ...limits.flatMap((limit) => [limit - 1, limit, limit + 1]), 100_000);
   const [open, close] = pick(random, ['[', ']'], ['{"a":', '}']);
@@ -111,7 +111,7 @@ export function deepText(random: Random, limits: readonly number[]): string {
   return `${open.repeat(levels)}${inside}${close.repeat(levels)}`;
 }
 
-/** A string as JSON may spell it: any character may be escaped. */
+/** Quotes a string as JSON, and escapes random characters. */
 export function quoted(random: Random, text: string): string {
   if (happens(random, 0.6)) return JSON.stringify(text);
   const units = Array.from({ length: text.length }, (_, at) => {
@@ -133,7 +133,7 @@ function spaced(random: Random, parts: readonly string[]): string {
   return parts.map((part) => `${blank(random)}${part}${blank(random)}`).join(',');
 }
 
-/** A JSON value as JavaScript has it; what a double cannot hold is rounded, or null. */
+/** Generates a parsed JSON value. Numbers that do not fit a double are rounded, or become null. */
 export function jsonValue(random: Random, depth = 3): unknown {
   return JSON.parse(JSON.stringify(JSON.parse(jsonText(random, depth))));
 }

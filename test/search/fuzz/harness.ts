@@ -15,19 +15,19 @@ import { describe, shrink } from './shrink.ts';
 import { Watchdog } from './watchdog.ts';
 
 export interface Target<Input> {
-  /** Also the name of its test. */
+  /** The name of the target and of its test. */
   readonly name: string;
   /** `import.meta.url` of its file; for the command that repeats a failure. */
   readonly file: string;
   /** How many seeds a usual run tries; all targets together take a few seconds. */
   readonly seeds: number;
-  /** Text, bytes, numbers, and arrays and objects of them: what `shrink` can take apart. */
+  /** Generates an input from the types that `shrink` supports: strings, bytes, numbers, arrays and objects. */
   generate(random: Random): Input;
-  /** The oracle. Throws when what it says does not hold. */
+  /** The oracle. Throws if the property does not hold. */
   check(input: Input): void | Promise<void>;
 }
 
-/** The limit on an input's processor time, as a multiple of a fixed piece of work. */
+/** The limit on an input's CPU time, as a multiple of the reference workload. */
 const maxWorks = 40;
 
 export function fuzz<Input>(target: Target<Input>): void {
@@ -40,7 +40,7 @@ async function run<Input>(target: Target<Input>): Promise<void> {
   const wanted = process.env['FUZZ_SEEDS'];
   const [first, last] =
     only === undefined ? [1, Number(wanted ?? target.seeds)] : [Number(only), Number(only)];
-  if (!(first >= 0 && last >= first)) throw new Error('FUZZ_SEED and FUZZ_SEEDS are numbers');
+  if (!(first >= 0 && last >= first)) throw new Error('FUZZ_SEED and FUZZ_SEEDS must be numbers');
   const watchdog = new Watchdog(name, commandFor(target, 'SEED'));
   try {
     let saidMs = performance.now();
@@ -58,14 +58,14 @@ async function run<Input>(target: Target<Input>): Promise<void> {
   }
 }
 
-/** Why the oracle does not hold of this input, or null. */
+/** Runs the oracle on an input. Returns its error, or null. */
 async function judge<Input>({ check }: Target<Input>, input: Input): Promise<Error | null> {
   try {
-    // One input must not change what the next attempt at making it smaller begins with.
+    // Clone the input, so that the check cannot modify it before shrinking.
     const ms = await cpuMs(() => check(structuredClone(input)));
-    // Most cost far less than the work itself.
+    // Measure the reference workload only for slow inputs, because most inputs are much cheaper than it.
     const isTooLong = ms > 1000 && ms > maxWorks * (await cpuMs(work));
-    return isTooLong ? new Error(`it takes too long: ${Math.round(ms)} ms`) : null;
+    return isTooLong ? new Error(`the input takes too long: ${Math.round(ms)} ms`) : null;
   } catch (error) {
     return error instanceof Error ? error : new Error(`thrown: ${String(error)}`);
   }

@@ -20,7 +20,7 @@ const maxConfigurations = 2000;
 
 type Read = { readonly history: History } | { readonly fault: MalformedHistory };
 
-/** A reader that refuses says which line. */
+/** Runs a parser, and captures its MalformedHistory error. */
 function attempt(read: () => History): Read {
   try {
     return { history: read() };
@@ -33,11 +33,11 @@ function attempt(read: () => History): Read {
 const readJsonl = (text: string): Read => attempt(() => readJsonlHistory(text.split('\n')));
 const readEdn = (text: string): Read => attempt(() => readJepsenHistory(text));
 
-/** Its operations; values that each format spells in its way are numbered as they appear. */
+/** Returns a history's operations. Values with format-specific notation are replaced by sequence numbers. */
 function shapeOf({ keys }: History): readonly unknown[] {
   const seen = new Map<Value | undefined, number>([[null, 0]]);
   const nameOf = (value: Value | undefined): number | string => {
-    // Plain values have one spelling everywhere.
+    // Simple values have the same notation in both formats.
     if (typeof value === 'string' && /^["\-\dtf]/.test(value)) return value;
     if (!seen.has(value)) seen.set(value, seen.size);
     return seen.get(value) ?? 0;
@@ -53,7 +53,7 @@ function shapeOf({ keys }: History): readonly unknown[] {
   ]);
 }
 
-/** Verdicts, for people too; a search that is bounded ends. */
+/** Checks a history with a bounded search, and also formats the verdicts. */
 function verdictsOf(history: History): readonly unknown[] {
   return [false, true].map((strict) => {
     const result = checkHistory(history, { strict, maxConfigurations });
@@ -62,7 +62,7 @@ function verdictsOf(history: History): readonly unknown[] {
   });
 }
 
-/** The events with their order or their words spoilt, in a way that both formats can express. */
+/** Mutates the order or the fields of events, in ways that both formats can express. */
 function spoilt(random: Random, events: readonly Event[]): Event[] {
   const at = nextInteger(random, 0, events.length);
   const event = events[at];
@@ -94,7 +94,7 @@ function spoilt(random: Random, events: readonly Event[]): Event[] {
 }
 
 fuzz<Event[]>({
-  name: 'both formats of a history tell the same',
+  name: 'a history parses identically from JSON and EDN',
   file: import.meta.url,
   seeds: 250,
   generate(random) {
@@ -102,7 +102,7 @@ fuzz<Event[]>({
     return happens(random, 0.4) ? spoilt(random, events) : events;
   },
   check(events) {
-    // Made smaller, an event may lack what every event has.
+    // Shrinking may have removed required fields.
     if (events.some(({ key, value }) => key === undefined || value === undefined)) return;
     const jsonl = readJsonl(asJsonl(events));
     const edn = readEdn(asEdn(events));
@@ -119,7 +119,7 @@ fuzz<Event[]>({
   },
 });
 
-/** The first line that cannot stand there; undefined for the whole, null for none. */
+/** The first invalid line; undefined if the history as a whole is invalid, and null if it is valid. */
 function faultyLine(events: readonly Event[]): number | undefined | null {
   const running = new Map<unknown, Event>();
   const types = ['invoke', 'ok', 'fail', 'info'];
@@ -146,7 +146,7 @@ function faultyLine(events: readonly Event[]): number | undefined | null {
   return count === 0 ? undefined : null;
 }
 
-/** What the events tell, put together in the simplest way. */
+/** A simple reference implementation that pairs events into operations. */
 function operationsOf(events: readonly Event[]): History {
   const keys = new Map<string, Record<string, unknown>[]>();
   const open = new Map<unknown, Record<string, unknown>>();
@@ -227,7 +227,7 @@ function someSpoiltText(random: Random, text: string): string {
 }
 
 fuzz<string>({
-  name: 'a spoilt history in JSON is refused at its line, or judged whole',
+  name: 'a corrupted JSON history is rejected at the invalid line, or checked completely',
   file: import.meta.url,
   seeds: 250,
   generate: (random) => someSpoiltText(random, asJsonl(someEvents(random))),
@@ -274,7 +274,7 @@ function isOfClient(line: string, at: number): boolean {
 }
 
 fuzz<string>({
-  name: 'a spoilt history in EDN is refused with a line, or judged',
+  name: 'a corrupted EDN history is rejected with a line number, or checked',
   file: import.meta.url,
   seeds: 250,
   generate(random) {

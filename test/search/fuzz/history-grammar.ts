@@ -12,7 +12,7 @@ export interface Event {
   readonly error?: number;
 }
 
-/** A value that both formats can spell, and of which they agree what it equals. */
+/** Generates a value that both formats can represent, with the same equality semantics. */
 function someValue(random: Random, depth = 1): unknown {
   const kind = nextInteger(random, 0, depth > 0 ? 12 : 10);
   if (kind < 6) return nextInteger(random, -1, 3);
@@ -30,7 +30,7 @@ interface Running {
   readonly value: unknown;
 }
 
-/** Events of clients on registers, of which some lie. Each register does everything at its answer. */
+/** Generates register events, some with wrong results. Each operation takes effect at its completion. */
 export function someEvents(random: Random): Event[] {
   const events: Event[] = [];
   const keys = [someValue(random), ...several(random, 2, () => someValue(random))];
@@ -93,7 +93,7 @@ export function asJsonl(events: readonly Event[]): string {
   return events.map((event, at) => `${JSON.stringify({ ...event, time: at })}\n`).join('');
 }
 
-/** As Jepsen prints it. */
+/** Formats events as Jepsen does. */
 export function asEdn(events: readonly Event[]): string {
   return events
     .map(({ process, type, f, key, value, error }, at) => {

@@ -29,7 +29,7 @@ assert.ok(server !== null);
 const { port } = server;
 after(() => server.close());
 
-/** What a GET of these is answered with. */
+/** The expected status of a GET for each path. */
 const statuses = {
   '/metrics': 200,
   '/livez': 200,
@@ -64,7 +64,7 @@ function statusOf(method: string, target: Path): number {
   return isThere && method !== 'GET' && method !== 'HEAD' ? 405 : status;
 }
 
-/** The status that such a request must get; null for one that is of another form. */
+/** The expected status for a request, or null if its format is not recognized. */
 function expectedStatus(bytes: Buffer): number | null {
   const form =
     /^(\S+) (\S+) HTTP\/1\.1\r\nHost: localhost\r\n(?:X-\d: \P{Cc}*\r\n)*Connection: close\r\n\r\n$/u;
@@ -122,7 +122,7 @@ const oddTargets = [
   '/a#b',
 ];
 
-/** Sends the chunks, each on its own, and then nothing more; returns what comes back. */
+/** Sends the chunks separately, and returns the response. */
 async function exchange(chunks: readonly Uint8Array[]): Promise<string> {
   const socket = await connectTo(port);
   socket.setNoDelay(true);
@@ -136,7 +136,7 @@ async function exchange(chunks: readonly Uint8Array[]): Promise<string> {
 }
 
 fuzz<Uint8Array[]>({
-  name: 'the metrics server answers, or cuts off, and serves on',
+  name: 'the metrics server responds to a malformed request or disconnects, and keeps serving',
   file: import.meta.url,
   seeds: 63,
   generate: someChunks,
@@ -150,7 +150,7 @@ fuzz<Uint8Array[]>({
     if (expected !== null && !isHead) {
       assert.equal(Buffer.byteLength(body), length, 'another length than it says');
     }
-    // A client that is cut off may get nothing. Any answer is a whole one.
+    // A disconnected client may receive nothing, but any response must be complete.
     if (answer !== '') assert.match(answer, /^HTTP\/1\.1 [1-5]\d\d .*\r\n/, 'an answer of no form');
     assert.notEqual(parse(answer).status, 500, 'it failed');
     const next = await request(port, 'GET', '/metrics');

@@ -24,7 +24,7 @@ import { mutateText, withBareNumeral } from './mutators.ts';
 const words = ['null', 'true', 'false', '[1.0]', '1.0', '"1.0"', '{}'];
 
 fuzz<string>({
-  name: 'JSON is read as the language reads it, but exactly',
+  name: 'the JSON parser agrees with the built-in one, but keeps numbers exact',
   file: import.meta.url,
   seeds: 625,
   generate(random) {
@@ -68,7 +68,7 @@ interface Pair {
 }
 
 fuzz<Pair>({
-  name: 'equal JSON values have equal canonical texts, different ones different texts',
+  name: 'JSON values have the same canonical form exactly when they are equal',
   file: import.meta.url,
   seeds: 500,
   generate(random) {
@@ -83,7 +83,7 @@ fuzz<Pair>({
   },
   check({ one, other }) {
     const [a, b] = [one, other].map((text) => outcomeOf(() => canonicalJson(parseJson(text))));
-    // What it refuses, such as a member said twice, it cannot compare.
+    // Input that the reference parser rejects, such as duplicate keys, cannot be compared.
     const [c, d] = [one, other].map((text) => outcomeOf(() => checkerText(readExactly(text))));
     if (!a?.ok || !b?.ok || !c?.ok || !d?.ok) return;
     assert.equal(a.value === b.value, c.value === d.value, 'the two disagree on what is equal');
@@ -96,7 +96,7 @@ type Attempt =
   | { readonly ok: true; readonly value: unknown }
   | { readonly ok: false; readonly fault: string };
 
-/** A reader that refuses throws a SyntaxError, and nothing else. */
+/** Runs a parser, which may throw only SyntaxError. */
 function outcomeOf(read: () => unknown): Attempt {
   try {
     return { ok: true, value: read() };
@@ -106,7 +106,7 @@ function outcomeOf(read: () => unknown): Attempt {
   }
 }
 
-/** The same but for numbers, of which a double is the nearest to what was kept. */
+/** Asserts deep equality, comparing exact numbers by their nearest double. */
 function compare(read: Json, reference: unknown): void {
   if (read instanceof ExactNumber) {
     assert.equal(typeof reference, 'number', 'a number is read where none is');
@@ -148,7 +148,7 @@ function withMembersReversed(value: unknown): unknown {
   return Object.fromEntries(members.map(([name, part]) => [name, withMembersReversed(part)]));
 }
 
-/** Another spelling of every number that has a short one: 12 is 120e-1, 1.5 is 0.15e1. */
+/** Rewrites short numbers in another notation: 12 becomes 120e-1, and 1.5 becomes 0.15e1. */
 function respelled(text: string): string {
   return text.replaceAll(/"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?![\d.eE])/g, (token) => {
     if (token.startsWith('"')) return token;

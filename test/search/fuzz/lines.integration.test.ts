@@ -8,7 +8,7 @@ import { happens, pick, someText } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, splitBytes } from './mutators.ts';
 
-/** A little more than is kept of a line that is too long. */
+/** Slightly more than the prefix that is retained from an oversized line. */
 const maxBytes = 1100;
 
 interface Stream {
@@ -16,7 +16,7 @@ interface Stream {
 }
 
 fuzz<Stream>({
-  name: 'chunks do not matter to lines',
+  name: 'line splitting does not depend on chunk boundaries',
   file: import.meta.url,
   seeds: 375,
   generate(random) {
@@ -39,7 +39,7 @@ fuzz<Stream>({
   },
 });
 
-/** A line without those that were decoded with it: that depends on chunks. */
+/** Detaches a line from the batch it was decoded in, because batches depend on chunk boundaries. */
 function apart(line: Line): Line {
   return line.kind === 'faulty' ? line : { ...line, among: null };
 }

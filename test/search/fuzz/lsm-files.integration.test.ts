@@ -57,7 +57,7 @@ function keyOf(block: Block, at: number): Uint8Array {
 }
 
 fuzz<Item[]>({
-  name: 'a block has what was added to it, and finds each key',
+  name: 'an SSTable block returns the entries added to it, and finds each key',
   file: import.meta.url,
   seeds: 400,
   generate: someItems,
@@ -79,7 +79,7 @@ fuzz<Item[]>({
 });
 
 fuzz<Uint8Array>({
-  name: 'spoilt bytes are no block, or one that can be read',
+  name: 'a corrupted SSTable block is either rejected or readable',
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
@@ -125,14 +125,14 @@ function someManifest(random: Random): Uint8Array {
 }
 
 fuzz<Uint8Array>({
-  name: 'a manifest is what it was; spoilt bytes are refused',
+  name: 'a manifest round-trips, and a corrupted one is rejected',
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
     const bytes = someManifest(random);
     if (happens(random, 0.3)) return bytes;
     const spoilt = mutateBytes(random, bytes);
-    // With a right checksum, the parser itself must notice.
+    // With a valid checksum, the parser itself must detect the corruption.
     if (happens(random, 0.7) && spoilt.length > 8) spoilt.writeUInt32LE(crc32c(spoilt, 8), 4);
     return spoilt;
   },
@@ -143,7 +143,7 @@ fuzz<Uint8Array>({
 });
 
 fuzz<Uint8Array>({
-  name: 'a footer is what it was; spoilt bytes are refused',
+  name: 'an SSTable footer round-trips, and a corrupted one is rejected',
   file: import.meta.url,
   seeds: 1000,
   generate(random) {

@@ -1,6 +1,6 @@
 /**
- * Input from outside to state machines and workloads is refused by name, or accepted by all
- * parts.
+ * External input to state machines and workloads is either rejected with a clear error, or accepted by every later
+ * stage.
  */
 
 import assert from 'node:assert/strict';
@@ -25,12 +25,12 @@ function commandsOf(random: Random, { draw }: DrawnMachine, count: number): unkn
   return operations.flatMap((each) => (each.kind === 'command' ? [each.command] : []));
 }
 
-/** The value as it arrives. */
+/** Returns the value after a round trip through serialization. */
 function carried(value: unknown): Json {
   return parseJson(stringifyJson(value) ?? 'null');
 }
 
-/** What `parse` gives, or null when it refuses, as it should: by a TypeError with words. */
+/** Returns the result of `parse`, or null if it throws a TypeError with a message. */
 function parsedBy<T>(parse: () => T): T | null {
   try {
     return parse();
@@ -49,7 +49,7 @@ interface Told {
 const names = drawnMachines.map(({ name }) => name);
 
 fuzz<Told>({
-  name: 'a spoilt command is refused, or one that a machine can carry out',
+  name: 'a mutated command is rejected, or the state machine can apply it',
   file: import.meta.url,
   seeds: 1000,
   generate(random) {
@@ -74,7 +74,7 @@ fuzz<Told>({
 });
 
 fuzz<Told>({
-  name: 'a spoilt result is refused, or a result',
+  name: 'a mutated state machine result is either rejected or valid',
   file: import.meta.url,
   seeds: 750,
   generate(random) {
@@ -105,7 +105,7 @@ function snapshotOf(random: Random, drawn: DrawnMachine): Uint8Array {
 }
 
 fuzz<SpoiltSnapshot>({
-  name: 'a spoilt snapshot is refused, or one that a machine can go on from',
+  name: 'a corrupted snapshot is rejected, or restores a working state machine',
   file: import.meta.url,
   seeds: 750,
   generate(random) {
@@ -136,7 +136,7 @@ function restored(kit: AnyKit, bytes: Uint8Array): ReturnType<AnyKit['create']> 
   return machine;
 }
 
-/** Bodies that make sense, one or more of each type. */
+/** Valid request bodies, at least one per type. */
 const bodies: readonly (readonly [workload: string, body: Body])[] = [
   ['echo', { type: 'echo', echo: [1] }],
   ['unique-ids', { type: 'generate' }],
@@ -181,7 +181,7 @@ interface Request {
 }
 
 fuzz<Request>({
-  name: 'a spoilt request is refused with 12, or every node understands what becomes of it',
+  name: 'a mutated request is rejected with error 12, or yields an operation that every node can parse',
   file: import.meta.url,
   seeds: 1250,
   generate(random) {
@@ -216,7 +216,7 @@ fuzz<Request>({
   },
 });
 
-/** A node has seen to it that there is a body and that it has the type. */
+/** Returns null unless there is a body of the given type, which a real node verifies beforehand. */
 function bodyOf(text: string, type: string): Body | null {
   try {
     const body = parseJson(text);

@@ -11,7 +11,7 @@ import {
   someText,
 } from './generators.ts';
 
-/** A value of any type, at a limit of it. */
+/** Generates a boundary value of a random type. */
 export function oddValue(random: Random): unknown {
   const numbers = [
     0,
@@ -36,7 +36,7 @@ export function oddValue(random: Random): unknown {
 }
 
 /**
- * A copy with one part changed: a member or an item is replaced, left out, said twice, renamed,
+ * A copy with one part changed: a member or an item is replaced, left out, duplicated, renamed,
  * wrapped, or changed a little.
  */
 export function mutateValue(random: Random, value: unknown): unknown {
@@ -62,7 +62,7 @@ export function mutateValue(random: Random, value: unknown): unknown {
   return Object.fromEntries(members);
 }
 
-/** The same of a part that may lie anywhere in it, however deeply. */
+/** Like `mutateValue`, but picks a part at any depth. */
 export function mutateAnywhere(random: Random, value: unknown): unknown {
   const paths: (readonly string[])[] = [];
   const walk = (part: unknown, path: readonly string[]): void => {
@@ -105,7 +105,7 @@ function replacement(random: Random, value: unknown): unknown {
   return happens(random, 0.15) ? [value] : oddValue(random);
 }
 
-/** Text with one stretch changed. `words` are what the text's language is made of. */
+/** Mutates one span of a string. `words` are the tokens of its language. */
 export function mutateText(random: Random, text: string, words: readonly string[] = []): string {
   const numerals = words.filter((word) => /^\d/.test(word));
   const from = nextInteger(random, 0, text.length + 1);
@@ -132,13 +132,13 @@ export function mutateText(random: Random, text: string, words: readonly string[
       );
     case 7:
       return replaceOne(random, text, /[A-Za-z_]+/g, () => pick(random, ...oddNames, ...words));
-    // A member said twice.
+    // Duplicate an object member.
     default:
       return replaceOne(random, text, /"[^"]*":[^,{}[\]]*,/g, (member) => member + member);
   }
 }
 
-/** JSON text with a numeral in place of a string. In place of a member's name, it is no JSON. */
+/** Replaces a string in JSON text with a numeral. If the string was a key, the result is invalid JSON. */
 export function withBareNumeral(random: Random, text: string): string {
   return replaceOne(random, text, /"[^"]*"/g, () =>
     pick(random, ...oddNumerals, ...falseNumerals, '0012345678901234567890'),
@@ -180,7 +180,7 @@ export function mutateBytes(random: Random, bytes: Uint8Array): Buffer {
   }
 }
 
-/** Cuts bytes at any places, often into single ones. */
+/** Splits bytes at random offsets, often into single bytes. */
 export function splitBytes(random: Random, bytes: Uint8Array): Buffer[] {
   const parts: Buffer[] = [];
   const most = pick(random, 2, 3, 10, 100, 5000);

@@ -12,7 +12,7 @@ export interface Peer {
   readonly fields: { readonly [name: string]: unknown };
 }
 
-/** A message of any kind. Terms are around this one, and what is counted is small, mostly. */
+/** Generates a message of any kind, with terms close to `term` and mostly small indexes. */
 export function somePeer(random: Random, term: number): Peer {
   const kind = happens(random, 0.3)
     ? pick<PeerMessageKind>(random, 'appendRequest', 'snapshotRequest')
@@ -70,7 +70,7 @@ function fieldsOf(kind: PeerMessageKind, random: Random, around: number): Peer['
   }
 }
 
-/** The end of a log of an earlier term than this. */
+/** Generates a last log position from a term before `term`. */
 function lastEntry(random: Random, term: number): object {
   const lastLogIndex = term === 1 ? 0 : nextInteger(random, 0, 6);
   return { lastLogIndex, lastLogTerm: lastLogIndex === 0 ? 0 : nextInteger(random, 1, term) };
@@ -115,20 +115,20 @@ function snapshotPart(random: Random, term: number): object {
   const index = nextInteger(random, 1, 9);
   const setAt = { index: nextInteger(random, 0, index + 1), membership: membership(random) };
   const snapshot = { index, term: nextInteger(random, 1, term + 1), membership: setAt };
-  // What is in a snapshot is the machine's affair; here it is always one, or a part of one.
+  // Snapshot content is the state machine's concern, so always use a valid snapshot or a chunk of one.
   const whole = { offset: 0, data: snapshotOf('["k","v"]'), isLast: true };
   const empty = { offset: 0, data: snapshotOf(''), isLast: true };
   const part = { offset: nextInteger(random, 0, 6), data: Buffer.from(''), isLast: false };
   return { snapshot, ...pick(random, whole, empty, part) };
 }
 
-/** Of a machine without a session. */
+/** Builds the snapshot of a state machine without sessions. */
 function snapshotOf(items: string): Buffer {
   const state = { nextSession: 1, now: 0, sessions: new Map() };
   return Buffer.from(encodeSessions(state, Buffer.from(items), keyValueResultFormat));
 }
 
-/** What stands in a log. */
+/** Generates a command as it is stored in the log. */
 function logged(random: Random): object {
   const life = happens(random, 0.1) ? 2 ** 53 - 1 : nextInteger(random, 0, 9);
   const node = pick<unknown>(random, 'n1', 'n2', '__proto__');

@@ -1,4 +1,4 @@
-/** Messages between replicas pass through a parser that trusts nothing. */
+/** Fuzzes the validating parser for messages between replicas. */
 
 import assert from 'node:assert/strict';
 import { parseJson, stringifyJson } from '../../../src/machine/json.ts';
@@ -22,7 +22,7 @@ function parse(kind: PeerMessageKind, fields: Fields): Message {
   return parsePeerMessage<unknown, unknown>(kind, 'n2', 'n1', fields, linKvWireFormat);
 }
 
-/** The fields as they arrive. */
+/** Returns a message's fields after a round trip through serialization. */
 function carried(message: Message): Fields {
   return parseJson(stringifyJson(peerMessageFields(message))) as Fields;
 }
@@ -31,14 +31,14 @@ function messageOf({ kind, fields }: Peer): Message {
   return { kind, from: asNodeId('n2'), to: asNodeId('n1'), ...revived(fields) } as Message;
 }
 
-/** Bytes are buffers again, which they are not in a copy of an input. */
+/** Converts byte arrays back to Buffers, because cloning the input loses that type. */
 function revived(fields: Peer['fields']): object {
   const { data } = fields;
   return data instanceof Uint8Array ? { ...fields, data: Buffer.from(data) } : fields;
 }
 
 fuzz<Peer>({
-  name: 'what one replica says, another understands',
+  name: 'every valid peer message round-trips through serialization',
   file: import.meta.url,
   seeds: 500,
   generate: (random) => somePeer(random, 3),
@@ -54,7 +54,7 @@ interface Spoilt {
 }
 
 fuzz<Spoilt>({
-  name: 'a spoilt message is refused, or is a message',
+  name: 'a mutated peer message is either rejected or valid',
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
@@ -66,13 +66,13 @@ fuzz<Spoilt>({
   },
   check({ kind, fields }) {
     if (typeof fields !== 'object' || fields === null) return;
-    // What JSON cannot say never arrives; it must not break the core's parser either.
+    // Values that JSON cannot encode never arrive, but must not break the core's parser either.
     const said = JSON.parse(JSON.stringify(fields)) as Fields;
     let message: Message;
     try {
       message = parse(kind, said);
     } catch (error) {
-      // A command that is none is a TypeError of the machine's, outside of an entry.
+      // Outside an entry, an invalid command causes a TypeError in the state machine's parser.
       const isDocumented = error instanceof FieldFault || kind === 'forwardRequest';
       const isOfMachine = kind === 'forwardResponse' && error instanceof TypeError;
       assert.ok(isDocumented || isOfMachine, `refused by ${String(error)}`);
@@ -86,7 +86,7 @@ fuzz<Spoilt>({
   },
 });
 
-/** The core's parser tells a fault by its answer, never by throwing. */
+/** The core's parser must report errors through its return value, never by throwing. */
 function neverThrows(kind: PeerMessageKind, fields: Fields): void {
   if (kind === 'forwardRequest' || kind === 'forwardQuestion' || kind === 'forwardResponse') return;
   parseMessage(kind, asNodeId('n2'), asNodeId('n1'), fields, {
@@ -95,20 +95,20 @@ function neverThrows(kind: PeerMessageKind, fields: Fields): void {
   });
 }
 
-/** Nothing is understood that was not said; what was said beyond it does no harm. */
+/** Asserts that every parsed field comes from the input. Extra input fields are allowed. */
 function checkSaid(understood: unknown, said: unknown, place: string): void {
   if (typeof understood !== 'object' || understood === null) {
     return assert.deepEqual(understood, said, `understood though it was not said: ${place}`);
   }
   const isCommand = 'command' in understood;
   for (const [name, part] of Object.entries(understood)) {
-    // Of entries that carry no command, the size is known.
+    // Entries without a command have a known size.
     if (name === 'bytes' && !isCommand) continue;
     checkSaid(part, (said as { readonly [name: string]: unknown })[name], name);
   }
 }
 
-/** What must hold of every message, said once more, apart from the parser. */
+/** Checks the invariants of a message, independently of the parser. */
 function judge(message: Message): void {
   walk(message, (name, value) => {
     if (typeof value === 'number' && name !== 'timeoutMs') {
@@ -137,7 +137,7 @@ function judge(message: Message): void {
   }
 }
 
-/** Visits what the core understands; what a command contains is not its affair. */
+/** Visits the fields that the core interprets. Command payloads are opaque to it. */
 function walk(value: unknown, visit: (name: string, value: unknown) => void): void {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return;
   for (const [name, part] of Object.entries(value)) {

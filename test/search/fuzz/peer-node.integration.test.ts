@@ -29,7 +29,7 @@ const peers = ['n2', 'n3'];
 /** A line of a peer or a client, or the milliseconds that pass before the next. */
 type Happening = string | number;
 
-/** Time passes now and then, so that the node campaigns; what it is told, some of it makes sense. */
+/** Generates partly valid input, with pauses that let the node start elections. */
 function someHappenings(random: Random, length: number): Happening[] {
   return Array.from({ length }, (_, at) => {
     if (happens(random, 0.05)) return pick(random, 10, 50, 400);
@@ -45,7 +45,7 @@ function peerLine(random: Random, term: number): string {
   let body: unknown = { ...peerMessageFields(message) };
   if (happens(random, 0.3)) body = mutateAnywhere(random, body);
   const src = happens(random, 0.97) ? pick(random, ...peers) : pick(random, 'c1', 'n1', 'n4');
-  // A snapshot that no machine can read is the end of a node, as a disk is that cannot be read.
+  // An unreadable snapshot legitimately halts a node, like an unreadable disk.
   const { offset, data, isLast } = peerMessageFields(message);
   const part = kind === 'snapshotRequest' ? { offset, data, isLast } : {};
   return lineOf(src, { ...(body as object), ...part, type: kind });
@@ -71,7 +71,7 @@ function understand(kind: string, src: string, body: Fields): boolean {
   }
 }
 
-/** Whether a peer understands all that a message carries. */
+/** Whether a peer can parse everything in a message. */
 function areUnderstood(src: string, body: Body): boolean {
   return parsePackets(body).every((packet) => {
     if (packet.kind === 'survey') return true;
@@ -106,7 +106,7 @@ async function live(happenings: readonly Happening[]): Promise<FedNode> {
 }
 
 fuzz<Happening[]>({
-  name: 'peers that make no sense together',
+  name: 'a node survives inconsistent messages from its peers',
   file: import.meta.url,
   seeds: 8,
   generate: (random) => someHappenings(random, 400),
@@ -119,7 +119,7 @@ fuzz<Happening[]>({
     node.streamed.send({ type: 'read', msg_id: 99, key: 1 });
     await node.finish();
     const { messages } = node;
-    // After the last term that there is, nothing that a node says is good: nodes do not lie.
+    // Past the maximum term, a node's messages are invalid. Only a Byzantine peer can cause that.
     const isAtTheEnd = lines.some((line) => line.includes(String(Number.MAX_SAFE_INTEGER)));
     const answers = messages.filter(({ body }) => body['in_reply_to'] === 99);
     assert.equal(answers.length, 1, 'it answers no more');
@@ -133,7 +133,7 @@ fuzz<Happening[]>({
   },
 });
 
-test('such peers drive a node into every role, and give it every reason to ignore them', async () => {
+test('fuzzed peers drive a node into every role, and trigger every reason for dropping a message', async () => {
   const [roles, drops] = [new Set<string>(), new Set<string>()];
   let malformed = 0;
   for (let seed = 1; seed <= 30; seed++) {
@@ -148,7 +148,7 @@ test('such peers drive a node into every role, and give it every reason to ignor
   assert.ok(malformed > 100, `${malformed} were malformed`);
 });
 
-test('what is refused leaves nothing behind in memory', async () => {
+test('rejected peer messages do not leak memory', async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const node = await FedNode.start(['n1', ...peers]);

@@ -1,4 +1,4 @@
-/** Bytes from strangers on the store's client port: protobuf, HPACK and frames of HTTP/2. */
+/** Fuzzes untrusted input on the store's client port: protobuf, HPACK and HTTP/2 frames. */
 
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
@@ -19,7 +19,7 @@ import { mutateBytes, splitBytes } from './mutators.ts';
 const types = [putRequest, rangeRequest, txnRequest, keyValue] as const;
 
 fuzz<{ readonly type: number; readonly bytes: Uint8Array }>({
-  name: 'a spoilt protobuf message is refused, or is written again as it was read',
+  name: 'a corrupted protobuf message is either rejected or round-trips',
   file: import.meta.url,
   seeds: 2000,
   generate(random) {
@@ -60,7 +60,7 @@ function someHeaders(random: Random): string[] {
 }
 
 fuzz<readonly Uint8Array[]>({
-  name: 'spoilt header blocks are refused, or have headers',
+  name: 'a corrupted HPACK header block is either rejected or decoded',
   file: import.meta.url,
   seeds: 1000,
   generate(random) {
@@ -78,7 +78,7 @@ fuzz<readonly Uint8Array[]>({
   },
 });
 
-/** A socket that takes everything, and remembers nothing. */
+/** A socket that discards all writes. */
 class Sink extends EventEmitter {
   writable = true;
   destroyed = false;
@@ -124,7 +124,7 @@ function someFrame(random: Random, encoder: HeaderEncoder): Buffer {
 }
 
 fuzz<readonly Uint8Array[]>({
-  name: 'whatever frames a client sends, in whatever pieces, the connection works or ends',
+  name: 'an HTTP/2 connection keeps working or closes for arbitrary frames and chunk boundaries',
   file: import.meta.url,
   seeds: 1000,
   generate(random) {

@@ -20,7 +20,7 @@ const header = [
   '# code: src/raft/elections.ts answerVote, acceptVote',
 ];
 
-/** What usages write in capitals. */
+/** Generates a value for an upper-case placeholder in a usage string. */
 function wordFor(random: Random, name: string): string {
   const number = (): string => String(nextInteger(random, 0, happens(random, 0.1) ? 40 : 5));
   const position = `${number()}@${number()}`;
@@ -61,7 +61,7 @@ function wordFor(random: Random, name: string): string {
   }
 }
 
-/** A line as its usage says: optional parts are left out, repeated ones said more than once. */
+/** Generates a line from a usage string, randomly omitting optional parts and repeating repeatable ones. */
 function lineFor(random: Random, usage: string): string {
   const branch = pick(random, ...usage.split(' | '));
   const chosen = branch
@@ -97,7 +97,7 @@ function someLine(random: Random): string {
   return happens(random, 0.1) ? `quiet ${line}` : line;
 }
 
-/** A line with a word that a table has only by accident, or a number that is far too large. */
+/** Generates a line with a name that lookup tables merely inherit, or with a huge number. */
 function oddLine(random: Random): string {
   const name = pick(random, 'constructor', 'toString', '__proto__', 'hasOwnProperty', 'valueOf');
   const number = pick(random, '99999999', '9007199254740993', '1e9', '4294967296');
@@ -140,7 +140,7 @@ const words = [
 const written: readonly string[] = readScenarios().map(({ text }) => text);
 
 fuzz<string>({
-  name: 'a script is refused with its line, or runs twice alike',
+  name: 'a fuzzed scenario is rejected with a line number, or runs deterministically',
   file: import.meta.url,
   seeds: 125,
   generate(random) {
@@ -171,7 +171,7 @@ fuzz<string>({
   },
 });
 
-/** What it gives, or null when it refuses, as it may. */
+/** Returns the result of `action`, or null if it rejects the scenario. */
 function orFault<T>(action: () => T): T | null {
   try {
     return action();

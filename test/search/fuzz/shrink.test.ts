@@ -6,7 +6,7 @@ import { createRandom } from '../../../src/raft/index.ts';
 import { jsonText } from './generators.ts';
 import { describe, shrink, smaller } from './shrink.ts';
 
-test('a failing input is made as small as leaving out can make it', async () => {
+test('shrink removes parts of a failing input until it is minimal', async () => {
   const contains = (part: string) => async (input: unknown) =>
     JSON.stringify(input)?.includes(part) ?? false;
   assert.equal(await shrink('a long text with an x in it', contains('x')), 'x');
@@ -17,7 +17,7 @@ test('a failing input is made as small as leaving out can make it', async () => 
   assert.deepEqual([...small], [255]);
 });
 
-test('each smaller input is smaller, and leaves the first one as it was', () => {
+test('each shrink candidate is smaller than its input, and leaves that input unchanged', () => {
   const input = { list: [1, [2, 3], 'abc'], ['__proto__']: { a: 1 }, bytes: Buffer.from('ab') };
   const before = structuredClone(input);
   const size = (value: unknown): number => JSON.stringify(value).length;
@@ -25,7 +25,7 @@ test('each smaller input is smaller, and leaves the first one as it was', () => 
   assert.deepEqual(structuredClone(input), before);
 });
 
-test('the same seed gives the same input, and another seed another', () => {
+test('fuzz inputs are equal for the same seed, and differ between seeds', () => {
   const texts = [1, 2, 3, 4, 5].map((seed) => jsonText(createRandom(seed), 5));
   assert.deepEqual(
     [1, 2, 3, 4, 5].map((seed) => jsonText(createRandom(seed), 5)),
@@ -34,6 +34,6 @@ test('the same seed gives the same input, and another seed another', () => {
   assert.ok(new Set(texts).size > 2);
 });
 
-test('bytes are told as text', () => {
+test('a fuzz failure report prints bytes as text', () => {
   assert.match(describe([Buffer.from('{"a\n')]), /latin1: '\{"a\\n'/);
 });

@@ -27,7 +27,7 @@ export async function shrink<Input>(
   return small;
 }
 
-/** The same with a part left out: large parts first, then smaller ones, then parts of parts. */
+/** Yields copies of a value with one part removed: large parts first, then smaller and nested ones. */
 export function* smaller(value: unknown): Generator<unknown> {
   if (typeof value === 'string') yield* without(value.length, (a, b) => cut(value, a, b));
   else if (value instanceof Uint8Array) {
@@ -61,11 +61,11 @@ function cut(text: string, from: number, to: number): string {
   return text.slice(0, from) + text.slice(to);
 }
 
-/** Like `Object.fromEntries`, which also keeps a member `__proto__` for what it is. */
+/** Builds an object, and keeps a `__proto__` key as an own property. */
 const asObject = (members: readonly (readonly [string, unknown])[]): unknown =>
   Object.fromEntries(members);
 
-/** An input as it can be read, and if it is not too long, pasted. */
+/** Formats an input for a failure report. Short inputs can be pasted into a test. */
 export function describe(input: unknown): string {
   const text = inspect(readable(input), { depth: 30, maxArrayLength: 200, maxStringLength: 2000 });
   return text.length <= 6000 ? text : `${text.slice(0, 6000)}…`;

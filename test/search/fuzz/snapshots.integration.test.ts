@@ -26,7 +26,7 @@ import { mutateBytes, mutateText } from './mutators.ts';
 
 const { encode, decode } = keyValueSnapshotFormat;
 
-/** A machine that was given these keys and values, as texts of JSON. */
+/** A machine that was given these keys and values, as JSON strings. */
 function machineWith(items: readonly (readonly string[])[]): KeyValueMachine {
   const machine = new KeyValueMachine();
   for (const [key = 'null', value = 'null'] of items) {
@@ -37,7 +37,7 @@ function machineWith(items: readonly (readonly string[])[]): KeyValueMachine {
 }
 
 fuzz<string[][]>({
-  name: 'a snapshot is what it was',
+  name: 'a key-value snapshot round-trips',
   file: import.meta.url,
   seeds: 250,
   generate: (random) => several(random, 6, () => [jsonText(random, 3), jsonText(random, 3)]),
@@ -69,7 +69,7 @@ function isJson(text: string): boolean {
 }
 
 fuzz<Uint8Array>({
-  name: 'spoilt bytes are refused, or are a snapshot',
+  name: 'a corrupted key-value snapshot is either rejected or valid',
   file: import.meta.url,
   seeds: 375,
   generate(random) {
@@ -87,7 +87,7 @@ fuzz<Uint8Array>({
       assert.ok(isDocumented, `refused by ${String(error)}`);
       return;
     }
-    // Nothing of the bytes is lost: there are as many items as lines.
+    // No data is dropped: there is one item per line.
     const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
     assert.equal(snapshot.length, text === '' ? 0 : text.split('\n').length, 'items are lost');
     for (const item of snapshot) {
@@ -103,7 +103,7 @@ function isJsonValue(value: Json): boolean {
   return isJsonObject(value) || stringifyJson(value) !== undefined;
 }
 
-/** Some sessions with some results, and something of the machine inside. */
+/** Generates a snapshot with random sessions, cached results and inner state. */
 function someSessions(random: Random): Uint8Array {
   const number = (): number => nextInteger(random, 0, happens(random, 0.1) ? 2 ** 52 : 300);
   const results = several(random, 4, () => {
@@ -126,7 +126,7 @@ function someSessions(random: Random): Uint8Array {
 }
 
 fuzz<Uint8Array>({
-  name: 'sessions are what they were; of spoilt bytes they are refused, or are sessions',
+  name: 'a session snapshot round-trips, and a corrupted one is either rejected or valid',
   file: import.meta.url,
   seeds: 375,
   generate(random) {

@@ -37,7 +37,7 @@ async function linesOf(seed: number): Promise<readonly string[]> {
 
 const originals = [await linesOf(1), await linesOf(26), await linesOf(32)];
 
-/** A line may have been spoilt already. */
+/** Parses a line that an earlier mutation may have made invalid. */
 function asValue(line: string): unknown {
   try {
     return JSON.parse(line);
@@ -50,7 +50,7 @@ function someTrace(random: Random): string {
   const lines = [...(originals[nextInteger(random, 0, originals.length)] ?? [])];
   const count = nextInteger(random, 1, 4);
   for (let change = 0; change < count; change++) {
-    // Headers and beginnings are few, and much hangs on them.
+    // Favour headers and start events, which are rare but affect everything after them.
     const at = nextInteger(random, 0, happens(random, 0.4) ? 5 : lines.length);
     const line = lines[at] ?? '';
     const kind = nextInteger(random, 0, 10);
@@ -66,7 +66,7 @@ function someTrace(random: Random): string {
 const path = join(directory, 'trace.jsonl');
 
 fuzz({
-  name: 'a trace that is spoilt is read and judged, or refused with file and line',
+  name: 'a corrupted trace is checked, or rejected with file and line',
   file: import.meta.url,
   seeds: 38,
   generate: someTrace,

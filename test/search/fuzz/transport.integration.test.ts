@@ -1,4 +1,4 @@
-/** Input of nodes from a network, and the encoding of a state machine's values. */
+/** Fuzzes a node's network input, and the encoding of state machine values. */
 
 import assert from 'node:assert/strict';
 import { type Greeting, parseGreeting } from '../../../src/identity/greeting.ts';
@@ -49,7 +49,7 @@ function read(chunks: readonly Uint8Array[]): Said[] {
 }
 
 fuzz<{ readonly said: readonly Said[]; readonly chunks: readonly Uint8Array[] }>({
-  name: 'frames are what they were, however their stream was cut',
+  name: 'transport frames round-trip regardless of chunk boundaries',
   file: import.meta.url,
   seeds: 500,
   generate(random) {
@@ -57,14 +57,14 @@ fuzz<{ readonly said: readonly Said[]; readonly chunks: readonly Uint8Array[] }>
     return { said, chunks: splitBytes(random, streamOf(said)) };
   },
   check({ said, chunks }) {
-    // An input that was made smaller may not belong together any more.
+    // Shrinking may have made the parts of the input inconsistent.
     if (!Buffer.concat(chunks).equals(streamOf(said))) return;
     assert.deepEqual(read(chunks), said);
   },
 });
 
 fuzz<readonly Uint8Array[]>({
-  name: 'a spoilt stream is refused, or has frames; however it is cut, the same ones',
+  name: 'a corrupted frame stream is rejected, or yields the same frames for any chunk boundaries',
   file: import.meta.url,
   seeds: 750,
   generate(random) {
@@ -111,7 +111,7 @@ function somePacket(random: Random): Packet<TypedFields> {
 }
 
 fuzz<Uint8Array>({
-  name: 'a spoilt packet is refused, or is a packet that others understand as well',
+  name: 'a corrupted transport packet is rejected, or can be re-encoded and parsed by peers',
   file: import.meta.url,
   seeds: 1000,
   generate(random) {
@@ -167,7 +167,7 @@ const greeting: Greeting = {
 };
 
 fuzz<unknown>({
-  name: 'a spoilt greeting is refused, or leaves a record that can be told again',
+  name: 'a corrupted handshake is rejected, or yields a cluster record that can be sent again',
   file: import.meta.url,
   seeds: 1000,
   generate: (random) => mutateAnywhere(random, greeting),
@@ -185,7 +185,7 @@ fuzz<unknown>({
 });
 
 fuzz<unknown>({
-  name: 'a value is refused by its format, or comes back as it went in',
+  name: 'a state machine value is either rejected by its format or round-trips',
   file: import.meta.url,
   seeds: 1000,
   generate: (random) => {
@@ -201,7 +201,7 @@ fuzz<unknown>({
       assert.ok(error instanceof TypeError, String(error));
       return;
     }
-    // -0 is the one number that is let pass and changed.
+    // -0 is the only number that is accepted but not preserved.
     assert.deepEqual(format.decode(bytes), positive(value));
   },
 });

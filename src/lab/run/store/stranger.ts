@@ -36,7 +36,7 @@ export class Stranger {
     const callable = own.names.filter((name) => !context.undecided.has(name));
     if (isOver() || callable.length === 0) return;
     const [hidden, called] = [context.one(own.names), context.one(callable)];
-    const text = `the foreign ${hidden} takes over the address of our ${hidden}, and foreign members dial our ${called}`;
+    const text = `the foreign ${hidden} takes the address of our ${hidden}, and foreign members dial our ${called}`;
     const noteEnd = context.note('stranger', text, []);
     context.undecided.add(called);
     // A member with an empty directory does not know its cluster, so it exits when either cluster responds.

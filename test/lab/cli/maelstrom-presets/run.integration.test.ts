@@ -197,7 +197,7 @@ test('maelstrom/run rejects an unknown preset or flag with a hint', async (t) =>
   assert.match(workload.stderr, /-w is set by the preset/);
 });
 
-test('an exercise that Raft cannot pass is flagged before and after the run, and fails if named explicitly', async (t) => {
+test('an exercise that Raft cannot pass is flagged before and after the run, and fails if named', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['glomers-6c']);
   assert.equal(status, 1);
   assert.match(stdout, /expect it to be invalid: .*majority.*\nglomers-6c: invalid\n/);

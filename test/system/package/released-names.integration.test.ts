@@ -1,0 +1,62 @@
+/** Every public name of the last release still exists. `RELEASE=COMMIT` compares with another commit instead. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { extractRelease, releases } from '../../store/server/earlier-version.ts';
+import { repositoryFile, run } from '../../support/process.ts';
+
+const categories = {
+  exports: 'exports and their members',
+  flags: 'flags',
+  variables: 'environment variables',
+  targets: 'make targets',
+  routes: 'routes',
+  metrics: 'metric names and labels',
+  fields: 'fields of JSON, log lines and wire messages',
+  kinds: 'message kinds and enum-like values',
+  keywords: 'scenario keywords',
+};
+
+/**
+ * The comparison is static, so it also reports some internal names, and names that are now computed. These prefixes of
+ * its findings are not breaking changes. Paths are those of the release.
+ */
+const falsePositives = [
+  // Requests that a node sent only to itself, during the former warm-up.
+  'src/maelstrom/rehearsal.ts:',
+  // The environment of a child process.
+  'src/maelstrom/ancestors.ts: PATH',
+  // The flag and the JSON fields still exist, but shared code now builds them from parameters.
+  'src/lab/cli/identity-command.ts: identity',
+  'src/lab/cli/identity-command.ts: failures, runs,',
+  'src/lab/cli/identity-command.ts: runs,',
+  // Internal TLS settings, which are never serialized.
+  'src/store/client/connecting.ts: options, authorities,',
+  'src/store/client/connecting.ts: usable, faults',
+];
+
+const commit = process.env['RELEASE'] || releases['0.5.0'];
+
+test(`the public names of commit ${commit.slice(0, 8)} still exist`, async (t) => {
+  const { status, stdout, stderr } = await run(process.execPath, [
+    repositoryFile('test/docs/api-reference/released-names.mjs'),
+    extractRelease(commit, ['src', 'package.json', 'tsconfig.json', 'Makefile']),
+    repositoryFile(''),
+  ]);
+  assert.equal(status, 0, stderr);
+  const report: Record<string, { count: number; missing: string[] }> = JSON.parse(stdout);
+  for (const [category, title] of Object.entries(categories)) {
+    await t.test(`no released ${title} are renamed or removed`, () => {
+      const { count = 0, missing = [] } = report[category] ?? {};
+      assert.ok(count > 10, `only ${count} ${title} were found in the release`);
+      const broken = missing.filter(
+        (one) => !falsePositives.some((start) => one.startsWith(start)),
+      );
+      assert.equal(
+        broken.length,
+        0,
+        `missing, by their file in the release:\n${broken.join('\n')}`,
+      );
+    });
+  }
+});

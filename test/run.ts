@@ -4,11 +4,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { repositoryFile } from './support/process.ts';
+import { killDescendants } from './support/runner/descendants.ts';
 import { partOf, parts } from './support/runner/parts.ts';
 import { runFiles } from './support/runner/run-files.ts';
 import { select, type TestFile, type Tier, tiers } from './support/runner/selection.ts';
 
-/** Each is more than ten times what the slowest file of its tier takes. `LIMIT` overrides it. */
+/** Timeout per file: over ten times the duration of the tier's slowest file. `LIMIT` overrides it. */
 const limitSeconds: Record<Tier, number> = { test: 120, integration: 1800, deep: 14_400 };
 
 function refuse(reason: string): never {
@@ -40,8 +41,10 @@ function prepareEnvironment(tier: Tier): void {
   // A failed test may leave files behind. The name is short, because the path of a Unix socket has a limit.
   const temporary = mkdtempSync(join(tmpdir(), 'rw'));
   env['TMPDIR'] = temporary;
+  process.on('exit', killDescendants);
   process.on('exit', () => rmSync(temporary, { recursive: true, force: true, maxRetries: 3 }));
   process.on('SIGINT', () => process.exit(130));
+  process.on('SIGTERM', () => process.exit(143));
 }
 
 const [name, ...only] = process.argv.slice(2);

@@ -1,7 +1,9 @@
-/** What a run of tests prints at its end, and its exit status. */
+/** Tests the summary, the exit status and the timeout of the test runner. */
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -18,7 +20,7 @@ async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env 
   writeFileSync(
     main,
     `import { runFiles } from '${runner}';
-// With this variable Node.js takes this process for a part of the outer test.
+// With this variable Node.js treats this process as part of the outer test.
 delete process.env.NODE_TEST_CONTEXT;
 const maySkip = (reason) => reason === 'it needs root';
 await runFiles(${JSON.stringify(Array(copies).fill(file))}, { limitSeconds: ${limitSeconds}, maySkip });`,
@@ -27,7 +29,7 @@ await runFiles(${JSON.stringify(Array(copies).fill(file))}, { limitSeconds: ${li
   return { status, stdout, stderr, end: stdout.trimEnd().split('\n').slice(-3) };
 }
 
-test('the last lines name the tests that failed, and not the suites around them', async (t) => {
+test('the test runner ends its report with the failed tests, without their enclosing suites', async (t) => {
   const { status, end } = await reportOf(
     t,
     `test('right', () => {});
@@ -40,13 +42,13 @@ describe('all', () => { test('also wrong', () => Promise.reject(new Error())); }
   assert.match(end[2] ?? '', /^ {2}.*some\.test\.mjs:4: also wrong$/);
 });
 
-test('nothing is added when all is well', async (t) => {
+test('the test runner prints no failure summary when all tests pass', async (t) => {
   const { status, end } = await reportOf(t, `test('right', () => {});`);
   assert.equal(status, 0);
   assert.doesNotMatch(end.join('\n'), /failed/);
 });
 
-test('a run of more than ten files prints no warning', async (t) => {
+test('the test runner prints no listener warning for more than ten files', async (t) => {
   const { status, stderr } = await reportOf(t, `test('right', () => {});`, 1000, {}, 11);
   assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
 });
@@ -60,7 +62,7 @@ test('skipped tests are counted by their reason', async (t) => {
   assert.equal(end.at(-1), '2 skipped: it needs root');
 });
 
-test('a test that is skipped for another reason fails the run', async (t) => {
+test('a test that is skipped for a reason that is not allowed fails the run', async (t) => {
   const { status, end } = await reportOf(t, skipping('etcd is not installed'));
   assert.equal(status, 1);
   assert.deepEqual(end, [
@@ -74,14 +76,33 @@ for (const [how, tests] of [
   ['in an endless loop', `test('loop', () => { for (;;); });`],
   ['after its last test', `test('leak', () => void setInterval(() => {}, 1000));`],
 ] as const) {
-  test(`a file that hangs ${how} fails after the limit, with its name`, async (t) => {
+  test(`a test file that hangs ${how} times out, and is named in the report`, async (t) => {
     const { status, end } = await reportOf(t, tests, 0.3);
     assert.equal(status, 1);
     assert.match(end.at(-1) ?? '', /some\.test\.mjs hangs: it has not ended after 0.3 s$/);
   });
 }
 
-test('a tier neither runs nor lists the tests of a higher one', async (t) => {
+test('a test file that times out leaves no child process running, even a detached one', async (t) => {
+  // The child holds a connection while it lives. It exits if the connection closes, so a failure leaks nothing.
+  const exits: Promise<unknown>[] = [];
+  const server = createServer((socket) => {
+    exits.push(new Promise((resolve) => socket.resume().on('close', resolve)));
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const child = `process.on('SIGTERM', () => {}); net.connect(${port}, '127.0.0.1').resume();`;
+  const tests = `import { spawn } from 'node:child_process';
+spawn(process.execPath, ['-e', "${child}"], { detached: true, stdio: 'ignore' });`;
+  // On a slow machine, the timeout may expire before the child has connected.
+  for (let limitSeconds = 0.5; exits.length === 0; limitSeconds *= 2) {
+    assert.equal((await reportOf(t, tests, limitSeconds)).status, 1);
+  }
+  await Promise.all(exits);
+});
+
+test('a test tier neither runs nor lists the tests of a higher tier', async (t) => {
   const tests = `import { deepTest, integrationTest } from '${tiers}';
 test('tier 1', () => {});
 integrationTest('tier 2', () => {});

@@ -5,10 +5,11 @@ import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
 import { run } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
+import { killDescendants } from './descendants.ts';
 import { report } from './reporter.ts';
 
 export interface Rules {
-  /** A file that has not ended after this time hangs, and ends the run. */
+  /** If a file runs for longer, the run is aborted and all its processes are killed. */
   readonly limitSeconds: number;
   /** A test that is skipped for another reason fails the run. */
   readonly maySkip: (reason: string) => boolean;
@@ -31,15 +32,19 @@ export async function runFiles(
   const hang = new AbortController();
   // Each file listens to the signal, and Node.js warns of a leak beyond ten listeners.
   setMaxListeners(Number.POSITIVE_INFINITY, hang.signal);
-  // Many tests wait for their child processes, so one more file runs than there are processors.
+  // Many tests wait for their child processes, so one more file runs than there are CPUs.
   const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });
 
-  // The option `timeout` does not serve: since Node.js 24 it limits each test, so it misses an endless loop.
+  // The `timeout` option is not enough: since Node.js 24 it limits each test, so it misses an endless loop.
   const timers = new Map<string, NodeJS.Timeout>();
   events.on('test:dequeue', ({ name, file }) => {
     if (name !== file) return;
     const reason = `${relative('', file)} hangs: it has not ended after ${rules.limitSeconds} s`;
-    const timer = setTimeout(() => hang.abort(new Error(reason)), rules.limitSeconds * 1000);
+    const timer = setTimeout(() => {
+      // Aborting alone would end only the test files, and orphan their child processes.
+      killDescendants();
+      hang.abort(new Error(reason));
+    }, rules.limitSeconds * 1000);
     timers.set(file, timer.unref());
   });
   const times: FileTime[] = [];

@@ -1,0 +1,52 @@
+/** Finds and kills the processes that this process has started, directly or indirectly. */
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+
+type ProcessRow = readonly [pid: number, parentPid: number];
+
+/** Slim container images have no `ps`, and macOS has no /proc. */
+function listProcesses(): ProcessRow[] {
+  if (existsSync('/proc/self')) return readdirSync('/proc').flatMap(readProcEntry);
+  const ps = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { encoding: 'utf8' });
+  return [...(ps.stdout ?? '').matchAll(/(\d+) +(\d+)/g)]
+    .map(([, pid, parentPid]) => [Number(pid), Number(parentPid)] as const)
+    .filter(([pid]) => pid !== ps.pid);
+}
+
+function readProcEntry(name: string): ProcessRow[] {
+  if (!/^\d+$/.test(name)) return [];
+  try {
+    const [, parentPid] =
+      /^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${name}/status`, 'utf8')) ?? [];
+    return [[Number(name), Number(parentPid)]];
+  } catch {
+    return []; // The process has exited.
+  }
+}
+
+function signal(pid: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name);
+  } catch {
+    // The process has exited.
+  }
+}
+
+/**
+ * Follows parent IDs, because signalling a process group would miss detached children. Each process is stopped before
+ * its children are listed, so that it cannot start more. A process whose parent has already exited is not found.
+ */
+export function killDescendants(): void {
+  const tree = new Set([process.pid]);
+  for (let known = 0; known < tree.size; ) {
+    known = tree.size;
+    for (const [pid, parentPid] of listProcesses()) {
+      if (tree.has(pid) || !tree.has(parentPid)) continue;
+      signal(pid, 'SIGSTOP');
+      tree.add(pid);
+    }
+  }
+  tree.delete(process.pid);
+  for (const pid of tree) signal(pid, 'SIGKILL');
+}

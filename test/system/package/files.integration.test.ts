@@ -20,7 +20,7 @@ const tarball = pack();
 const packed = new Set(tarball.files.map(({ path }) => path));
 const read = (path: string): string => readFileSync(repositoryFile(path), 'utf8');
 
-/** A file, and all that it imports, or starts as a worker, in turn. Every one of them is packed. */
+/** Returns these files with their transitive imports and workers, and asserts that all are packed. */
 function reached(from: readonly string[], isTypes: boolean): ReadonlySet<string> {
   const found = new Set<string>();
   const visit = (path: string, importer: string): void => {
@@ -37,7 +37,7 @@ function reached(from: readonly string[], isTypes: boolean): ReadonlySet<string>
   return found;
 }
 
-/** Not in the manifest: it is run where it lies. */
+/** This script is run by its path, and is not listed under `bin`. */
 const presets = 'maelstrom/run';
 const entries = Object.values(manifest.exports).filter((target) => typeof target !== 'string');
 const programs = reached(
@@ -54,7 +54,7 @@ const types = reached(
   true,
 );
 
-test('an entry or a command uses each packed script and declaration', () => {
+test('every packed script and declaration is reachable from an entry point or a command', () => {
   const built = [...packed].filter((path) => path.startsWith('dist/'));
   assert.deepEqual(
     built.filter((path) => !programs.has(path) && !types.has(path)),
@@ -62,14 +62,14 @@ test('an entry or a command uses each packed script and declaration', () => {
   );
 });
 
-test('the pure entries import nothing of Node.js', () => {
+test('the pure entry points import no Node.js modules', () => {
   const pure = ['raft', 'machine', 'replica', 'checker'].map(
     (name) => `dist/programs/entry-${name}.js`,
   );
   for (const path of reached(pure, false)) assert.doesNotMatch(read(path), /"node:/, path);
 });
 
-test('each bundled entry exports what its source does, with the same names of classes', async () => {
+test('each bundled entry point has the same exports and class names as its source', async () => {
   const namesIn = async (path: string) =>
     Object.entries<{ readonly name?: string }>(await import(repositoryFile(path))).map(
       ([key, value]) => (/^[A-Z]/.test(key) ? `${key}: ${value.name}` : key),
@@ -114,15 +114,15 @@ test('every link in a packed page leads to a packed file', () => {
   assert.deepEqual(dead, []);
 });
 
-/** The folders that a file lies in, from the root on. */
+/** The ancestor directories of a file, outermost first. */
 function foldersOf(path: string): readonly string[] {
   const names = dirname(path).split('/');
   return names.map((_, at) => names.slice(0, at + 1).join('/'));
 }
 
-test('nothing else is packed', () => {
+test('the package contains only files from the allowed paths', () => {
   const rules = [
-    /^(README\.md|LICENSE|CHANGELOG\.md|package\.json)$/,
+    /^(README\.md|LICENSE|CHANGELOG\.md|SECURITY\.md|package\.json)$/,
     /^(bin|course|deploy|dist|docs|examples|maelstrom|monitoring)\//,
     // The guide reads these.
     /^(src\/raft|test\/docs\/guide\/failing-run|test\/scenarios)\//,

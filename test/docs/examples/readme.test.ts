@@ -36,7 +36,7 @@ function shell(t: TestContext, env: Record<string, string> = {}): (command: stri
   };
 }
 
-test('the command for Maelstrom shows metrics under the bench, and its run is valid', async (t) => {
+test("the README's Maelstrom command serves metrics and passes under the test harness", async (t) => {
   const port = await freePort();
   const { code } = door('Run it under Maelstrom');
   assert.match(code, /^make build\nmaelstrom /);
@@ -76,7 +76,7 @@ test('the first Maelstrom command of each introductory page nearly always cuts t
   }
 });
 
-test('the course starts, and its grader explains what the skeleton lacks', async (t) => {
+test("the README's course command creates a skeleton that passes stage 0 and fails stage 1", async (t) => {
   const start = shell(t);
   assert.equal((await start(door('Learn Raft').code).ended).status, 0);
   const { status, stdout } = await start('bin/raftwright course check my-raft').ended;
@@ -84,11 +84,11 @@ test('the course starts, and its grader explains what the skeleton lacks', async
   assert.equal(status, 1);
 });
 
-test('the program has at most ten lines, and prints what its comment says', async () => {
+test("the README's program has at most ten lines, and prints the output in its comment", async () => {
   const { code } = door('Use it in Node.js');
   assert.ok(code.split('\n').length <= 10);
   const [, output] = /console\.log\(.*\); \/\/ (.*)/.exec(code) ?? [];
-  // Inside of the package, so that its own name leads to it.
+  // The file must be inside the package to import it by name.
   const directory = repositoryFile('dist/readme-page');
   mkdirSync(directory, { recursive: true });
   const file = join(directory, 'store.mjs');
@@ -97,7 +97,7 @@ test('the program has at most ten lines, and prints what its comment says', asyn
   assert.deepEqual([status, stdout, stderr], [0, `${output}\n`, '']);
 });
 
-test('the store starts, and keeps what ctl puts', async (t) => {
+test("the README's serve command starts a store that returns the value written by ctl put", async (t) => {
   const [clients = '', peers = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const start = shell(t, {
     ETCD_LISTEN_CLIENT_URLS: clients,

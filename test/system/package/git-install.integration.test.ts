@@ -2,10 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pathToFileURL } from 'node:url';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { npm, pack, runInstalledBench, temporaryDirectory } from './packed.ts';
@@ -29,28 +28,31 @@ function committedWorkTree(directory: string): string {
   return directory;
 }
 
-test('installed from git, the package has its commands, and they do their main job', () => {
+test("the README's install command works in a fresh clone, and the installed node passes a test run", () => {
   const project = temporaryDirectory();
-  const repository = committedWorkTree(join(project, 'repository'));
-  const consumer = join(project, 'consumer');
-  mkdirSync(consumer);
-  writeFileSync(join(consumer, 'package.json'), '{"name":"consumer","private":true}');
-  npm(consumer, ['install', `git+${pathToFileURL(repository)}`]);
+  const repository = committedWorkTree(join(project, 'my clone'));
+  const readme = readFileSync(repositoryFile('README.md'), 'utf8');
+  const [, command = ''] = /`(npm install .*?)`/.exec(readme) ?? [];
+  execFileSync('sh', ['-c', `${command} --offline --no-audit`], { cwd: repository });
+  const consumer = join(project, 'my-app');
 
   assert.match(runInstalledBench(consumer), /\nVALID: the history is linearizable/);
 });
 
-deepTest('a pack builds no tests, builds once, and has all files of a whole build', () => {
-  const repository = committedWorkTree(temporaryDirectory());
-  npm(repository, ['ci']);
-  const builtMs = (): number => statSync(join(repository, 'dist/programs/raftwright.js')).mtimeMs;
-  const firstMs = builtMs();
-  npm(repository, ['pack']);
-  assert.equal(builtMs(), firstMs);
-  assert.equal(existsSync(join(repository, 'dist/test')), false);
-  const built = pack().files.filter(({ path }) => path.startsWith('dist/'));
-  assert.deepEqual(
-    built.filter(({ path }) => !existsSync(join(repository, path))),
-    [],
-  );
-});
+deepTest(
+  'npm ci and npm pack build the package once, with all its files and without the tests',
+  () => {
+    const repository = committedWorkTree(temporaryDirectory());
+    npm(repository, ['ci']);
+    const builtMs = (): number => statSync(join(repository, 'dist/programs/raftwright.js')).mtimeMs;
+    const firstMs = builtMs();
+    npm(repository, ['pack']);
+    assert.equal(builtMs(), firstMs);
+    assert.equal(existsSync(join(repository, 'dist/test')), false);
+    const built = pack().files.filter(({ path }) => path.startsWith('dist/'));
+    assert.deepEqual(
+      built.filter(({ path }) => !existsSync(join(repository, path))),
+      [],
+    );
+  },
+);

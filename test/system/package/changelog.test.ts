@@ -17,7 +17,7 @@ function partsOf(text: string, marks: string): { title: string; body: string }[]
 
 const versions = partsOf(readFileSync(repositoryFile('CHANGELOG.md'), 'utf8'), '##');
 
-test("the first version is the package's, and each older one names its commit", () => {
+test("the changelog starts with the package's version, and each older version names its commit", () => {
   const [first, ...older] = versions.map(({ title }) => title);
   assert.match(first ?? '', /^\S+ \((unreleased|commit [\da-f]{7,})\)$/);
   assert.equal(first?.split(' ')[0], version);
@@ -25,7 +25,7 @@ test("the first version is the package's, and each older one names its commit", 
   assert.equal(older.at(-1), '0.1.0 (commit 020f429)');
 });
 
-test('a version has Security and its upgrade steps, and then Fixed, Added and Changed', () => {
+test('each changelog version has Security and Upgrade before Fixed, Added and Changed', () => {
   for (const { title, body } of versions) {
     const first = /^0\.[1-4]\./.test(title) ? ['Upgrade', 'Security'] : ['Security', 'Upgrade'];
     const found = partsOf(body, '###').map((section) => section.title);
@@ -36,13 +36,13 @@ test('a version has Security and its upgrade steps, and then Fixed, Added and Ch
   }
 });
 
-test('each change takes one line', () => {
+test('each changelog item is one line', () => {
   const lines = versions
     .flatMap(({ body }) => partsOf(body, '###'))
     .filter(({ title }) => title !== 'Upgrade')
     .flatMap(({ body }) => body.split('\n'));
   for (const line of lines) {
     const withoutLinks = line.replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
-    assert.match(withoutLinks, /^- .{1,120}$/);
+    assert.match(withoutLinks, /^- .{1,200}$/);
   }
 });

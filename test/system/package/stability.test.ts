@@ -13,7 +13,7 @@ const manifest: {
   readonly engines: { readonly node: string };
 } = JSON.parse(read('package.json'));
 
-test('docs/stability.md says since which version each entry exists, and names no other', () => {
+test('docs/stability.md lists exactly the package entry points, each with its first version', () => {
   const promised = [...promise.matchAll(/^\| `(raftwright[\w./]*)` \| (\d+\.\d+\.\d+) \|/gm)];
   const entries = Object.keys(manifest.exports).map((path) => path.replace(/^\./, 'raftwright'));
   assert.deepEqual(promised.map(([, entry]) => entry).sort(), entries.sort());
@@ -32,6 +32,6 @@ test('docs/stability.md names every command', () => {
 test('docs/stability.md names the oldest Node.js that may be used, and every exit status', () => {
   const [oldest, next] = manifest.engines.node.match(/[\d.]+/g) ?? [];
   assert.ok(promise.includes(`Node.js ${oldest}+ or ${next}+`));
-  const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. What/.exec(promise) ?? [];
+  const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. Human/.exec(promise) ?? [];
   for (const status of Object.values(exitStatus)) assert.match(statuses, RegExp(`\\b${status} `));
 });

@@ -50,14 +50,8 @@ function preset(
   return { name, nodeCount, faults, intervalSeconds, rate: 100, latency: noLatency, seeds: [18] };
 }
 
-/** The columns for the page. The others are only printed. */
-const shown = [
-  'nodes',
-  'faults',
-  'could be answered',
-  'of these answered',
-  'longest time without an ok',
-];
+/** The columns of the summary table. The others appear only in the progress output. */
+const shown = ['nodes', 'faults', 'answerable requests', 'share answered', 'longest outage'];
 
 export const availability: Benchmark = {
   name: 'availability',
@@ -69,10 +63,10 @@ export const availability: Benchmark = {
       'faults',
       'verdict',
       'invoked',
-      'could be answered',
-      'of these answered',
-      'longest time without an ok',
-      'messages for each operation',
+      'answerable requests',
+      'share answered',
+      'longest outage',
+      'messages per operation',
     ];
     const rows: string[][] = [];
     for (const each of presets) {
@@ -85,11 +79,11 @@ export const availability: Benchmark = {
       }
       rows.push(rowOf(each, results));
     }
-    return `Real processes of \`bin/lin-kv\` get 100 operations a second for ${timeLimitSeconds} s. The first row has two runs. The last has 50
-operations a second, and an exponential latency of 20 ms. The benchmark fails if a history is not linearizable.
+    return `Real processes of \`bin/lin-kv\` get 100 operations per second for ${timeLimitSeconds} s. The first row has two runs. The last has 50
+operations per second, and an exponential latency of 20 ms. The benchmark fails if a history is not linearizable.
 
-The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered). It allows no
-time for elections, so the share depends on the faults that a seed draws.
+A request is [answerable if an ideal protocol could serve it](testing/bench.md#what-could-have-been-answered). That allows no
+time for elections, so the share depends on the random fault schedule.
 
 ${excerpt([head, ...rows], shown, print)}`;
   },
@@ -115,11 +109,14 @@ function runPreset(
   });
 }
 
-/** @throws Error when what came out is no figure but a defect */
+/** @throws Error if the run violates safety, which makes its measurements meaningless */
 function refuseWrong({ name }: Preset, seed: number, { verdict, reasons, bound }: BenchResult) {
   const { answered } = bound.unattainable;
   const wrong = verdict === 'invalid' ? [...reasons] : [];
-  if (answered > 0) wrong.push(`${answered} requests were answered that none could answer`);
+  if (answered > 0)
+    wrong.push(
+      `${answered} requests succeeded although no correct protocol could have served them`,
+    );
   if (wrong.length > 0) throw new Error(`${name}, seed ${seed}: ${wrong.join('\n')}`);
 }
 

@@ -1,4 +1,4 @@
-/** A run of the bench with a temporary directory. */
+/** A run of the test harness with a temporary directory. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { defaultWorkloadOptions } from '../../src/lab/check/workloads/bench-work
 import { runBench } from '../../src/lab/run/bench/bench.ts';
 import type { BenchOptions, BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 
-/** What differs from one benchmark to the next; `args` is told a directory for the nodes' data. */
+/** The harness options that vary between benchmarks. `args` receives the nodes' data directory. */
 export type BenchRun = Pick<
   BenchOptions,
   | 'workload'
@@ -26,7 +26,7 @@ export type BenchRun = Pick<
     readonly args: (dataDirectory: string) => readonly string[];
   };
 
-/** With four clients a node and messages that cost nothing, unless it says otherwise. */
+/** Runs the harness once. By default, each node has four clients, and messages have no added CPU cost. */
 export async function runOnce({ args, ...run }: BenchRun): Promise<BenchResult> {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-benchmark-'));
   try {

@@ -6,7 +6,7 @@
 import type { ChildProcess } from 'node:child_process';
 
 export interface Benchmark {
-  /** What it is called on the command line. */
+  /** The benchmark's name on the command line. */
   readonly name: string;
   /** The heading of its section in docs/benchmarks.md. */
   readonly title: string;
@@ -18,9 +18,9 @@ export interface Benchmark {
 }
 
 /**
- * What a child process answers, in one message.
+ * Resolves to the first IPC message of a child process.
  *
- * @throws Error when it ends without
+ * @throws Error if the child exits without sending one
  */
 export function answerOf<Answer>(child: ChildProcess, what: string): Promise<Answer> {
   return new Promise((resolve, reject) => {
@@ -30,11 +30,7 @@ export function answerOf<Answer>(child: ChildProcess, what: string): Promise<Ans
   });
 }
 
-/**
- * The value in the middle.
- *
- * @throws Error when there is none: then nothing was measured
- */
+/** @throws Error if `values` is empty */
 export function median(values: readonly number[]): number {
   if (values.length === 0) throw new Error('nothing was measured');
   const sorted = values.toSorted((a, b) => a - b);
@@ -43,7 +39,7 @@ export function median(values: readonly number[]): number {
   return (low + high) / 2;
 }
 
-/** A table in Markdown; what is in the first row stands at its head. */
+/** Formats a Markdown table. The first row is the header. */
 export function table(rows: readonly (readonly (string | number)[])[]): string {
   const [head = [], ...body] = rows.map((row) => `| ${row.join(' | ')} |`);
   const rule = `|${'---|'.repeat(rows[0]?.length ?? 0)}`;
@@ -69,7 +65,7 @@ export function excerpt(
   return table(rows.map((row) => columns.map((column) => row[column] ?? '')));
 }
 
-/** A number with commas between thousands, and as many digits after the point as are told. */
+/** Formats a number with thousands separators and `digits` decimal places. */
 export function figure(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {
     minimumFractionDigits: digits,
@@ -77,7 +73,7 @@ export function figure(value: number, digits = 0): string {
   });
 }
 
-/** The least and the greatest value, or the only one. */
+/** Formats the range of the values as "min to max", or as one number if both are equal. */
 export function spanOf(values: readonly number[], digits = 0): string {
   const ends = [Math.min(...values), Math.max(...values)].map((value) => figure(value, digits));
   return [...new Set(ends)].join(' to ');

@@ -1,6 +1,6 @@
 /**
- * What a busy program does to its member of the store. Three processes each host a member, in a thread as `startStore`
- * does, or on their own event loop for comparison. A client in this process writes one key after the other.
+ * Measures how a busy host program affects its embedded member. Three processes each host a member, in a thread as
+ * `startStore` does, or on their own event loop for comparison. A client in this process writes sequentially.
  *
  * `node dist/test/benchmarks/busy-host.js [SECONDS]`
  */
@@ -19,7 +19,7 @@ import { MemberThread } from '../../src/store/embedded/member-thread.ts';
 import { parseMemberFlags } from '../../src/store/server/config/flags.ts';
 import { serve } from '../../src/store/server/serve.ts';
 
-/** What each host does. None of it needs much processor time, because the hosts share this machine. */
+/** The workloads of the host programs. They use little CPU time, because the hosts share this machine. */
 const hosts: { readonly [name: string]: () => void } = {
   idle() {},
   'blocks its event loop for 1 s of every 3': () => {

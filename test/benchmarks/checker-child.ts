@@ -7,23 +7,23 @@ import { type Simulated, simulatedHistory } from '../lab/check/checker/simulated
 export interface Task {
   readonly by: 'checker' | 'plain search';
   readonly histories: Omit<Simulated, 'seed'>;
-  /** How many to check: those of the first seeds that give one. */
+  /** The number of histories to check. Seeds that yield no history are skipped. */
   readonly count: number;
-  /** When the plain search gives up on a history. */
+  /** The plain search's timeout per history. */
   readonly limitMs: number;
 }
 
 export interface Checked {
   readonly verdict: Verdict;
-  /** Processor time of this process's threads, those that collect its garbage included. */
+  /** The CPU time of the check, including garbage collector threads. */
   readonly checkMs: number;
-  /** The same for reading the history from lines of JSON. */
+  /** The CPU time for parsing the history from JSON lines. */
   readonly readMs: number;
 }
 
 export interface Answer {
   readonly checked: readonly Checked[];
-  /** At most, since the process began. */
+  /** The peak resident memory of the process. */
   readonly residentMiB: number;
 }
 

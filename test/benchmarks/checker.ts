@@ -4,7 +4,7 @@
  *
  * The histories are those of test/lab/check/checker/simulated.ts. One operation in twenty takes up to ten
  * times as long as the others. Of those that end with info, a quarter never happens, and half may
- * happen much later. A stale read or a double cas makes a history with own values invalid; with few
+ * happen much later. A stale read or a double cas makes a history with unique values invalid; with few
  * values, many such histories are still valid.
  */
 
@@ -19,7 +19,7 @@ import type { Answer, Checked, Task } from './checker-child.ts';
 interface Class {
   readonly name: string;
   readonly histories: Omit<Simulated, 'seed'>;
-  /** What the right verdict on them is, where that is known: unless given, `unknown` is no error. */
+  /** The correct verdict, if it is known. A result of `unknown` is always accepted. */
   readonly truth?: Verdict;
 }
 
@@ -35,16 +35,16 @@ const mostlyReads = { values: 20, reads: 0.9, cas: 0.05 } as const;
 const long: readonly Class[] = [
   sound('200 keys, 200 clients', { operations: 100_000, clients: 200, keys: 200, ...few }),
   sound('one key, 5 clients', { operations: 100_000, clients: 5, ...few }),
-  sound('one key, 5 clients, own values', { operations: 100_000, clients: 5, ...unique }),
+  sound('one key, 5 clients, unique values', { operations: 100_000, clients: 5, ...unique }),
 ];
 
 const crowded: readonly Class[] = [30, 100].flatMap((clients) => {
   const all = { operations: 2000, clients };
   return [
     sound(`${clients} clients`, { ...all, ...few }),
-    sound(`${clients} clients, own values`, { ...all, ...unique }),
-    spoilt(`${clients} clients, own values, a stale read`, { ...all, ...unique }, 'stale read'),
-    spoilt(`${clients} clients, own values, a double cas`, { ...all, ...unique }, 'double cas'),
+    sound(`${clients} clients, unique values`, { ...all, ...unique }),
+    spoilt(`${clients} clients, unique values, a stale read`, { ...all, ...unique }, 'stale read'),
+    spoilt(`${clients} clients, unique values, a double cas`, { ...all, ...unique }, 'double cas'),
     maybe(`${clients} clients, mostly reads of 20 values, a stale read`, {
       ...all,
       ...mostlyReads,
@@ -63,8 +63,8 @@ const indefinite: readonly Class[] = [30, 100].flatMap((clients) => {
   const all = { operations: 1000, clients, info: 0.05 };
   return [
     sound(`${clients} clients`, { ...all, ...few }),
-    sound(`${clients} clients, own values`, { ...all, ...unique }),
-    spoilt(`${clients} clients, own values, a stale read`, { ...all, ...unique }, 'stale read'),
+    sound(`${clients} clients, unique values`, { ...all, ...unique }),
+    spoilt(`${clients} clients, unique values, a stale read`, { ...all, ...unique }, 'stale read'),
     maybe(`${clients} clients, mostly reads of 20 values, a stale read`, {
       ...all,
       ...mostlyReads,
@@ -95,10 +95,10 @@ export const checker: Benchmark = {
 };
 
 const head = `Simulated clients read, write and compare-and-set (cas) in equal shares, on one key with 5 values unless a row says
-otherwise. With *own values*, each value is written once. *Cas only* means 99 % cas, and in a *double cas* two of
+otherwise. With *unique values*, each value is written once. *Cas only* means 99 % cas, and in a *double cas* two of
 them replace the same value.
 
-Each row has ${count} histories; the first two rows have 3. Times are processor time. The peer is Wing and Gong's search
+Each row has ${count} histories; the first two rows have 3. Times are CPU time. The baseline is Wing and Gong's search
 with memoization, which gets ${figure(peerLimitMs / 1000, 1)} s for each of the first ${peerCount} histories.`;
 
 const tail = `The checker returns \`unknown\` after 4,000,000 configurations. *Cas only* is the hardest class, because all
@@ -112,15 +112,15 @@ const columns = [
   'max, s',
   'read: median, s',
   'peak MiB',
-  'the peer decides',
+  'decided by the baseline',
 ];
 
-/** The rows and columns for the page. The others are only printed. */
+/** The rows and columns of the summary table. The others appear only in the progress output. */
 const shownClasses = [
   '200 keys, 200 clients',
   'one key, 5 clients',
   '100 clients',
-  '100 clients, own values, a stale read',
+  '100 clients, unique values, a stale read',
   '100 clients, cas only, a double cas',
 ];
 const shownColumns = [
@@ -129,7 +129,7 @@ const shownColumns = [
   'valid, invalid, unknown',
   'check: median, s',
   'max, s',
-  'the peer decides',
+  'decided by the baseline',
 ];
 
 /** @throws Error when a verdict is known to be wrong */
@@ -173,12 +173,12 @@ function sound(name: string, histories: Class['histories']): Class {
   return { name, histories, truth: 'valid' };
 }
 
-/** Of values of their own, and so certainly not linearizable. */
+/** Histories with unique values and an injected anomaly, which are never linearizable. */
 function spoilt(name: string, histories: Class['histories'], how: Simulated['spoilt']): Class {
   return { name, histories: { ...histories, ...(how && { spoilt: how }) }, truth: 'invalid' };
 }
 
-/** Spoilt, but perhaps linearizable all the same. */
+/** Histories with an injected anomaly that may still be linearizable. */
 function maybe(name: string, histories: Class['histories']): Class {
   return { name, histories };
 }

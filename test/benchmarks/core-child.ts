@@ -8,13 +8,13 @@ import { Session } from 'node:inspector';
 import { asLogIndex, asTerm, defaultSettings, type Entry } from '../../src/raft/index.ts';
 import { createCoreCluster } from './core-cluster.ts';
 
-/** Commands a second: of processor time, of all threads together; and by the clock. */
+/** Commands per second of CPU time (all threads), and per second of wall-clock time. */
 export interface Rate {
   readonly perCpuSecond: number;
   readonly perSecond: number;
 }
 
-/** What one command costs in allocations: of the core and its driver, on all three nodes. */
+/** Allocations per command, by the core and its driver on all three nodes. */
 export interface Allocations {
   readonly objects: number;
   readonly bytes: number;
@@ -24,7 +24,7 @@ const warmUpCpuMs = 1500;
 const measuredCpuMs = 1000;
 const countedCommands = 64 * 1024;
 
-/** Three logs that are arrays and nothing else; each gets the same entry, and is cut as the core's. */
+/** The baseline: appends each entry to three plain arrays, and compacts them like the core's log. */
 function createBareLogs(): (window: number) => void {
   const { snapshotEntries, trailingEntries } = defaultSettings;
   const logs: Entry<Uint8Array>[][] = [[], [], []];
@@ -48,7 +48,7 @@ function createBareLogs(): (window: number) => void {
   };
 }
 
-/** Goes on for so long; what a garbage collector's threads do counts as well. */
+/** Measures throughput until `cpuMs` of CPU time is used, including garbage collector threads. */
 function rateOf(replicate: (window: number) => void, window: number, cpuMs: number): Rate {
   const startMs = performance.now();
   const startCpu = process.cpuUsage();
@@ -89,7 +89,7 @@ interface Trace {
   readonly strings: readonly string[];
 }
 
-/** All but what the inspector itself has allocated. */
+/** Sums all allocations except the inspector's own. */
 function sumOf(trace: Trace, tree: readonly unknown[] = trace.trace_tree): Allocations {
   let objects = 0;
   let bytes = 0;

@@ -25,7 +25,7 @@ interface Node {
 /** Commands between two ticks of every core. At 400,000 a second, that is 10 milliseconds. */
 const commandsPerTick = 4096;
 
-/** What clients have sent: eight bytes each, made beforehand, for the core never looks at them. */
+/** Eight-byte client commands. They can be reused, because the core never inspects them. */
 const commands = Array.from({ length: 1024 }, (_, i) => Uint8Array.of(i, i >> 8, 0, 0, 0, 0, 0, 0));
 
 export function createCoreCluster(): CoreCluster {
@@ -66,7 +66,7 @@ export function createCoreCluster(): CoreCluster {
       case 'drop':
         return;
       default:
-        throw new Error(`nothing here leads to ${effect.kind}`);
+        throw new Error(`unexpected effect: ${effect.kind}`);
     }
   };
 
@@ -90,7 +90,7 @@ export function createCoreCluster(): CoreCluster {
     step(leader, { kind: 'tick' });
     for (const node of nodes) drain(node);
   }
-  // What it begins with.
+  // Apply the new leader's no-op entry.
   driveUntil(1);
   return {
     replicate: (window) => {

@@ -10,12 +10,12 @@ const windows: readonly number[] = [1, 64, 1024];
 
 const rounds = 3;
 
-/** The columns for the page. The others are only printed. */
-const shown = ['window', 'commands a second', 'baseline', 'allocations'];
+/** The columns of the summary table. The others appear only in the progress output. */
+const shown = ['window', 'commands per second', 'baseline', 'allocations'];
 
 const text = `Three cores in one process replicate commands of eight bytes, without disks or encoding, and check their invariants
 as in production. A *window* is the number of commands proposed at once. The baseline only appends the same entries
-to three arrays. Rates are per second of processor time, and medians of ${rounds}. Allocations are those of one command on
+to three arrays. Rates are per second of CPU time, and medians of ${rounds}. Allocations are those of one command on
 all nodes.`;
 
 function run<Figures>(what: string, window: number): Promise<Figures> {
@@ -24,7 +24,7 @@ function run<Figures>(what: string, window: number): Promise<Figures> {
 }
 
 /**
- * Core and baseline alternate in separate processes. Processor time includes the threads of the
+ * Core and baseline alternate in separate processes. CPU time includes the threads of the
  * garbage collector. Allocations include those of the driver, as counted by V8.
  */
 async function rowOf(window: number, print: (line: string) => void): Promise<string[]> {
@@ -38,7 +38,9 @@ async function rowOf(window: number, print: (line: string) => void): Promise<str
   const core = median(cores.map((rate) => rate.perCpuSecond));
   const baseline = median(baselines.map((rate) => rate.perCpuSecond));
   const byTheClock = median(cores.map((rate) => rate.perSecond));
-  print(`window ${window}: ${figure(core)} commands a second, ${figure(byTheClock)} by the clock`);
+  print(
+    `window ${window}: ${figure(core)} commands per second, ${figure(byTheClock)} by the clock`,
+  );
   return [
     figure(window),
     figure(core),
@@ -54,7 +56,7 @@ async function measure(print: (line: string) => void): Promise<string> {
   const rows: string[][] = [
     [
       'window',
-      'commands a second',
+      'commands per second',
       'by the clock',
       'baseline',
       'core ÷ baseline',

@@ -1,14 +1,13 @@
-/** Reads the processor time of a process. */
+/** Reads the CPU time of a process. */
 
 import { readFileSync } from 'node:fs';
 
 /**
- * Milliseconds of all threads of a process since its start, in steps of 10. NaN where there is no
- * /proc/PID/stat, which is to say anywhere but on Linux.
+ * The CPU time of all threads of a process, in milliseconds with a resolution of 10. NaN without Linux's /proc.
  */
 export const cpuMsOf = (pid: number | undefined): number => cpuMsIn(`/proc/${pid}/stat`);
 
-/** The processor time of a process's main thread. */
+/** The CPU time of a process's main thread. */
 export const mainThreadMsOf = (pid: number | undefined): number =>
   cpuMsIn(`/proc/${pid}/task/${pid}/stat`);
 

@@ -1,4 +1,4 @@
-/** Runs node processes and a load with the parts of the bench. */
+/** Runs node processes and a load with the parts of the test harness. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,22 +32,22 @@ export interface ClusterPlan {
 
 export interface LoadPlan {
   readonly mix: Mix;
-  /** Operations a second; Infinity: a client's next operation follows its last. */
+  /** Operations per second. With Infinity, each client sends its next request as soon as the previous one completes. */
   readonly rate: number;
   readonly concurrency: number;
   readonly seconds: number;
 }
 
-/** What a load has come to. */
+/** The results of a load run. */
 export interface LoadFigures {
   readonly operationsPerSecond: number;
-  /** Of operations that had a definite answer, in milliseconds, from the shortest to the longest. */
+  /** The sorted latencies of operations with a definite result. */
   readonly latenciesMs: readonly number[];
   readonly unanswered: number;
-  /** Processor time of each node and of this process for an operation, in microseconds. */
+  /** CPU time of each node and of this process for an operation, in microseconds. */
   readonly nodeCpuUs: readonly number[];
   readonly benchCpuUs: number;
-  /** How much of one processor this process has used, from 0 to 1. */
+  /** The CPU utilization of this process, as a fraction of one core. */
   readonly benchShare: number;
   readonly messagesPerOperation: number;
 }
@@ -84,7 +84,7 @@ export class DrivenCluster {
       network: this.#network,
       clock: realClock,
       onBadLine: ({ node, fault }) => {
-        throw new Error(`node ${node} printed what is no message: ${fault}`);
+        throw new Error(`node ${node} printed an invalid message: ${fault}`);
       },
       onStderrLine: () => {},
       onRestarted: () => {},
@@ -113,7 +113,7 @@ export class DrivenCluster {
     rmSync(this.#store, { recursive: true });
   }
 
-  /** Lets clients ask for some time, and writes down their history as the bench does. */
+  /** Runs the client load, and records its history as the test harness does. */
   async run({ mix, rate, concurrency, seconds }: LoadPlan): Promise<LoadFigures> {
     const latencies = new Latencies([new History(), this.#trace.clients(concurrency)]);
     const before = this.#usage();
@@ -169,7 +169,7 @@ export class DrivenCluster {
   }
 }
 
-/** Passes everything on to those who write it down, and keeps how long operations took. */
+/** Forwards events to other recorders, and measures the latency of each operation. */
 class Latencies implements Recorder<Operation, Completion> {
   readonly #recorders: readonly Recorder<Operation, Completion>[];
   readonly #startMs = new Map<number, number>();
@@ -193,7 +193,7 @@ class Latencies implements Recorder<Operation, Completion> {
     for (const recorder of this.#recorders) {
       recorder.complete(timeMs, client, operation, completion);
     }
-    // A mismatch is an answer; that nobody knows is none, and neither is a refusal.
+    // A failed precondition is a definite result. A timeout or a rejection is not.
     const isAnswer = completion.type === 'ok' || codeOf(completion) >= 20;
     if (isAnswer) this.#tookMs.push(timeMs - (this.#startMs.get(client) ?? timeMs));
     else this.unanswered++;

@@ -1,7 +1,6 @@
 /**
- * Fills an engine with keys and reads them, as a child process, so that its memory is its own. It
- * sends its figures. Arguments: `own`, `native` or `open`, the directory, the number of keys, and the
- * size of the cache in MiB.
+ * Fills an engine with keys, reads them, and sends the results to the parent. It runs as a child process to isolate its
+ * memory use. Arguments: `own`, `native` or `open`, the directory, the number of keys, and the cache size in MiB.
  */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -13,15 +12,15 @@ import { repositoryFile } from '../support/process.ts';
 
 export interface EngineFigures {
   readonly writesPerSecond: number;
-  /** Of all threads, for a write with its share of compactions. */
+  /** CPU time per write on all threads, including compactions. */
   readonly microsPerWrite: number;
-  /** Processor time, because nothing else is needed. */
+  /** CPU time per cached read, which involves no I/O. */
   readonly cachedReadMicros: number;
   readonly coldReadMicros: number;
-  /** The processor time of these, of all threads. */
+  /** CPU time per uncached read, on all threads. */
   readonly coldReadCpuMicros: number;
   readonly maxMebibytes: number;
-  /** The longest that the event loop was busy, in milliseconds of processor time. */
+  /** The longest that the event loop was busy, in milliseconds of CPU time. */
   readonly pauseMs: number;
   /** Bytes written to the disk, and used on it, for each byte of keys and values. */
   readonly writeAmplification: number;
@@ -36,7 +35,7 @@ const hotKeys = 1000;
 const cachedReads = 500_000;
 const coldReads = 100_000;
 
-/** What both engines can do. */
+/** The common interface of both engines. */
 interface Subject {
   write(changes: readonly Change[], index: number): Promise<void> | null;
   /** For a key that is in the cache. */
@@ -51,7 +50,7 @@ const count = Number(keys);
 const cacheBytes = Number(cacheMebibytes) * 2 ** 20;
 let bytesWritten = 0;
 
-/** The same keys in every run, in an order without a pattern. */
+/** Generates deterministic keys in pseudo-random order. */
 function keyOf(number: number): Buffer {
   const key = Buffer.allocUnsafe(keyBytes);
   key.write('key:', 'latin1');
@@ -127,7 +126,7 @@ async function openNative(): Promise<Subject> {
   };
 }
 
-/** How long this thread has used a processor, or, where that is unknown, the time, in ms. */
+/** The CPU time of this thread in milliseconds, or wall-clock time if that is unavailable. */
 function threadMs(): number {
   try {
     return Number(readFileSync('/proc/thread-self/schedstat', 'latin1').split(' ')[0]) / 1e6;
@@ -174,7 +173,7 @@ async function write(subject: Subject): Promise<void> {
   }
 }
 
-/** Microseconds for each read of one of the first `most` keys. */
+/** Microseconds for each read of one of the first `keyCount` keys. */
 async function read(get: Subject['get'], reads: number, most: number): Promise<number> {
   const random = createRandom(1);
   const startMs = performance.now();

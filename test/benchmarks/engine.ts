@@ -18,7 +18,7 @@ const cacheMebibytes = 64;
 
 function inChild<Answer>(kind: string, directory: string, count: number): Promise<Answer> {
   const path = fileURLToPath(new URL('engine-child.js', import.meta.url));
-  // In proportion, so that as many reads find their block there.
+  // The cache scales with the number of keys, to keep the hit rate constant.
   const cache = (cacheMebibytes * count) / keys;
   const args = [kind, directory, String(count), String(cache)];
   return answerOf<Answer>(fork(path, args), `the ${kind} engine`);
@@ -37,7 +37,7 @@ interface BareFigures {
   readonly readMicros: number;
 }
 
-/** As many bytes in one file: written from the beginning to the end, and read in random blocks. */
+/** The baseline: writes the same amount of data sequentially to one file, and reads random blocks. */
 async function bareFile(path: string): Promise<BareFigures> {
   const block = Buffer.alloc(256 * 1024, 'x');
   const bytes = keys * entryBytes;
@@ -72,11 +72,11 @@ function comparison(own: EngineFigures, native: EngineFigures): string {
   ];
   return table([
     ['', 'raftwright', 'LevelDB'],
-    row('random writes a second', (it) => figure(it.writesPerSecond)),
-    row('processor time of a write, all threads', (it) => `${figure(it.microsPerWrite, 1)} µs`),
+    row('random writes per second', (it) => figure(it.writesPerSecond)),
+    row('CPU time of a write, all threads', (it) => `${figure(it.microsPerWrite, 1)} µs`),
     row('read from the cache', (it) => `${figure(it.cachedReadMicros, 1)} µs`),
     row('read from a file', (it) => `${figure(it.coldReadMicros)} µs`),
-    row('most memory of the process', (it) => `${figure(it.maxMebibytes)} MiB`),
+    row('peak memory', (it) => `${figure(it.maxMebibytes)} MiB`),
   ]);
 }
 
@@ -106,15 +106,15 @@ export const engine: Benchmark = {
       const coldGrowth = ratio(own.coldReadCpuMicros, few.coldReadCpuMicros);
       return `${figure(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
 cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without
-sync; this engine relies on Raft's. Most reads from a file hit the system's cache.
+sync; this engine relies on Raft's. Most reads from a file hit the page cache.
 
 ${comparison(own, native)}
 
 For each byte of data, the engine writes ${figure(own.writeAmplification, 1)} bytes to the disk, and keeps ${figure(own.spaceAmplification, 2)}. It blocks the event loop for at
-most ${figure(own.pauseMs, 1)} ms of processor time. A new process opens it and reads a key in ${figure(readyMs)} ms. When keys and cache grow tenfold
-to this size, a read from the cache takes ${cachedGrowth} times the processor time, and a read from a file ${coldGrowth} times.
+most ${figure(own.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${figure(readyMs)} ms. When keys and cache grow tenfold
+to this size, a read from the cache takes ${cachedGrowth} times the CPU time, and a read from a file ${coldGrowth} times.
 
-The baseline is a bare file, written in order at ${figure(bare.writesPerSecond)} such entries a second. A random read of it through the
+The baseline is a bare file, written in order at ${figure(bare.writesPerSecond)} such entries per second. A random read of it through the
 thread pool of Node.js takes ${figure(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;
     } finally {
       rmSync(directory, { recursive: true, force: true });

@@ -1,6 +1,5 @@
 /**
- * Measures how long a cluster is without answers after losing its leader, and how often it elects
- * a new leader without need.
+ * Measures how long a cluster is unavailable after losing its leader, and counts spurious elections.
  */
 
 import type { Latency } from '../../src/lab/ground/network/latency.ts';
@@ -19,12 +18,19 @@ const head = [
   'p90, ms',
   'longest, ms',
   'median in round trips',
-  'all back: median, ms',
-  'all back: longest, ms',
+  'full recovery: median, ms',
+  'full recovery: longest, ms',
 ];
 
-/** The columns for the page. The others are only printed. */
-const shown = ['nodes', 'latency', 'leader', 'median, ms', 'longest, ms', 'all back: median, ms'];
+/** The columns of the summary table. The others appear only in the progress output. */
+const shown = [
+  'nodes',
+  'latency',
+  'leader',
+  'median, ms',
+  'longest, ms',
+  'full recovery: median, ms',
+];
 
 interface Series {
   readonly nodeCount: number;
@@ -35,11 +41,11 @@ interface Series {
 const constant = (meanMs: number): Latency => ({ meanMs, distribution: 'constant' });
 const exponential = (meanMs: number): Latency => ({ meanMs, distribution: 'exponential' });
 
-/** One after the other: without latency, a failover is as fast as the processors. */
+/** These series run sequentially, because failover without network latency is CPU-bound. */
 const fast: readonly Series[] = [3, 5].flatMap((nodeCount) =>
   losses.map((loss) => ({ nodeCount, latency: constant(0), losses: [loss] })),
 );
-/** At the same time: they wait most of theirs. */
+/** These series run concurrently, because they mostly wait. */
 const slow: readonly Series[] = [
   constant(20),
   exponential(20),
@@ -47,19 +53,19 @@ const slow: readonly Series[] = [
   exponential(100),
 ].map((latency) => ({ nodeCount: 3, latency, losses }));
 
-/** How often the leader goes, in each series. */
+/** The number of leader failures per series. */
 const times = 10;
 
 const quietSeconds = 15;
 const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => latency)];
 
-/** Writes a second at each node: enough to see the moment, and little to do. */
+/** Writes per second at each node: enough to time the recovery, without loading the cluster. */
 const writesPerSecond = { fast: 100, slow: 20 };
 
 /** The pause between two losses, plus 10 round trips, in which the nodes measure round trips again. */
 const restMs = 1000;
 
-/** Nothing is waited for longer than this. */
+/** The timeout for a failover or a recovery. */
 const mostMs = 20_000;
 
 export const failover: Benchmark = {
@@ -80,7 +86,7 @@ export const failover: Benchmark = {
       quiet.map((latency, at) => `${describe(latency)}: ${elections[at]} elections`).join('\n'),
     );
     return `The leader of a cluster of real processes is killed or cut off, ${times} times for each row. The table shows the time
-until another node answers a new write. Each node gets ${writesPerSecond.fast} writes a second, or ${writesPerSecond.slow} with latency. *All back* is the
+until another node answers a new write. Each node gets ${writesPerSecond.fast} writes per second, or ${writesPerSecond.slow} with latency. *Full recovery* is the
 time from the return of the lost node until every node has answered a write.
 
 ${excerpt([head, ...rows], shown, print)}
@@ -92,7 +98,7 @@ Three nodes also run for ${quietSeconds} s without a failure, at each of these l
 interface Outages {
   /** From the loss until a write that was invoked afterwards was answered at another node. */
   readonly outagesMs: number[];
-  /** From when the lost node was started, or heard again, until every node answered a write. */
+  /** The time from the restart or reconnection of the old leader until every node has answered a write. */
   readonly returnsMs: number[];
 }
 
@@ -104,7 +110,7 @@ async function measure({ nodeCount, latency, losses }: Series): Promise<Outages>
     const perSecond = writesPerSecond[latency.meanMs === 0 ? 'fast' : 'slow'];
     live.load(perSecond * nodeCount, ['write']);
     for (let time = 0; time < times; time++) {
-      // No two losses come at the same moment of a heartbeat.
+      // Vary the phase of each failure relative to the heartbeats.
       await live.wait(restMs + 20 * latency.meanMs + time * 7);
       const loss = losses[time % losses.length] ?? 'killed';
       outagesMs.push(await within(live, loseLeader(live, loss)));
@@ -118,7 +124,7 @@ async function measure({ nodeCount, latency, losses }: Series): Promise<Outages>
   return { outagesMs, returnsMs };
 }
 
-/** How long it takes, if it takes no longer than is waited for. */
+/** Returns the time until the promise settles, capped at `timeoutMs`. */
 async function within(live: LiveCluster, happening: Promise<unknown>): Promise<number> {
   const { nowMs } = live;
   await Promise.race([happening, live.wait(mostMs)]);

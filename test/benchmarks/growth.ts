@@ -7,7 +7,7 @@ import { connect, type StoreClient } from '../../src/store/client/index.ts';
 import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 
-/** Both the time to get warm, and that of the measurement. */
+/** The duration of the warm-up round, and of the measured round. */
 const roundMs = 2000;
 
 /** A new member is many times slower until V8 has compiled its code, which it does after a number of calls. */
@@ -15,7 +15,7 @@ const warmUpPuts = 30_000;
 
 interface Load {
   readonly clients: number;
-  /** All clients share as many, or each has its own. */
+  /** The number of connections that the clients share. */
   readonly connections: number;
   readonly valueBytes: number;
 }
@@ -25,7 +25,7 @@ const usual: Load = { clients: 32, connections: 8, valueBytes: 256 };
 interface Cost {
   readonly count: number;
   readonly perSecond: number;
-  /** The processor time of all members for a put, in microseconds. */
+  /** The CPU time of all members for a put, in microseconds. */
   readonly micros: number;
   readonly medianMs: number;
 }
@@ -83,7 +83,7 @@ async function fill(client: StoreClient<string>, from: number, to: number): Prom
   await Promise.all([worker(), worker(), worker(), worker()]);
 }
 
-const costHead = ['puts a second', 'processor time, µs', 'median, ms'];
+const costHead = ['puts per second', 'CPU time, µs', 'median, ms'];
 const costRow = ({ perSecond, micros, medianMs }: Cost): string[] => [
   figure(perSecond),
   figure(micros),
@@ -159,7 +159,7 @@ function byKeys(print: Print): Promise<string> {
       print(`keys: ${row.join('  ')}`);
       rows.push(row);
     }
-    return table([['keys', ...costHead, 'ready again after', 'memory then'], ...rows]);
+    return table([['keys', ...costHead, 'restart time', 'memory after restart'], ...rows]);
   });
 }
 
@@ -173,8 +173,8 @@ export const growth: Benchmark = {
     const ofValues = [100, 1000, 10_000, 100_000, 1_000_000].map(
       (valueBytes) => [figure(valueBytes), { valueBytes }] as const,
     );
-    return `${usual.clients} clients on ${usual.connections} connections put ${usual.valueBytes} bytes, which a majority syncs to disk. Processor time is that of all members
-for one put. Each cluster first takes at least ${figure(warmUpPuts)} puts, so that V8 compiles its code.
+    return `${usual.clients} clients on ${usual.connections} connections put ${usual.valueBytes} bytes, which a majority syncs to disk. CPU time is per put, summed over
+all members. Each cluster first takes at least ${figure(warmUpPuts)} puts, so that V8 compiles its code.
 
 ${await byMembers(print)}
 
@@ -187,7 +187,7 @@ Three members, and clients with a connection each:
 ${await byLoad(print, 'clients', ofClients)}
 
 One member, with 100 bytes in each key and its value. After the puts it is killed and restarted. It then applies the
-log since its last snapshot. That log holds up to about 300,000 of these keys, so the time of a start varies widely:
+log since its last snapshot. That log holds up to about 300,000 of these keys, so the restart time varies widely:
 
 ${await byKeys(print)}`;
   },

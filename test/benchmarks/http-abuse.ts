@@ -27,12 +27,12 @@ const malformed: readonly (string | Buffer)[] = [
 
 let count = 0;
 
-/** A connection whose errors are of no interest: being cut off is what it has earned. */
+/** Opens a connection and ignores its errors, because the server is expected to close it. */
 function open(port: number): Socket {
   return connect(port, '127.0.0.1').on('error', () => {});
 }
 
-/** How many of them try at once, at each port, and how long each rests in between, in ms. */
+/** The number of concurrent clients per port, and the pause between their requests. */
 const crowds: { readonly [A in Abuse]: { readonly clients: number; readonly restMs: number } } = {
   slow: { clients: 200, restMs: 100 },
   unread: { clients: 20, restMs: 200 },
@@ -42,7 +42,7 @@ const crowds: { readonly [A in Abuse]: { readonly clients: number; readonly rest
   pipelined: { clients: 2, restMs: 200 },
 };
 
-/** What one client does, again and again; it goes on with the connection that it is given back. */
+/** The action that each client repeats. A returned socket is passed to the next repetition. */
 const deeds: { readonly [A in Abuse]: (port: number, socket: Socket | null) => Socket | null } = {
   slow(port, before) {
     const socket = before === null || before.destroyed ? open(port) : before;

@@ -12,19 +12,19 @@ const perSecond = 300;
 const phaseSeconds = 1;
 const rounds = 3;
 
-/** Nothing but a scraper is there in a quiet phase; elsewhere, the abused are other processes. */
+/** A quiet phase has only the scraper. In an "elsewhere" phase, the abuse targets servers outside the cluster. */
 type Phase = 'quiet' | Abuse | `${Abuse} elsewhere`;
 
 interface Measured {
-  /** Of operations that ended ok, a list for each round. */
+  /** The latencies of successful operations, by round. */
   readonly rounds: number[][];
   operations: number;
   /** Scrapes of the good client, and how many of these were answered in time. */
   scrapes: number;
   answeredScrapes: number;
-  /** What the abusers have done. */
+  /** The number of abusive requests. */
   abused: number;
-  /** What all nodes together have used of the processors, and in which time. */
+  /** The CPU time of all nodes during `elapsedMs`. */
   nodesCpuMs: number;
   elapsedMs: number;
 }
@@ -46,7 +46,7 @@ export const http: Benchmark = {
       const ports = live.metricsPorts;
       for (let round = 0; round < rounds; round++) {
         for (const abuse of abuses) {
-          // All three, one after the other: the machine does not stay as it is.
+          // Run the three phases back to back, because the machine's speed drifts.
           for (const phase of ['quiet', `${abuse} elsewhere`, abuse] as const) {
             const measured = phases.get(phase) ?? nothing();
             phases.set(phase, measured);
@@ -107,12 +107,12 @@ function cpuMs(live: LiveCluster): number {
   return live.processes.pids.reduce<number>((sum, pid) => sum + cpuMsOf(pid), 0);
 }
 
-/** What a node has used, of one processor. */
+/** The mean CPU utilization of a node, as a fraction of one core. */
 function share({ nodesCpuMs, elapsedMs }: Measured): number {
   return nodesCpuMs / elapsedMs / nodeCount;
 }
 
-/** @returns ends it, and tells how often it has done its worst */
+/** @returns a function that stops the abusive client, and resolves to its request count */
 function startAbuser(abuse: Abuse, ports: readonly number[]): () => Promise<number> {
   const program = fileURLToPath(new URL('http-abuse.js', import.meta.url));
   const child = fork(program, [abuse, ...ports.map(String)], { stdio: 'inherit' });
@@ -123,7 +123,7 @@ function startAbuser(abuse: Abuse, ports: readonly number[]): () => Promise<numb
   };
 }
 
-/** Asks all nodes twice a second, as an eager Prometheus would. */
+/** Scrapes all nodes twice per second. */
 function scrape(ports: readonly number[], measured: Measured): () => Promise<void> {
   const open = new Set<Promise<void>>();
   const ask = async (port: number): Promise<void> => {
@@ -148,13 +148,12 @@ function scrape(ports: readonly number[], measured: Measured): () => Promise<voi
   };
 }
 
-/** The columns for the page. The others are only printed. */
+/** The columns of the summary table. The others appear only in the progress output. */
 const shown = ['abuse', 'ok', 'ratio of median', 'ratio of p99', 'scrapes answered'];
 
 /**
- * Ratios are medians over neighbouring phases. The ratio to quiet phases includes the processor time
- * of the abuse itself; that to the abuse elsewhere shows the cost for the nodes. "Processor" is the
- * additional use of each node compared with the abuse elsewhere, of one processor.
+ * Ratios are medians over adjacent phases. The ratio to quiet phases includes the CPU time of the abusive client; the
+ * ratio to "elsewhere" phases isolates the cost to the nodes. "CPU" is each node's additional utilization of one core.
  *
  * Pipelined requests are expensive, because Node.js parses all that arrive in one write, although
  * the server closes the connection at the first excess one.
@@ -194,13 +193,13 @@ function describe(
     'p99',
     'p99 ÷ quiet',
     'ratio of p99',
-    'processor',
+    'CPU',
     'scrapes answered',
   ];
   const quietMs = quiet.rounds.flat();
   print(`quiet: median ${figure(median(quietMs), 2)} ms, p99 ${figure(p99(quietMs), 1)} ms`);
-  print(`quiet: a node uses ${figure(100 * share(quiet))} % of a processor`);
-  return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations a second, half of them reads, while another process abuses
+  print(`quiet: a node uses ${figure(100 * share(quiet))} % of a CPU`);
+  return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations per second, half of them reads, while another process abuses
 their metrics ports. The ratios compare the clients' latency with that during the same abuse of another server on
 the machine. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
 Elections during the benchmark: ${elections}.
@@ -212,13 +211,13 @@ function percent(here: Measured, elsewhere: Measured): string {
   return `${figure(100 * (share(here) - share(elsewhere)), 1)} %`;
 }
 
-/** The median, over all rounds, of what was measured in a round to what was beside it. */
+/** The median of the per-round ratios of a statistic between two phases. */
 function ratio(
   here: Measured,
   beside: Measured,
   part: (values: readonly number[]) => number,
 ): number {
-  // There is a quiet phase for each abuse, and those of all rounds stand in one list.
+  // There is a quiet phase for each abuse, and those of all rounds are in one list.
   const each = beside.rounds.length / here.rounds.length;
   const ratios = here.rounds.map((values, round) => {
     const others = beside.rounds.slice(round * each, (round + 1) * each).flat();
@@ -232,10 +231,10 @@ function p99(values: readonly number[]): number {
 }
 
 const sayings: { readonly [A in Abuse]: string } = {
-  slow: 'send a header, a byte at a time, on 200 connections to each',
-  unread: 'ask for all metrics again and again, and read nothing',
+  slow: 'send a header, a byte at a time, on 200 connections per node',
+  unread: 'request all metrics repeatedly, and never read the responses',
   huge: 'send URLs, headers and bodies of a megabyte',
-  malformed: 'send what is no HTTP',
+  malformed: 'send malformed HTTP',
   churn: 'connect and hang up',
   pipelined: 'send 500 requests at once, without waiting',
 };

@@ -14,8 +14,7 @@ const standings = ['leader', 'follower'] as const;
 type Standing = (typeof standings)[number];
 
 /**
- * How many delays a protocol needs where. Kinds of reads that the node program is told to serve by
- * its arguments get rows of their own, in a run of their own.
+ * The minimum number of one-way delays for each operation, by role. Reads that need a node flag get a separate run.
  */
 const kinds: readonly {
   readonly name: string;
@@ -43,10 +42,10 @@ const delayedRate = 20;
 const delayedSeconds = 10;
 
 const countedSeconds = 4;
-/** Operations a second. */
+/** Operations per second. */
 const countedRates: readonly number[] = [0, 10, 1000];
 
-/** The columns of the delays for the page. The others are only printed. */
+/** The columns of the summary table. The others appear only in the progress output. */
 const shown = ['operation', 'at', 'bound', 'delays'];
 
 export const latency: Benchmark = {
@@ -62,7 +61,7 @@ export const latency: Benchmark = {
   },
 };
 
-/** From a request's arrival at its node until the reply leaves that node, as the network sees it. */
+/** Measures the time from a request's arrival at a node until the node sends the reply. */
 class Watch {
   readonly #arrivedMs = new Map<number, { readonly atMs: number; readonly type: string }>();
   readonly durations = new Map<string, number[]>();
@@ -131,7 +130,7 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
   }
   const leaders =
     elections === 0 ? 'No run changed its leader.' : `**The leader changed ${elections} times.**`;
-  return `Three nodes get ${delayedRate} operations a second, and each message between servers takes one *delay* of ${delayMs} ms. The table
+  return `Three nodes get ${delayedRate} operations per second, and each message between servers takes one *delay* of ${delayMs} ms. The table
 shows the median time from a request's arrival until its reply. The bound is a round trip to a majority, except
 under the leader's lease; a follower must also forward a write. ${leaders}
 
@@ -144,7 +143,7 @@ interface MessageCounts {
   readonly operations: number;
   readonly messages: number;
   readonly byType: ReadonlyMap<string, number>;
-  /** What stood in bundles. */
+  /** Counts of the messages inside bundles, by type. */
   readonly parts: ReadonlyMap<string, number>;
 }
 
@@ -208,7 +207,7 @@ function describeCounts(counts: readonly MessageCounts[], print: (line: string) 
       figure(messages / countedSeconds),
     ];
   });
-  const head = ['nodes', 'operations', 'messages for each', 'messages a second'];
+  const head = ['nodes', 'operations', 'messages for each', 'messages per second'];
   return `The next table counts messages between servers, without latency. Half of the operations are reads, and they go to
 all nodes in turn. Under load, many operations share a message.
 

@@ -35,7 +35,7 @@ export class LineCluster {
     });
   }
 
-  /** A cluster that has a leader and has served everybody. */
+  /** Starts a cluster, and resolves once each node has served a write. */
   static async start(size: number): Promise<LineCluster> {
     const cluster = new LineCluster(size);
     await Promise.all(

@@ -7,7 +7,7 @@
 import type { Body } from '../../src/maelstrom/message.ts';
 import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
 
-/** What a lin-kv node says, at no cost. */
+/** Returns a canned lin-kv reply. */
 function answer({ type }: Body): Reply {
   switch (type) {
     case 'read':
@@ -25,7 +25,7 @@ function runNode(wrap: (reply: Reply) => Reply | Promise<Reply>): void {
   void node.run();
 }
 
-/** Checks nothing, and is right only as long as nothing is wrong. */
+/** The baseline loop, without validation or error handling. */
 function runBareLoop(): void {
   let rest = '';
   process.stdin.setEncoding('utf8');

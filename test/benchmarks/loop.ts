@@ -45,7 +45,7 @@ class FedLoop {
     await this.answersTo(Buffer.from(line), 1);
   }
 
-  /** What it says to a batch. */
+  /** Sends a batch, and resolves to the replies. */
   async answersTo(batch: Buffer, size: number): Promise<readonly unknown[]> {
     const chunks: Buffer[] = [];
     await new Promise<void>((resolve) => {
@@ -95,7 +95,7 @@ function countLines(chunk: Buffer): number {
   return lines;
 }
 
-/** Requests as the bench sends them. */
+/** Requests as the test harness sends them. */
 function batchOf(size: number): Buffer {
   const workload = new LinKvWorkload(5, 20, createRandom(1));
   const lines = Array.from({ length: size }, (_, at) => {
@@ -126,7 +126,7 @@ async function measure(print: (line: string) => void): Promise<string> {
   return text(rows, print);
 }
 
-/** @throws AssertionError when one says anything else than another: its speed would mean nothing */
+/** @throws AssertionError if the loops reply differently, which would invalidate the comparison */
 async function agree(all: readonly FedLoop[]): Promise<void> {
   const size = 100;
   const batch = batchOf(size);
@@ -135,14 +135,14 @@ async function agree(all: readonly FedLoop[]): Promise<void> {
 }
 
 /**
- * Ratios use processor time, because rates on a busy machine depend on the scheduler. With one
+ * Ratios use CPU time, because rates on a busy machine depend on the scheduler. With one
  * request a write, nearly all of the time is the kernel's: a read, a write and a wait.
  */
 function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string[] {
   const of = (loop: Loop): readonly Round[] => results.get(loop) ?? [];
   const rate = (loop: Loop): number =>
     median(of(loop).map(({ messagesPerSecond }) => messagesPerSecond));
-  /** Microseconds a message; in steps that are long, so all rounds together. */
+  /** CPU microseconds per message, over all rounds because the CPU clock is coarse. */
   const cpu = (loop: Loop): number => (1000 * sum(loop, 'cpuMs')) / sum(loop, 'messages');
   const sum = (loop: Loop, what: 'cpuMs' | 'messages'): number =>
     of(loop).reduce((total, round) => total + round[what], 0);
@@ -154,7 +154,7 @@ function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string
   ];
 }
 
-/** The columns for the page. The others are only printed. */
+/** The columns of the summary table. The others appear only in the progress output. */
 const shown = ['requests a write', 'node/s', 'node µs', 'async µs', 'bare µs'];
 
 function text(rows: readonly (readonly string[])[], print: (line: string) => void): string {
@@ -162,7 +162,7 @@ function text(rows: readonly (readonly string[])[], print: (line: string) => voi
   const cpu = ['bare µs', 'node µs', 'async µs', 'bare : node', 'bare : async'];
   return `A \`MaelstromNode\` answers lin-kv requests at once; *async* has handlers that return promises. The baseline, *bare*,
 only splits lines, and calls \`JSON.parse\` and \`JSON.stringify\`. The three take turns for ${rounds} rounds of ${roundMs} ms. Times
-are processor time for a request, kernel included.
+are CPU time for a request, kernel included.
 
 ${excerpt([[...rates, ...cpu], ...rows], shown, print)}`;
 }

@@ -82,7 +82,7 @@ const cases: readonly Case[] = [
 function run({ measure, ...options }: Case, command: readonly string[]): Promise<string> {
   const programs = [command, command, command];
   const limit = (): Promise<string> =>
-    setTimeout(1000 * limitSeconds, `no end within ${limitSeconds} s`, { ref: false });
+    setTimeout(1000 * limitSeconds, `not finished within ${limitSeconds} s`, { ref: false });
   return Cluster.with({ ...options, size: 3, programs }, (cluster) =>
     Promise.race([
       measure(cluster).catch(({ message }) => `fails: ${message.split('\n')[0]}`),

@@ -1,4 +1,4 @@
-/** Measures the throughput and the latency of whole nodes, as processes in the bench. */
+/** Measures the throughput and the latency of whole nodes, as processes in the test harness. */
 
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ import { DrivenCluster, type LoadFigures, type Mix } from './driven-cluster.ts';
 const mixes: readonly Mix[] = ['mixed', 'writes'];
 const nodeCounts = [3, 5];
 
-/** For each node: enough for nobody to wait for a client. */
+/** Enough clients to saturate a node. */
 const clientsPerNode = 100;
 
 const warmUpSeconds = 2;
@@ -21,7 +21,7 @@ interface Measured {
   readonly nodeCount: number;
   readonly mix: Mix;
   readonly saturated: LoadFigures;
-  /** At each of the parts of saturation. */
+  /** The results at each fraction of the saturation throughput. */
   readonly openLoop: readonly LoadFigures[];
   /** The same load on nodes that do nothing. */
   readonly idle: LoadFigures;
@@ -71,28 +71,28 @@ const saturationHead = [
   'op/s',
   'leader µs/op',
   'follower µs/op',
-  'bench µs/op',
-  'bench, % of one processor',
-  'op/s, if alone on the processors',
+  'harness µs/op',
+  'harness, % of one CPU',
+  'op/s, if alone on the CPUs',
   'messages/op',
-  'bench alone, op/s',
-  'bench alone : with nodes',
+  'harness alone, op/s',
+  'harness alone : with nodes',
 ];
 
-/** The columns for the page. The others are only printed. */
+/** The columns of the summary table. The others appear only in the progress output. */
 const saturationShown = [
   'nodes',
   'operations',
   'op/s',
-  'bench alone, op/s',
+  'harness alone, op/s',
   'leader µs/op',
   'follower µs/op',
 ];
 
 /**
- * An operation costs the processor time of bench and nodes together, which gives the rate "if alone
- * on the processors". The bench has one thread, and does not limit the nodes while it uses less than
- * one processor.
+ * An operation costs the CPU time of harness and nodes together, which gives the rate "if alone
+ * on the CPUs". The test harness has one thread, and does not limit the nodes while it uses less than
+ * one CPU.
  */
 function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] {
   const { operationsPerSecond, nodeCpuUs, benchCpuUs, benchShare, messagesPerOperation } =
@@ -158,9 +158,9 @@ function quantile({ latenciesMs }: LoadFigures, part: number): number {
 }
 
 function text(results: readonly Measured[], print: (line: string) => void): string {
-  return `Processes of \`bin/lin-kv\`, with their logs in memory, share ${availableParallelism()} processors with the bench. Each node has ${clientsPerNode} clients,
+  return `Processes of \`bin/lin-kv\`, with their logs in memory, share ${availableParallelism()} CPUs with the test harness. Each node has ${clientsPerNode} clients,
 which send a request as soon as they have an answer. *Mixed* is the lin-kv workload, half of it reads. The
-baseline, *bench alone*, has nodes that answer at once. Processor time includes the kernel.
+baseline, *harness alone*, has nodes that answer at once. CPU time includes the kernel.
 
 ${excerpt([saturationHead, ...results.map(saturationRow)], saturationShown, print)}
 
@@ -171,6 +171,6 @@ ${excerpt([latencyHead, ...results.map(latencyRow)], latencyShown, print)}`;
 
 export const nodes: Benchmark = {
   name: 'nodes',
-  title: 'Nodes as processes, under load',
+  title: 'Node throughput and latency',
   measure,
 };

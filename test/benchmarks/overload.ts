@@ -144,7 +144,7 @@ ${table([['workload', 'one operation', 'timeout, s', 'clients for the capacity']
 
 Goodput counts the operations that succeed within their timeout; for *watches*, all events that arrive during the round.
 Recovery lasts from the end of the load until one operation has succeeded at each member in turn. Three other clients
-keep leases of 3 s alive. A pair of figures is raftwright / ${etcd.name}.
+keep leases of 3 s alive. Each pair of values is raftwright / ${etcd.name}.
 
 ${table(rows)}`;
   },

@@ -1,6 +1,6 @@
 /**
  * `make profile`: measures where the time goes. Without arguments it profiles a loaded cluster:
- * its leader, a follower, and the bench. With the name of a script, it profiles this script, and
+ * its leader, a follower, and the test harness. With the name of a script, it profiles this script, and
  * passes the other arguments to it.
  */
 
@@ -73,14 +73,14 @@ async function profileNodes(): Promise<void> {
   await cluster.stop();
 
   const rate = Math.round(figures.operationsPerSecond);
-  process.stdout.write(`${rate} operations a second while all were profiled\n`);
+  process.stdout.write(`${rate} operations per second while all were profiled\n`);
   const cpuOf = (file: string): number => figures.nodeCpuUs[files.indexOf(file)] ?? 0;
   // Only the leader sends entries to all others.
   const byCpu = files.toSorted((a, b) => cpuOf(b) - cpuOf(a));
   const [leader = '', follower = ''] = byCpu;
   report('the leader', leader);
   report('a follower', follower);
-  report('the bench', benchFile);
+  report('the test harness', benchFile);
 }
 
 async function written(files: readonly string[]): Promise<void> {

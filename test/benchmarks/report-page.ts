@@ -1,6 +1,5 @@
 /**
- * How long the report of a large run takes, by hand: to write it, to open it in chromium, to redraw
- * it, and to say what is under the pointer.
+ * Measures the report of a large run: the time to write it, open it in Chromium, redraw it, and show a tooltip.
  *
  *     node dist/test/benchmarks/report-page.js [OPERATIONS]
  */
@@ -27,7 +26,7 @@ try {
   const opening = performance.now();
   const page = await browser.open(pathToFileURL(file).href);
   console.log(`opened in ${(performance.now() - opening).toFixed(0)} ms`);
-  /** The work of the page itself, in milliseconds: the median and the longest of some tries. */
+  /** Prints the median and maximum duration of an action in the page. */
   const measure = async (what: string, action: string): Promise<void> => {
     const times = await page.evaluate<number[]>(`(async () => {
       const plots = document.querySelector('#plots');
@@ -39,7 +38,7 @@ try {
         const began = performance.now();
         ${action}
         await frame();
-        // The drawing is done in a frame; what the canvas puts off is asked for here.
+        // Reading a pixel forces the canvas to finish deferred drawing.
         canvas.getContext('2d').getImageData(0, 0, 1, 1);
         times.push(performance.now() - began);
       }

@@ -70,12 +70,12 @@ export const restart: Benchmark = {
       print(row.join('  '));
       rows.push(row);
     }
-    return `Three new members take some values in transactions. Then one of them, which may be the leader, is restarted. Its start
+    return `A new three-member cluster is filled with values. Then one member, which may be the leader, is restarted. Its startup
 ends when \`/health\` succeeds at all three. Times are in milliseconds, as the range of ${runs} runs.
 
 ${table(rows)}
 
 In a clone, \`make build\` saves bytecode for its version of Node.js. From an installed package, a start takes longer.
-The only member of a cluster waits half a second after it has opened its files, in case members that it has forgotten call it.`;
+The only member of a cluster waits half a second after it has opened its files, in case its data is outdated and other members connect to it.`;
   },
 };

@@ -28,7 +28,7 @@ export const rpc: Benchmark = {
           const cpuMs = cpuMsOf(pid);
           const calls = await load(ports[at] ?? 0);
           const rate = (1000 * calls) / (cpuMsOf(pid) - cpuMs);
-          print(`${kind}: ${figure(rate)} calls per processor second`);
+          print(`${kind}: ${figure(rate)} calls per CPU second`);
           // The first round warms up.
           if (round > 0) perSecond[kind].push(rate);
         }
@@ -38,7 +38,7 @@ export const rpc: Benchmark = {
     }
     const own = median(perSecond['src/rpc']);
     const other = median(perSecond['node:http2']);
-    return `The store's gRPC server answers ${figure(own)} calls per processor second, ${figure(own / other, 1)} times the ${figure(other)} of a server on
+    return `The store's gRPC server answers ${figure(own)} calls per CPU second, ${figure(own / other, 1)} times the ${figure(other)} of a server on
 \`node:http2\`. These are medians of ${rounds} rounds, with ${callsAtOnce} open calls of 256 bytes on each of ${connections} connections.`;
   },
 };

@@ -1,6 +1,6 @@
 /**
  * `make bench`: runs all benchmarks, or the named ones, and replaces their sections of
- * docs/benchmarks.md. The introduction and the other sections are written by hand, and stay.
+ * docs/benchmarks.md. The introduction and the other sections are not generated, and stay.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -30,8 +30,14 @@ import { steady } from './steady.ts';
 import { store } from './store.ts';
 import { workloads } from './workloads.ts';
 
-/** The benchmarks, in the order of the page. */
-const benchmarks: readonly Benchmark[] = [
+/** The benchmarks that have a section on the page, in its order. */
+const published: readonly Benchmark[] = [
+  nodes,
+  failover,
+  availability,
+  sizes,
+  samples,
+  http,
   store,
   steady,
   overload,
@@ -39,19 +45,18 @@ const benchmarks: readonly Benchmark[] = [
   restart,
   networks,
   engine,
-  rpc,
-  failover,
-  availability,
+];
+
+/** The results of the additional benchmarks are only printed. */
+const benchmarks: readonly Benchmark[] = [
+  ...published,
   workloads,
-  sizes,
   latency,
-  nodes,
   saturated,
-  samples,
-  http,
   core,
   loop,
   scale,
+  rpc,
   checker,
 ];
 
@@ -70,7 +75,7 @@ const wanted = process.argv.slice(2);
 const unknown = wanted.filter((name) => !benchmarks.some((benchmark) => benchmark.name === name));
 if (unknown.length > 0) {
   const known = benchmarks.map(({ name }) => name).join(', ');
-  process.stderr.write(`no such benchmark: ${unknown.join(', ')}; there are ${known}\n`);
+  process.stderr.write(`unknown benchmark: ${unknown.join(', ')}; expected one of ${known}\n`);
   process.exit(254);
 }
 const print = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -86,9 +91,9 @@ for (const { name, title, measure } of benchmarks) {
   print(`--- ${name} took ${Math.round((performance.now() - startMs) / 1000)} s`);
   const ownRun = isWhole ? '' : `${run}\n\n`;
   const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${ownRun}${text}\n`;
-  // At once, so that it is not lost if a later benchmark fails.
+  // Print the section now, so that it is not lost if a later benchmark fails.
   process.stdout.write(`${section}\n`);
-  sections.push(section);
+  if (published.some((benchmark) => benchmark.name === name)) sections.push(section);
 }
 const page = readFileSync(pageFile, 'utf8');
 writeFileSync(pageFile, sections.reduce(withSection, isWhole ? withRun(page, run) : page));

@@ -17,7 +17,7 @@ const nodesUs = ({ nodeCpuUs }: LoadFigures): number => nodeCpuUs.reduce((a, b) 
 
 export const samples: Benchmark = {
   name: 'samples',
-  title: 'The cost of samples',
+  title: 'Metrics sampling overhead',
   async measure(print) {
     const measured: Pair[] = [];
     for (let pair = 1; pair <= pairs; pair++) {
@@ -31,9 +31,9 @@ export const samples: Benchmark = {
       return [name, figure(median(ratios), 3), range.join(' to ')];
     };
     const rows = [
-      ['with samples, divided by without', 'median', 'range'],
-      row('operations a second', (it) => it.operationsPerSecond),
-      row('processor time for an operation: nodes', nodesUs),
+      ['ratio of sampling on to off', 'median', 'range'],
+      row('operations per second', (it) => it.operationsPerSecond),
+      row('CPU time for an operation: nodes', nodesUs),
       // One process drives both clusters.
       row('the same with clients and network', (it) => nodesUs(it) + it.benchCpuUs / 2),
     ];

@@ -1,5 +1,5 @@
 /**
- * A cluster whose network uses most of the processor time, as Maelstrom's does on a small
+ * A cluster whose network uses most of the CPU time, as Maelstrom's does on a small
  * machine.
  */
 
@@ -35,7 +35,7 @@ const programs: readonly Program[] = [
   },
 ];
 
-/** The columns for the page. The others are only printed. */
+/** The columns of the summary table. The others appear only in the progress output. */
 const shown = ['node program', 'turn', 'operations', 'server messages for each'];
 
 export const saturated: Benchmark = {
@@ -59,8 +59,8 @@ export const saturated: Benchmark = {
       }
     }
     const byProgram = rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''));
-    return `The lin-kv workload runs on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests a second from ${clientsPerNode * nodes.length} clients and
-[\`--message-cost ${messageCostMs}\`](testing/bench.md#a-saturated-machine), which fills the ${availableParallelism()} processors. The baseline is a
+    return `The lin-kv workload runs on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests per second from ${clientsPerNode * nodes.length} clients and
+[\`--message-cost ${messageCostMs}\`](testing/bench.md#a-saturated-machine), which fills the ${availableParallelism()} CPUs. The baseline is a
 program that answers at once. Other work on the machine can halve a turn, so compare the best turn of each program.
 
 ${excerpt([head, ...byProgram], shown, print)}`;

@@ -17,7 +17,7 @@ import {
 import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
 import { LineCluster } from './line-cluster.ts';
 
-/** Of this process, in microseconds. */
+/** The CPU time of this process, in microseconds. */
 function cpuMicros(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
@@ -241,7 +241,7 @@ async function byValue(print: (line: string) => void): Promise<string> {
   return excerpt(rows, shown, print);
 }
 
-/** A write as a line, written and read as often as it must be: from the client, and to each of two. */
+/** The baseline: encodes and decodes each write three times, once for the client and once for each follower. */
 function bareMicros(value: string, count: number): number {
   const before = cpuMicros();
   let length = 0;

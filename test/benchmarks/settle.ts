@@ -5,11 +5,11 @@ import { setTimeout } from 'node:timers/promises';
 const periodMs = 500;
 const maxPeriods = 240;
 
-/** Idle members use less processor time than this in a period, for their heartbeats. */
+/** Idle members use less CPU time than this in a period, for their heartbeats. */
 const idleCpuMs = periodMs / 4;
 
 /**
- * Resolves after the first idle period, with the processor time before that period.
+ * Resolves after the first idle period, with the CPU time before that period.
  *
  * @throws Error when the members stay busy
  */

@@ -24,7 +24,7 @@ const linKvLoad = {
 };
 const loads = [
   // The load of the Gossip Glomers exercise.
-  // Held to linearizability, so that the bound demands a majority.
+  // Checked for linearizability, so that only requests that can reach a majority count as answerable.
   {
     workload: broadcast,
     rate: 100,
@@ -36,15 +36,8 @@ const loads = [
   linKvLoad,
 ];
 
-/** The columns for the page. The others are only printed. */
-const shown = [
-  'workload',
-  'faults',
-  'nodes',
-  'share answered',
-  'median',
-  'messages for each operation',
-];
+/** The columns of the summary table. The others appear only in the progress output. */
+const shown = ['workload', 'faults', 'nodes', 'share answered', 'median', 'messages per operation'];
 
 export const sizes: Benchmark = {
   name: 'sizes',
@@ -53,8 +46,8 @@ export const sizes: Benchmark = {
     const idle: string[] = [];
     for (const size of nodeCounts) idle.push(figure(await countIdleMessages(size)));
     const head = [
-      ...['workload', 'faults', 'nodes', 'verdict', 'invoked', 'could be answered'],
-      ...['share answered', 'median', 'messages for each operation'],
+      ...['workload', 'faults', 'nodes', 'verdict', 'invoked', 'answerable requests'],
+      ...['share answered', 'median', 'messages per operation'],
     ];
     const rows: string[][] = [];
     for (const load of loads) {
@@ -70,10 +63,10 @@ export const sizes: Benchmark = {
     }
     const idleTable = table([
       ['nodes', ...nodeCounts],
-      ['messages a second, idle', ...idle],
+      ['messages per second, idle', ...idle],
     ]);
     return `Real processes of \`bin/raft-node\` run for ${timeLimitSeconds} s. Messages are those between servers, including heartbeats and
-elections. Without requests, they are counted from second ${settlingSeconds} on:
+elections. In an idle cluster, they are counted from second ${settlingSeconds} on:
 
 ${idleTable}
 
@@ -106,7 +99,7 @@ function runOf(
   };
 }
 
-/** Messages a second in a cluster that gets no requests. */
+/** Messages per second in a cluster that gets no requests. */
 async function countIdleMessages(size: number): Promise<number> {
   let startMs = 0;
   let count = 0;

@@ -11,7 +11,7 @@ import { percentile } from './store-figures.ts';
 import { StoreLoad } from './store-load.ts';
 import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts';
 
-/** The first round meets members whose code V8 has not optimized yet. */
+/** The first round runs on members whose code V8 has not optimized yet. */
 const rates = [400, 400, 400, 200, 100];
 const roundMs = 15_000;
 
@@ -69,8 +69,8 @@ export const steady: Benchmark = {
       rmSync(directory, { recursive: true, force: true });
     }
     return `The workload [*steady*](#the-store) runs with mutual TLS and users, on new members, in consecutive rounds of ${roundMs / 1000} s.
-Latency counts from the moment when an operation was due. CPU time is that of all members for one operation. A pair of
-figures is raftwright / ${etcd.name}.
+Latency counts from the moment when an operation was due. CPU time is per operation, summed over all members. Each pair of
+values is raftwright / ${etcd.name}.
 
 ${table(rows)}`;
   },

@@ -88,7 +88,7 @@ async function stop({ replica, store }: Node): Promise<void> {
   await store.close();
 }
 
-/** Concurrent clients. Each asks again when it is answered. */
+/** Submits commands from concurrent closed-loop clients. */
 async function submitAll(
   replica: Replica<string, null, number>,
   count: number,

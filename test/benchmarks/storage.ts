@@ -17,7 +17,7 @@ import { answerOf, median } from './benchmark.ts';
 import type { HistoryFigures, RestartFigures } from './storage-child.ts';
 
 const commandBytes = 100;
-/** Of an entry on the disk: the record, and in it index, term, weight and the command. */
+/** The size of an entry on disk: record overhead, index, term, command size and command. */
 const recordBytes = overheadBytes + 24 + commandBytes;
 const segmentBytes = 8 * 1024 * 1024;
 
@@ -38,7 +38,7 @@ interface Round {
   readonly bytesPerSecond: number;
 }
 
-/** A file like a segment, and nothing around it. */
+/** The baseline: a preallocated file of the size of a log segment. */
 class BareFile {
   readonly #fd: number;
   #position = 0;
@@ -49,7 +49,7 @@ class BareFile {
     fdatasyncSync(this.#fd);
   }
 
-  /** Writes a record and syncs it, again and again: what one writer can get at best. */
+  /** Writes and syncs one record at a time, which is the upper bound for a single writer. */
   syncs(): Round {
     const record = Buffer.alloc(recordBytes, 1);
     const round = timed(() => {
@@ -59,7 +59,7 @@ class BareFile {
     return { ...round, syncsPerSecond: round.entriesPerSecond };
   }
 
-  /** Writes a mebibyte at a time, and syncs every eighth: what the disk takes at most. */
+  /** Measures the disk's sequential throughput, with 1 MiB writes and a sync every 8 MiB. */
   sequentialWrites(): Round {
     const block = Buffer.alloc(1024 * 1024, 1);
     const round = timed(() => {
@@ -132,7 +132,7 @@ class StoreWriters {
       for (let writer = 0; writer < this.#writers; writer++) write();
     });
     const seconds = (performance.now() - startMs) / 1000;
-    // As at a snapshot, or the log of a long run would fill the disk.
+    // Compact the log, so that a long run does not fill the disk.
     await this.#snapshot();
     const entries = this.#index - firstIndex;
     const bytes = this.#command.length + recordBytes - commandBytes;
@@ -168,13 +168,13 @@ function show(value: number): string {
   return Math.round(value).toLocaleString('en-US');
 }
 
-/** Runs a part in a process of its own, so that its memory is its own. */
+/** Runs a measurement in a child process, to isolate its memory use. */
 function inChild<Figures>(part: string): Promise<Figures> {
   const file = fileURLToPath(new URL('storage-child.js', import.meta.url));
   return answerOf(fork(file, [part, mkdtempSync(join(directory, `${part}-`))]), part);
 }
 
-/** Each round has the order of the last, turned round. The first of all warms up. */
+/** Runs the measurements in rounds, reversing their order each time. The first round is a warm-up. */
 async function inTurns(turns: (() => Promise<void>)[]): Promise<void> {
   for (let round = 0; round <= rounds; round++) {
     for (const turn of turns) await turn();
@@ -224,14 +224,14 @@ async function main(): Promise<void> {
   console.log(`Node.js ${process.version}, ${cpus().length} × ${cpu}, ${memory} GiB; ${directory}`);
   console.log(`${rounds} rounds of ${roundMs} ms each, in turns; medians\n`);
   console.log(`write and fdatasync, ${recordBytes} bytes, nothing else`);
-  console.log(`  ${show(of('bare syncs', 'syncsPerSecond'))} syncs a second\n`);
+  console.log(`  ${show(of('bare syncs', 'syncsPerSecond'))} syncs per second\n`);
   console.log('file store, entries of 100 bytes, each writer waits for its own');
   for (const count of writerCounts) {
     const name = `${count}`;
     const entries = of(name, 'entriesPerSecond');
     const perSync = entries / of(name, 'syncsPerSecond');
     console.log(
-      `  ${name.padStart(3)} writer${count === 1 ? ' ' : 's'} ${show(entries).padStart(9)} entries a second,` +
+      `  ${name.padStart(3)} writer${count === 1 ? ' ' : 's'} ${show(entries).padStart(9)} entries per second,` +
         ` ${perSync.toFixed(1).padStart(5)} a sync;` +
         ` ${ratio(name, 'syncsPerSecond', 'bare syncs').toFixed(2)} of the bare syncs`,
     );

@@ -19,7 +19,7 @@ export const ownStore: readonly string[] = [
   'serve',
 ];
 
-/** Members and clients all show one certificate, and trust only that one. As PEM. */
+/** The PEM certificate and key that all members and clients present and trust. */
 export interface Tls {
   /** The directory with cert.pem and key.pem. */
   readonly directory: string;
@@ -38,7 +38,7 @@ export class StoreCluster {
   #children: readonly ChildProcess[] = [];
   /** Where the members serve clients. */
   readonly ports: readonly number[];
-  /** What a client needs, if the members use TLS. */
+  /** The TLS settings for clients, if the members use TLS. */
   readonly tls: Tls | undefined;
 
   private constructor(ports: readonly number[], members: readonly Member[], tls: Tls | undefined) {
@@ -93,7 +93,7 @@ export class StoreCluster {
         const ended = this.#children.find((child) => !isRunning(child));
         if (ended !== undefined) {
           await this.stop();
-          throw new Error(`a member has ended at its start: ${ended.spawnargs.join(' ')}`);
+          throw new Error(`a member exited during startup: ${ended.spawnargs.join(' ')}`);
         }
         await setTimeout(20);
       }
@@ -109,12 +109,12 @@ export class StoreCluster {
     return urlOf(this.ports[turn % this.ports.length], this.tls);
   }
 
-  /** The processor time of all members, in milliseconds. */
+  /** The CPU time of all members, in milliseconds. */
   get cpuMs(): number {
     return sum(this.#children.map(({ pid }) => cpuMsOf(pid)));
   }
 
-  /** The processor time of each member's main thread, in milliseconds. */
+  /** The CPU time of each member's main thread, in milliseconds. */
   get mainThreadsMs(): readonly number[] {
     return this.#children.map(({ pid }) => mainThreadMsOf(pid));
   }

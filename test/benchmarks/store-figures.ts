@@ -1,24 +1,24 @@
-/** Sums up the rounds of the store's workloads, and sets two stores side by side. */
+/** Summarizes the rounds of the store's workloads, and compares two stores. */
 
 import { figure, median, spanOf, table } from './benchmark.ts';
 import type { Round } from './store-load.ts';
 
-/** A round, with what the members have used. */
+/** A round, with the members' resource usage. */
 export interface MeasuredRound extends Round {
-  /** Of all members. */
+  /** The total CPU time of all members. */
   readonly cpuMs: number;
-  /** The processor time of each member's main thread. */
+  /** The CPU time of each member's main thread. */
   readonly mainThreadsMs: readonly number[];
-  /** Of one member, after the round. */
+  /** The resident memory per member after the round. */
   readonly memoryBytes: number;
 }
 
-/** Of one store in one workload. */
+/** The results of one store in one workload. */
 interface Figures {
   readonly perSecond: number;
-  /** Of all members, for one operation. */
+  /** The CPU time of all members per operation. */
   readonly cpuMicros: number;
-  /** The processor time of the busiest main thread, per operation. */
+  /** The CPU time of the busiest main thread, per operation. */
   readonly mainThreadMicros: number;
   readonly medianMs: number;
   readonly p99Ms: number;
@@ -40,7 +40,7 @@ export const percentile = ({ waitsMs }: Round, share: number): number =>
   waitsMs.toSorted((a, b) => a - b)[Math.ceil(share * waitsMs.length) - 1] ?? Number.NaN;
 
 /**
- * Takes medians, but the longest wait and the most memory of all rounds.
+ * Takes the median over the rounds, except for peak latency and memory, which are maxima.
  *
  * @throws Error when no operation of a round has succeeded
  */
@@ -67,12 +67,12 @@ type Column = readonly [title: string, show: (figures: Figures) => string];
 
 /** The columns of a short table. */
 export const rateColumns: readonly Column[] = [
-  ['operations a second', ({ perSecond }) => figure(perSecond)],
+  ['operations per second', ({ perSecond }) => figure(perSecond)],
 ];
 
 const allColumns: readonly Column[] = [
   ...rateColumns,
-  ['processor time, µs', ({ cpuMicros }) => figure(cpuMicros)],
+  ['CPU time, µs', ({ cpuMicros }) => figure(cpuMicros)],
   ['median, ms', ({ medianMs }) => figure(medianMs, 1)],
   ['99th percentile, ms', ({ p99Ms }) => figure(p99Ms)],
   ['longest, ms', ({ longestMs }) => figure(longestMs)],
@@ -85,7 +85,7 @@ type Ratio = (own: Figures, peer: Figures, isPaced: boolean) => number;
 const ratios: Readonly<Record<string, Ratio>> = {
   speed: (own, peer, isPaced) =>
     isPaced ? peer.p99Ms / own.p99Ms : own.perSecond / peer.perSecond,
-  'processor time': (own, peer) => peer.cpuMicros / own.cpuMicros,
+  'CPU time': (own, peer) => peer.cpuMicros / own.cpuMicros,
 };
 
 const geometricMean = (values: readonly number[]): number =>
@@ -131,7 +131,7 @@ export function resultTable(
 /** The time of the busiest main thread for one operation, and the highest rate that this allows. */
 export const mainThreadTable = (results: readonly Result[]): string =>
   table([
-    ['workload', 'time for an operation, µs', 'bound, operations a second'],
+    ['workload', 'time for an operation, µs', 'upper bound, operations per second'],
     ...results.map(({ name, own }) => {
       const { mainThreadMicros } = summarize(own);
       return [name, figure(mainThreadMicros), figure(1e6 / mainThreadMicros)];

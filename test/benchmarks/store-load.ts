@@ -34,7 +34,7 @@ export type Order =
   | (StoreWorkload & { readonly ms: number; readonly sizes: Sizes });
 
 export interface Round {
-  /** Of the operations that succeeded. */
+  /** The latencies of successful operations. */
   readonly waitsMs: readonly number[];
   /** The errors of the operations that the store refused or did not answer. */
   readonly failures: readonly string[];

@@ -2,15 +2,15 @@
 
 export interface StoreWorkload {
   readonly name: string;
-  /** For the page: what one operation is. */
+  /** Describes one operation, for the benchmarks page. */
   readonly operation: string;
   readonly clients: number;
-  /** A fixed rate. Such a workload is judged by its 99th percentile, the others by their rate. */
+  /** A fixed rate. Such a workload is compared by its 99th percentile, the others by their rate. */
   readonly perSecond?: number;
 }
 
 /** The range of the sizes of values, in bytes. Sizes are uniform on a logarithmic scale. */
-export type Sizes = readonly [least: number, most: number];
+export type Sizes = readonly [min: number, max: number];
 
 /** Workloads that share their keys. The keys are written before them, and deleted after them. */
 export interface Dataset {
@@ -23,7 +23,7 @@ export const datasets: readonly Dataset[] = [
   {
     keys: 150_000,
     sizes: [30, 600],
-    workloads: [{ name: 'config', operation: 'a get, or in one of four cases a put', clients: 60 }],
+    workloads: [{ name: 'config', operation: 'a get (75 %) or a put (25 %)', clients: 60 }],
   },
   {
     keys: 15_000,
@@ -32,7 +32,7 @@ export const datasets: readonly Dataset[] = [
       {
         name: 'steady',
         operation:
-          'a transaction that compares a revision and puts, 400 a second in all. A watcher at each member gets each change with the previous value',
+          'a transaction that compares a revision and puts, 400 per second in total. A watcher at each member gets each change with the previous value',
         clients: 50,
         perSecond: 400,
       },
@@ -45,7 +45,7 @@ export const datasets: readonly Dataset[] = [
     workloads: [
       {
         name: 'list',
-        operation: 'a page of 500 objects from a random key on, of one namespace or of all',
+        operation: 'a page of 500 objects starting at a random key, in one namespace or in all',
         clients: 4,
       },
       { name: 'read', operation: 'a get of a random object', clients: 60 },
@@ -63,7 +63,7 @@ export const datasets: readonly Dataset[] = [
       },
       {
         name: 'lock',
-        operation: 'a client takes a lock and releases it. Four clients want each lock',
+        operation: 'a client takes a lock and releases it. Four clients contend for each lock',
         clients: 24,
       },
     ],
@@ -74,7 +74,7 @@ export const datasets: readonly Dataset[] = [
     workloads: [
       {
         name: 'blob',
-        operation: 'a put of 30 to 900 kB, such as a release of Helm, to one of 400 keys',
+        operation: 'a put of 30 to 900 kB, such as a Helm release, to one of 400 keys',
         clients: 6,
       },
     ],

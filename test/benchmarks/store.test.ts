@@ -20,7 +20,7 @@ const figures = (
   },
 ];
 
-test('a ratio is above 1 where the store is better, and a paced workload counts by its waits', () => {
+test('benchmark ratios exceed 1 when raftwright is better, and fixed-rate workloads compare latency', () => {
   const text = resultTable([
     { name: 'busy', isPaced: false, own: figures([1, 3], 1), peer: figures([5], 4, ['lost']) },
     { name: 'calm', isPaced: true, own: figures([8], 1), peer: figures([1], 2) },
@@ -37,20 +37,20 @@ test('a ratio is above 1 where the store is better, and a paced workload counts 
   assert.match(text, /Failed operations in busy: 0 \/ 1\.$/);
 });
 
-test('the range of a ratio compares only rounds of the same run', () => {
+test('benchmark ratios compare only rounds of the same run', () => {
   const own = [...figures([1], 1), ...figures([1], 10)];
   const peer = [...figures([1], 2), ...figures([1], 30)];
   const text = resultTable([{ name: 'busy', isPaced: false, own, peer }]);
   assert.ok(text.includes('| busy | 1.00 | 2.00 to 3.00 |'), text);
 });
 
-test('the busiest main thread bounds the rate', () => {
+test('the benchmark derives its throughput bound from the busiest main thread', () => {
   const own = figures([1, 1], 1);
   const text = mainThreadTable([{ name: 'busy', isPaced: false, own, peer: own }]);
   assert.equal(text.split('\n').at(-1), '| busy | 250 | 4,000 |');
 });
 
-test('work after a round counts until the members are idle', async () => {
+test('the CPU time of a benchmark round includes background work until the members are idle', async () => {
   const members = { cpuMs: 1000 };
   const periods = [900, 300, 20];
   const wait = async (): Promise<void> => {
@@ -60,21 +60,21 @@ test('work after a round counts until the members are idle', async () => {
   await assert.rejects(settle(members, wait), /still busy 120 s after the load/);
 });
 
-test('a section replaces only the one with its heading', () => {
+test('withSection replaces only the section with the same heading, or appends a new one', () => {
   const page =
     '# Page\n\n## Store as it grows\n\na\n\n## Store\n\nb\n\n### Part\n\nc\n\n## Last\n\nd\n';
   assert.equal(withSection(page, '## Store\n\nnew\n'), page.replace('b\n\n### Part\n\nc', 'new'));
   assert.equal(withSection(page, '## Other\n\ne\n'), `${page}\n## Other\n\ne\n`);
 });
 
-test('a whole run replaces the commit and machine of the introduction, and nothing else', () => {
+test('withRun replaces only the commit and machine in the introduction of the benchmarks page', () => {
   const run = (name: string): string => `- Commit: ${name}\n- Machine: ${name}`;
   const page = (name: string): string =>
     `# Page\n\nby hand\n\n${run(name)}\n\n## By hand\n\n${run('other')}\n`;
   assert.equal(withRun(page('old'), run('new')), page('new'));
 });
 
-test('an excerpt has the given columns, and the whole table is printed', () => {
+test('excerpt returns the selected columns, and prints the whole table', () => {
   const rows = [
     ['a', 'b', 'c'],
     [1, 2, 3],

@@ -82,7 +82,7 @@ async function fill(
 
 /**
  * A round ends when the members are idle again, so that a store's background work counts as its own
- * processor time, and does not slow the other store.
+ * CPU time, and does not slow the other store.
  */
 async function runRound(
   { cluster, load }: Side,
@@ -112,7 +112,7 @@ async function takeTurns(
       const ms = workload.perSecond ? pacedLength * roundMs : roundMs;
       const round = await runRound(side, dataset, workload, ms);
       side.rounds.push({ ...round, workload });
-      const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${round.cpuMs} ms of processor time`;
+      const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${round.cpuMs} ms of CPU time`;
       print([`${workload.name}: ${side.name}: ${done}`, ...new Set(round.failures)].join('; '));
     }
   }
@@ -202,30 +202,30 @@ export const store: Benchmark = {
     print(resultTable(resultsOf(plain)));
     const secured = resultsOf(await compare(settings, 1, true));
     print(resultTable(secured));
-    return `Each store has three members, which sync each write to disk. Members and clients share the processors. The clients use
+    return `Each store has three members, which sync each write to disk. Members and clients share the CPUs. The clients use
 etcd's Go library, with 12 connections to all members, and their reads are linearizable. Values compress about as well
 as Kubernetes' objects.
 
 ${workloadTable(settings)}
 
-Each of ${runs} runs starts new members, and takes the workloads in this order. For each, the stores take turns: a round
-of ${figure(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. That of *steady* is ${pacedLength} times as long.
+Each of ${runs} runs starts new members, and runs the workloads in this order. The stores alternate: a round
+of ${figure(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. The measured round of *steady* is ${pacedLength} times as long.
 
-- Ratios are the range of the runs. The longest wait and the memory of a member are maxima, and the rest medians.
-- Processor time is that of all members for one operation. It includes background work until the members are idle,
+- Ratios show the range over the runs. The longest latency and the memory per member are maxima; the rest are medians.
+- CPU time is per operation, summed over all members. It includes background work until the members are idle,
   and in *steady*, *update* and *blob* a compaction after each round.
-- The speed of *steady* is its 99th percentile, measured from the moment when an operation was due.
+- Speed means throughput. For *steady*, it means 99th percentile latency, measured from each operation's scheduled start.
 
-The peer is ${settings.etcd.name}. A pair of figures is raftwright / etcd. A ratio above 1 means that raftwright is better.
+The comparison is with ${settings.etcd.name}. Each pair of values is raftwright / etcd. A ratio above 1 means that raftwright is better.
 
 ${resultTable(resultsOf(plain))}
 
-The clients' own work limits the ratio of speed, so processor time is the better guide.
+The clients' own work limits the ratio of speed, so CPU time is the better guide.
 
 ### The main thread
 
-A member does nearly all its work in one thread. So the busiest such thread bounds the rate of
-members that have machines to themselves. At a higher rate more operations share a batch, and each takes less time.
+A member does nearly all its work in one thread. So the busiest such thread limits the throughput of
+members on dedicated machines. At a higher rate more operations share a batch, and each takes less time.
 
 ${mainThreadTable(resultsOf(plain))}
 
@@ -237,8 +237,8 @@ ${resultTable(secured, rateColumns)}
 
 ### Space
 
-Four clients write the values, up to 100 in a transaction. The first fill meets members that have just started. Sizes are
-those of one member right afterwards, with what earlier workloads have left. The newest writes may be only in the Raft log.
+Four clients write the values, up to 100 in a transaction. The first row runs on members that have just started. Sizes are
+those of one member right afterwards, including data left by earlier workloads. The newest writes may be only in the Raft log.
 
 ${fillTable(plain, settings)}
 

@@ -14,19 +14,19 @@ const intervalSeconds = 2;
 const timeLimitSeconds = 8;
 const rate = 100;
 const seed = 18;
-/** Each workload is held to those of them that it knows. */
+/** Each workload is checked against the models in this list that it supports. */
 const models: readonly string[] = ['linearizable', 'strict-serializable'];
 
-/** The columns for the page. The others are only printed. */
-const shown = ['workload', 'could be answered', 'of these answered', 'median'];
+/** The columns of the summary table. The others appear only in the progress output. */
+const shown = ['workload', 'answerable requests', 'share answered', 'median'];
 
 export const workloads: Benchmark = {
   name: 'workloads',
   title: 'Every workload under faults',
   async measure(print) {
     const head = [
-      ...['workload', 'verdict', 'operations', 'could be answered', 'of these answered'],
-      ...['median', 'p99', 'messages for each operation'],
+      ...['workload', 'verdict', 'operations', 'answerable requests', 'share answered'],
+      ...['median', 'p99', 'messages per operation'],
     ];
     const rows: string[][] = [];
     for (const workload of allWorkloads) {
@@ -35,7 +35,7 @@ export const workloads: Benchmark = {
       if (result.verdict === 'invalid') throw new Error(result.reasons.join('\n'));
       rows.push(rowOf(workload, result));
     }
-    return `Five real processes of \`bin/raft-node\`, with data directories, get ${rate} requests a second from ${4 * nodes.length} clients for ${timeLimitSeconds} s,
+    return `Five real processes of \`bin/raft-node\`, with data directories, get ${rate} requests per second from ${4 * nodes.length} clients for ${timeLimitSeconds} s,
 with partitions and kills every ${intervalSeconds} s. The benchmark fails if a history is invalid, and demands linearizability or
 strict serializability where it can be checked. One node could make ids alone, but raftwright takes them from the
 log, so a node that is cut off has none.

@@ -1,4 +1,4 @@
-/** Bundles the scripts of pages, the programs of bin, and the entries of the package. The last two share their code. */
+/** Bundles the browser scripts, the programs in bin, and the package entry points. The last two share their chunks. */
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -86,10 +86,10 @@ for (const { path, text } of outputFiles)
   writeFileSync(withExtension(path), await withoutDocComments(withClassNames(text)));
 
 /**
- * Writes the start of a program, which checks the version of Node.js before it loads code that needs a recent one.
- * It prefers the file of bytecode.js, which only a clone has.
+ * Writes a program's launcher, which checks the Node.js version before it loads code that needs a recent one. The
+ * launcher prefers the precompiled bundle from bytecode.js, which exists only in a clone.
  *
- * @param isCovered an expression that says whether that file has all code for `main(...args)`
+ * @param isCovered an expression that is true if that bundle has all code for `main(...args)`
  */
 function writeLauncher(name, isCovered) {
   return build({

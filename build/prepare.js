@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Each other build deletes it with its folder. */
+/** Holds the hash of the sources. Any other build deletes it along with dist/programs. */
 const stamp = 'dist/programs/.sources';
 
 const sources = [

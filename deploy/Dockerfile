@@ -5,7 +5,7 @@ WORKDIR /build
 COPY . .
 # The npm package is built already, and has no build/bundle.js.
 RUN if [ -f build/bundle.js ]; then rm -rf dist && npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
-# Mozilla's certificate authorities, which Node.js carries. Debian's slim image has none.
+# Mozilla's CA certificates, as bundled with Node.js. Debian's slim image has none.
 RUN node --print "tls.rootCertificates.join('\n')" > ca-certificates.crt
 
 FROM debian:bookworm-slim
@@ -28,7 +28,7 @@ USER 65532:65532
 VOLUME /var/lib/raftwright
 WORKDIR /var/lib/raftwright
 EXPOSE 2379 2380
-# It needs no quorum, because a restart would not bring one back.
+# The health check does not require a quorum, because a restart would not restore one.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=1h --retries=6 CMD ["health-check", "/livez"]
 # As in etcd's image, there is no entry point, so a command can begin with "etcd".
 CMD ["raftwright", "serve"]

@@ -1,4 +1,4 @@
-# Three members on one host, without TLS. docs/store/containers.md says more.
+# Three members on one host, without TLS. See docs/store/containers.md.
 #   docker compose -f deploy/compose.yaml up --wait
 name: raftwright
 
@@ -9,11 +9,11 @@ x-member: &member
   environment:
     ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
     ETCD_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
-    # Set it to "existing" after the first start. Then empty volumes never make a new cluster.
+    # Set it to "existing" after the first start. Then empty volumes never bootstrap a new cluster.
     ETCD_INITIAL_CLUSTER_STATE: ${ETCD_INITIAL_CLUSTER_STATE:-new}
     ETCD_REJOIN: "true"
     ETCD_BACKUP_DIR: /var/lib/raftwright-backups/store
-  # Compose restarts nothing that is unhealthy, so here "healthy" can mean that there is a quorum.
+  # Compose does not restart unhealthy containers, so this check can require a quorum.
   healthcheck:
     test: [CMD, health-check, /readyz]
     interval: 5s

@@ -1,6 +1,6 @@
-# Three members in any namespace, without TLS. docs/store/containers.md says more.
+# Three members in any namespace, without TLS. See docs/store/containers.md.
 
-# For clients: the members that have a quorum.
+# The client service, which routes to ready members.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +12,7 @@ spec:
     - name: client
       port: 2379
 ---
-# Gives each pod its name, also before it is ready: it needs the others to become ready.
+# Gives each pod a DNS name even before it is ready, because it must reach its peers to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -104,7 +104,7 @@ spec:
             # An outdated address may lead to a pod of the same name in another namespace.
             - name: ETCD_INITIAL_CLUSTER_TOKEN
               value: $(DOMAIN)
-            # After the first start, run this. Then empty volumes never make a new cluster:
+            # After the first start, run this. Then empty volumes never bootstrap a new cluster:
             #   kubectl create configmap raftwright --from-literal=cluster-state=existing
             - name: ETCD_INITIAL_CLUSTER_STATE
               valueFrom:
@@ -124,7 +124,7 @@ spec:
               containerPort: 2380
             - name: metrics
               containerPort: 2381
-          # A member answers when it has read its data, or found its cluster. It may take a day.
+          # A member responds once it has loaded its data or found its cluster. This probe allows up to a day.
           startupProbe:
             httpGet:
               path: /livez
@@ -132,7 +132,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 43200
-          # It needs no quorum, because a restart would not bring one back.
+          # Liveness does not require a quorum, because a restart would not restore one.
           livenessProbe:
             httpGet:
               path: /livez

@@ -102,7 +102,7 @@ tests:
         eval_time: 30m
         exp_samples: []
 
-  - name: 'RaftwrightNoLeader: nobody knows one for longer than an election takes'
+  - name: 'RaftwrightNoLeader: fires when no node has a leader for longer than an election takes'
     interval: 15s
     input_series:
       - {series: 'raft_has_leader{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1 1 0+0x6 1+0x6'}
@@ -125,7 +125,7 @@ tests:
         eval_time: 2m30s
         exp_samples: []
 
-  - name: 'RaftwrightTwoLeadersInOneTerm: a deposed leader of an older term is none of them'
+  - name: 'RaftwrightTwoLeadersInOneTerm: does not count a deposed leader of an older term'
     interval: 15s
     input_series:
       - {series: 'raft_is_leader{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1+0x9'}
@@ -151,7 +151,7 @@ tests:
               ALERTS{alertname="RaftwrightTwoLeadersInOneTerm",alertstate="firing",severity="critical",job="raftwright"}
             value: 1
 
-  - name: 'RaftwrightTwoLeaders: the old one does not step down'
+  - name: 'RaftwrightTwoLeaders: fires when the old leader does not step down'
     interval: 15s
     input_series:
       - {series: 'raft_is_leader{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1+0x8 0+0x4'}
@@ -174,7 +174,7 @@ tests:
         eval_time: 2m15s
         exp_samples: []
 
-  - name: 'RaftwrightMemberDown: not at the first scrape that is missed'
+  - name: 'RaftwrightMemberDown: fires after several missed scrapes, but not after the first'
     interval: 15s
     input_series:
       - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1+0x20'}
@@ -197,7 +197,7 @@ tests:
               ALERTS{alertname="RaftwrightMemberDown",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9501",node="n1"}
             value: 1
 
-  - name: 'RaftwrightNodeWithoutLeader: one that is cut off, while the others have a leader'
+  - name: 'RaftwrightNodeWithoutLeader: fires for an isolated node while the others have a leader'
     interval: 15s
     input_series:
       - {series: 'raft_has_leader{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1+0x20'}
@@ -217,7 +217,7 @@ tests:
               ALERTS{alertname="RaftwrightNodeWithoutLeader",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9502",node="n2"}
             value: 1
 
-  - name: 'RaftwrightNodeWithoutLeader: silent when nobody has one, which is another alert'
+  - name: 'RaftwrightNodeWithoutLeader: does not fire when no node has a leader'
     interval: 15s
     input_series:
       - {series: 'raft_has_leader{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+0x20'}
@@ -228,7 +228,7 @@ tests:
         eval_time: 2m
         exp_samples: []
 
-  - name: 'RaftwrightManyLeaderChanges: but not of one or two'
+  - name: 'RaftwrightManyLeaderChanges: fires for many changes, but not for one or two'
     interval: 15s
     input_series:
       - {series: 'raft_leader_changes_seen_total{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1+0x19 2+0x19 3+1x20 24+0x70'}
@@ -250,7 +250,7 @@ tests:
         eval_time: 34m
         exp_samples: []
 
-  - name: 'RaftwrightStoppedForGood: no role is active'
+  - name: 'RaftwrightStoppedForGood: fires when a node has no role'
     interval: 15s
     input_series:
       - {series: 'raft_state{job="raftwright",instance="127.0.0.1:9500",node="n0",state="leader"}', values: '1 1 0+0x5'}
@@ -267,7 +267,7 @@ tests:
               ALERTS{alertname="RaftwrightStoppedForGood",alertstate="firing",severity="critical",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightLogRepaired: for a while after the start'
+  - name: 'RaftwrightLogRepaired: fires for a limited time after startup'
     interval: 15s
     input_series:
       - {series: 'raft_wal_repairs_total{job="raftwright",instance="127.0.0.1:9500",node="n0",kind="torn_tail"}', values: '_ _ 1+0x120'}
@@ -288,7 +288,7 @@ tests:
         eval_time: 16m
         exp_samples: []
 
-  - name: 'RaftwrightRestarts: started again and again, not once'
+  - name: 'RaftwrightRestarts: fires for repeated restarts, but not for one'
     interval: 15s
     input_series:
       - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0 0 30 30 60 60 90 90+0x90'}
@@ -310,7 +310,7 @@ tests:
         eval_time: 22m
         exp_samples: []
 
-  - name: 'RaftwrightSlowFsync: two of a hundred take long, for long'
+  - name: 'RaftwrightSlowFsync: fires when 2 % of fsyncs stay slow'
     interval: 15s
     input_series:
       - {series: 'raft_wal_fsync_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.064"}', values: '0+98x60'}
@@ -330,7 +330,7 @@ tests:
               ALERTS{alertname="RaftwrightSlowFsync",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightSlowCommits: at the leader'
+  - name: 'RaftwrightSlowCommits: fires for high commit latency at the leader'
     interval: 15s
     input_series:
       - {series: 'raft_commit_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.128"}', values: '0+95x60'}
@@ -347,7 +347,7 @@ tests:
               ALERTS{alertname="RaftwrightSlowCommits",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightFailingProposals: one in ten'
+  - name: 'RaftwrightFailingProposals: fires when 10 % of proposals fail'
     interval: 15s
     input_series:
       - {series: 'raft_proposals_total{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+100x60'}
@@ -376,7 +376,7 @@ tests:
         eval_time: 10m
         exp_samples: []
 
-  - name: 'RaftwrightFailingRequests: errors, and not compare-and-sets that find another value'
+  - name: 'RaftwrightFailingRequests: counts errors, but not compare-and-set mismatches'
     interval: 15s
     input_series:
       - {series: 'kv_requests_total{job="raftwright",instance="127.0.0.1:9500",node="n0",op="cas",code="22"}', values: '0+80x60'}
@@ -396,7 +396,7 @@ tests:
               ALERTS{alertname="RaftwrightFailingRequests",alertstate="firing",severity="warning",job="raftwright"}
             value: 1
 
-  - name: 'RaftwrightFollowerLags: one that stands still, for two minutes'
+  - name: 'RaftwrightFollowerLags: fires when a follower makes no progress for two minutes'
     interval: 15s
     input_series:
       - {series: 'raft_last_log_index{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+100x60'}
@@ -417,7 +417,7 @@ tests:
               ALERTS{alertname="RaftwrightFollowerLags",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n2"}
             value: 1
 
-  - name: 'RaftwrightSlowLink: a lasting backlog, but not that of one large write'
+  - name: 'RaftwrightSlowLink: fires for a lasting backlog, but not for one large write'
     interval: 15s
     input_series:
       - {series: 'raft_link_backlog_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n1"}', values: '0x20 8 0x40'}
@@ -433,7 +433,7 @@ tests:
               ALERTS{alertname="RaftwrightSlowLink",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n2"}
             value: 1
 
-  - name: 'RaftwrightApplyingLags: more than it applies in a while'
+  - name: 'RaftwrightApplyingLags: fires for a lasting backlog of unapplied entries'
     interval: 15s
     input_series:
       - {series: 'raft_commit_index{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+100x60'}
@@ -454,7 +454,7 @@ tests:
               ALERTS{alertname="RaftwrightApplyingLags",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightNoSnapshots: the log grows and grows'
+  - name: 'RaftwrightNoSnapshots: fires when the log keeps growing without a snapshot'
     interval: 15s
     input_series:
       - {series: 'raft_applied_index{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+5000x140'}
@@ -475,7 +475,7 @@ tests:
               ALERTS{alertname="RaftwrightNoSnapshots",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightHeldUp: as long as an election timeout'
+  - name: 'RaftwrightHeldUp: fires when tick delays approach an election timeout'
     interval: 15s
     input_series:
       - {series: 'raft_tick_delay_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.064"}', values: '0+980x60'}
@@ -492,7 +492,7 @@ tests:
               ALERTS{alertname="RaftwrightHeldUp",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightNearFileLimit: before it is reached'
+  - name: 'RaftwrightNearFileLimit: fires before the file descriptor limit is reached'
     interval: 15s
     input_series:
       - {series: 'process_open_fds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '40 900+0x60'}
@@ -510,7 +510,7 @@ tests:
               ALERTS{alertname="RaftwrightNearFileLimit",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightMetricsLost: a family that could not be read'
+  - name: 'RaftwrightMetricsLost: fires when a metric family cannot be read'
     interval: 15s
     input_series:
       - {series: 'metrics_read_errors_total{job="raftwright",instance="127.0.0.1:9500",node="n0",family="raft_term"}', values: '0+0x8 1+0x90'}
@@ -528,7 +528,7 @@ tests:
         eval_time: 20m
         exp_samples: []
 
-  - name: 'RaftwrightBackupOverdue: the last backup grows old'
+  - name: 'RaftwrightBackupOverdue: fires when the last backup is too old'
     interval: 1m
     input_series:
       - {series: 'raftwright_backup_interval_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '600+0x60'}
@@ -544,7 +544,7 @@ tests:
               ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: 'RaftwrightBackupOverdue: there is no backup'
+  - name: 'RaftwrightBackupOverdue: fires when there is no backup'
     interval: 1m
     input_series:
       - {series: 'raftwright_backup_interval_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '600+0x60'}
@@ -559,7 +559,7 @@ tests:
               ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
-  - name: what an alert says
+  - name: 'alert annotations are rendered with the labels of the series'
     interval: 15s
     input_series:
       - {series: 'up{job="raftwright",instance="127.0.0.1:9501",node="n1"}', values: '0+0x10'}
@@ -571,9 +571,9 @@ tests:
             exp_annotations:
               summary: n1 of raftwright is down
               description: >-
-                127.0.0.1:9501 does not answer. Start the node again with its data directory, or see
-                why it stands still. A cluster goes on while a majority of its voters is up. When the
-                node is gone for good, take it out of the membership and delete its target file.
+                127.0.0.1:9501 does not respond. Restart the node with its data directory, or find out
+                why it hangs. The cluster stays available while a majority of its voters is up. If the
+                node is permanently lost, remove it from the membership and delete its target file.
 
   - name: 'a test run that has ended raises no alert, also after the next run has replaced some of its targets'
     interval: 15s
@@ -597,7 +597,7 @@ tests:
         eval_time: 30m
         exp_samples: []
 
-  - name: 'a node that is down during a test run is missed'
+  - name: 'a node that is down during a test run raises an alert'
     interval: 15s
     input_series:
       - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x12'}
@@ -609,7 +609,7 @@ tests:
           - labels: 'ALERTS{alertname="RaftwrightMemberDown",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}'
             value: 1
 
-  - name: 'outside a test, the last node that goes down is missed too'
+  - name: 'outside a test run, the last node that goes down also raises an alert'
     interval: 15s
     input_series:
       - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1 0+0x11'}

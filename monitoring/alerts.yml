@@ -1,14 +1,14 @@
-# Alerts for clusters of raftwright. A job of Prometheus is one cluster, and its name begins with
-# "raftwright"; the label "node" is what a node is called. The rules are tested by alerts.test.yml:
+# Alerts for raftwright clusters. Each Prometheus job is one cluster, and its name must begin with
+# "raftwright". The label "node" is the node's name. The rules are tested by alerts.test.yml:
 #
 #     promtool test rules monitoring/alerts.test.yml
 #
-# Severity: critical, clients get no answers or soon will not; warning, look today; info, know of it.
+# Severity: critical means a current or imminent outage; warning needs attention today; info needs no action.
 
 groups:
   - name: raftwright
     rules:
-      # Maelstrom and the bench end a run by killing its nodes. Only their nodes have this label.
+      # Maelstrom and the test harness end a run by killing its nodes. Only their nodes have this label.
       # The range is longer than that of any alert, because the next run replaces the targets.
       - record: test_run:raftwright_ended
         expr: |-
@@ -24,10 +24,10 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has no leader'
           description: >-
-            No node that can be reached knows a leader, so nothing is read or written. Look at
-            RaftwrightMemberDown first: without a majority of the voters there is no leader. If they
-            are up, raft_elections_started_total tells how far elections get: only pre-votes mean
-            that nodes do not reach each other; the page of a node says whose votes it lacks.
+            No reachable node has a leader, so reads and writes fail. Check RaftwrightMemberDown first:
+            an election needs a majority of the voters. If they are up, check
+            raft_elections_started_total: pre-votes without votes mean that the nodes cannot reach each
+            other. Each node's status page lists the missing votes.
 
       - alert: RaftwrightTwoLeadersInOneTerm
         expr: |-
@@ -40,21 +40,21 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has {{ $value }} leaders in its newest term'
           description: >-
-            Raft rules this out as long as every node keeps what it has promised. Stop the clients,
-            and find out which node has lost its term and vote: one that was started without its
-            data directory, with that of another node, or from a copy; or nodes of two clusters that
-            are scraped as one job. Keep the data directories as they are.
+            Split brain. Raft prevents this unless a node loses its persisted term and vote. Stop the
+            clients, and look for a node that was started without its data directory, with another
+            node's, or from a copy. Also check whether two clusters are scraped as one job. Do not
+            modify the data directories.
 
       - alert: RaftwrightTwoLeaders
         expr: sum by (job) (raft_is_leader{job=~"raftwright.*"}) > 1
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }} has {{ $value }} nodes that take themselves for leader'
+          summary: '{{ $labels.job }} has {{ $value }} nodes that claim to be leader'
           description: >-
-            A leader that was replaced learns of it within an election timeout, or steps down because
-            it hears no quorum. Here one has done neither for half a minute. It cannot commit
-            anything, but its clients wait: see whether it is paused, or its clock stands still.
+            A deposed leader normally steps down within an election timeout, when it sees a higher term
+            or loses its quorum. One has not done so for 30 seconds. It cannot commit anything, but its
+            clients wait. Check whether its process is paused or its clock has stopped.
 
       - alert: RaftwrightMemberDown
         expr: |-
@@ -65,9 +65,9 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} is down'
           description: >-
-            {{ $labels.instance }} does not answer. Start the node again with its data directory, or
-            see why it stands still. A cluster goes on while a majority of its voters is up. When the
-            node is gone for good, take it out of the membership and delete its target file.
+            {{ $labels.instance }} does not respond. Restart the node with its data directory, or find
+            out why it hangs. The cluster stays available while a majority of its voters is up. If the
+            node is permanently lost, remove it from the membership and delete its target file.
 
       - alert: RaftwrightNodeWithoutLeader
         expr: |-
@@ -76,11 +76,11 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.job }} knows no leader, others do'
+          summary: '{{ $labels.node }} of {{ $labels.job }} has no leader, but other nodes have one'
           description: >-
-            The node is cut off from the leader, or is no member any more. Its clients are refused.
-            Compare raft_peer_last_contact_timestamp_seconds on both sides, and see the network
-            between the nodes.
+            The node is partitioned from the leader, or is no longer a member, and rejects client
+            requests. Compare raft_peer_last_contact_timestamp_seconds on both sides, and check the
+            network between the nodes.
 
       - alert: RaftwrightManyLeaderChanges
         expr: |-
@@ -90,9 +90,9 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has changed its leader {{ $value | printf "%.0f" }} times in 15 minutes'
           description: >-
-            Each change costs clients an election timeout. raft_step_downs_total says why leaders
-            end: "quorum_lost" points to the network, "higher_term" to nodes that were held up. See
-            raft_tick_delay_seconds and raft_wal_fsync_duration_seconds of the nodes that led.
+            Each change delays clients by an election timeout. raft_step_downs_total gives the reason:
+            "quorum_lost" points to the network, "higher_term" to stalled nodes. Check
+            raft_tick_delay_seconds and raft_wal_fsync_duration_seconds on the former leaders.
 
       - alert: RaftwrightStoppedForGood
         expr: |-
@@ -100,11 +100,11 @@ groups:
           unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.job }} has stopped for good'
+          summary: '{{ $labels.node }} of {{ $labels.job }} has stopped permanently'
           description: >-
-            Its store has failed, or a rule of the protocol was broken; the process runs on and
-            refuses everything. Its stderr and its page say why. Mend the disk, look at the
-            data with "raftwright wal", and start the node again.
+            The node's storage has failed, or a protocol invariant was violated. The process keeps
+            running, but rejects all requests. Its stderr and status page give the cause. Fix the disk,
+            inspect the data with "raftwright wal", and restart the node.
 
       - alert: RaftwrightLogRepaired
         expr: |-
@@ -114,8 +114,8 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} has repaired its log'
           description: >-
-            A crash had left half a write, and the start has cut it off. Nothing that was
-            acknowledged is lost. When this comes without a crash, look at the disk.
+            The node truncated a torn write at startup. No acknowledged write was lost. If there was no
+            crash, check the disk.
 
       - alert: RaftwrightRestarts
         expr: |-
@@ -124,7 +124,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} was started {{ $value }} times in 15 minutes'
-          description: The node does not stay up. The last lines of its stderr say what ends it.
+          description: The node keeps restarting. Check the last lines of its stderr for the cause.
 
       - alert: RaftwrightSlowFsync
         expr: |-
@@ -136,9 +136,9 @@ groups:
         annotations:
           summary: 'the disk of {{ $labels.node }} of {{ $labels.job }} is slow'
           description: >-
-            One sync of the log in a hundred takes more than {{ $value | humanizeDuration }}. Nothing
-            is acknowledged before it is on a majority of disks, and a slow sync can cost an
-            election. See what else writes to that disk; "make bench-storage" measures it.
+            The 99th percentile of WAL fsync latency is {{ $value | humanizeDuration }}. Writes are
+            acknowledged only after a majority has synced them, and a slow fsync can trigger an
+            election. Check what else writes to that disk; "make bench-storage" measures it.
 
       - alert: RaftwrightSlowCommits
         expr: |-
@@ -150,9 +150,9 @@ groups:
         annotations:
           summary: 'commits of {{ $labels.job }} are slow'
           description: >-
-            At the leader {{ $labels.node }}, one in a hundred takes more than
-            {{ $value | humanizeDuration }}. Compare raft_wal_fsync_duration_seconds of all nodes
-            with raft_peer_round_trip_time_seconds: the quicker half of the nodes decides.
+            The 99th percentile of commit latency at the leader {{ $labels.node }} is
+            {{ $value | humanizeDuration }}. Compare raft_wal_fsync_duration_seconds of all nodes with
+            raft_peer_round_trip_time_seconds: the fastest majority determines the latency.
 
       - alert: RaftwrightFailingProposals
         expr: |-
@@ -165,8 +165,8 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the proposals of {{ $labels.job }} fail'
           description: >-
-            raft_proposals_failed_total says why: "overloaded" means more than the cluster can
-            commit, "not_leader" and "superseded" that leaders change.
+            raft_proposals_failed_total gives the reason: "overloaded" means that the load exceeds the
+            cluster's throughput; "not_leader" and "superseded" indicate leader changes.
 
       - alert: RaftwrightFailingRequests
         expr: |-
@@ -178,8 +178,8 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail'
           description: >-
-            Clients get errors. Code 11 was refused and can be tried again, code 0 had no answer in
-            time, code 13 is a fault of the node. Group kv_requests_total by node and code.
+            Clients get errors. Code 11 is a rejection that can be retried, code 0 a timeout, and code
+            13 an internal error. Group kv_requests_total by node and code.
 
       - alert: RaftwrightFollowerLags
         expr: |-
@@ -190,10 +190,9 @@ groups:
         annotations:
           summary: '{{ $labels.peer }} of {{ $labels.job }} lags by {{ $value }} entries'
           description: >-
-            The leader {{ $labels.node }} cannot keep it up to date. raft_peer_state says how it is
-            served: "probe" means that it does not answer, "snapshot" that it was away for too long.
-            Its disk and its processor are the next to look at. If it is lost as well, so is what
-            only the others have.
+            The follower is not keeping up with the leader {{ $labels.node }}. Check raft_peer_state:
+            "probe" means that it does not respond, and "snapshot" that it needs compacted entries. Then
+            check its disk and CPU. Until it catches up, recent entries have one replica fewer.
 
       - alert: RaftwrightSlowLink
         expr: avg_over_time(raft_link_backlog_seconds{job=~"raftwright.*"}[5m]) > 1
@@ -202,8 +201,8 @@ groups:
         annotations:
           summary: 'the link from {{ $labels.node }} to {{ $labels.peer }} of {{ $labels.job }} is too slow'
           description: >-
-            Entries wait {{ $value | humanizeDuration }} on average before they arrive. Give the link
-            more than raft_link_bandwidth_bytes_per_second, check it for lost packets, or write
+            Entries are queued for {{ $value | humanizeDuration }} on average. Raise the link's
+            bandwidth above raft_link_bandwidth_bytes_per_second, check it for packet loss, or write
             fewer bytes.
 
       - alert: RaftwrightApplyingLags
@@ -213,8 +212,8 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} has {{ $value }} entries to apply'
           description: >-
-            Reads at this node wait. Its processor is busy: see raft_apply_duration_seconds and
-            process_cpu_seconds_total.
+            Reads at this node are delayed because its CPU is busy. Check raft_apply_duration_seconds
+            and process_cpu_seconds_total.
 
       - alert: RaftwrightNoSnapshots
         expr: raft_applied_index{job=~"raftwright.*"} - raft_snapshot_last_index > 300000
@@ -223,8 +222,8 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} takes no snapshots'
           description: >-
-            One is due every 100,000 entries or 64 MiB. Without them the log grows until memory or
-            disk are full. The node's stderr says whether the disk refuses them.
+            A snapshot is due every 100,000 entries or 64 MiB. Without snapshots, the log grows until
+            memory or disk is full. Check the node's stderr for disk errors.
 
       - alert: RaftwrightBackupOverdue
         expr: |-
@@ -235,8 +234,8 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} has no recent backup'
           description: >-
-            Its directory has no good backup of the last two intervals. The member's log and
-            "raftwright ctl doctor" name the cause and the remedy.
+            The backup directory has no valid backup from the last two intervals. The member's log and
+            "raftwright ctl doctor" give the cause and the remedy.
 
       - alert: RaftwrightHeldUp
         expr: |-
@@ -246,21 +245,21 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.job }} is held up'
+          summary: '{{ $labels.node }} of {{ $labels.job }} has event loop stalls'
           description: >-
-            Its clock is served {{ $value | humanizeDuration }} late, one time in a hundred. That is
-            of the order of an election timeout, so it may cost an election. The machine is
-            overloaded, or the process collects garbage: see nodejs_gc_duration_seconds.
+            The 99th percentile of Raft tick delay is {{ $value | humanizeDuration }}. That is close to
+            an election timeout, so it may trigger an election. The host is overloaded, or garbage
+            collection pauses the process: see nodejs_gc_duration_seconds.
 
       - alert: RaftwrightNearFileLimit
         expr: process_open_fds{job=~"raftwright.*"} / process_max_fds > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.job }} has {{ $value | humanizePercentage }} of the files that it may open'
+          summary: '{{ $labels.node }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its file descriptor limit'
           description: >-
-            Beyond the limit it can open no segment of its log, and stops. Raise the limit
-            (ulimit -n), and see which files are open in /proc/PID/fd.
+            At the limit, the node cannot open a log segment, and stops. Raise the limit (ulimit -n),
+            and check which files are open in /proc/PID/fd.
 
       - alert: RaftwrightMetricsLost
         expr: |-
@@ -269,6 +268,7 @@ groups:
           unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: info}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.job }} does not show all of {{ $labels.family }}'
+          summary: '{{ $labels.node }} of {{ $labels.job }} is dropping series of {{ $labels.family }}'
           description: >-
-            What dashboard and alerts say of this family is not all there is. Please report it.
+            The dashboard and alerts have incomplete data for this metric family. Please report this as
+            a bug.

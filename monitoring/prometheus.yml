@@ -1,5 +1,5 @@
-# A Prometheus for clusters of raftwright, as monitoring/README.md starts it. Nodes write where they
-# are into the directory targets/ beside this file (--metrics-targets); paths are relative to it.
+# The Prometheus configuration used in monitoring/README.md. With --metrics-targets, nodes write their
+# addresses into targets/. Paths are relative to this file.
 
 global:
   scrape_interval: 5s

@@ -47,6 +47,8 @@ function* componentsOf(checker, type) {
     yield [`.${member.name}`, checker.getTypeOfSymbol(member)];
   for (const index of checker.getIndexInfosOfType(type)) yield ['[]', index.type];
   for (const signature of [...type.getCallSignatures(), ...type.getConstructSignatures()]) {
+    if (signature.declaration?.modifiers?.some(({ kind }) => kind === ts.SyntaxKind.PrivateKeyword))
+      continue;
     yield* signature.parameters.map((one, index) => [`(${index})`, checker.getTypeOfSymbol(one)]);
     yield ['()', signature.getReturnType()];
   }
@@ -134,11 +136,12 @@ function collectFields(checker, type, seen, add) {
   for (const [, component] of components) collectFields(checker, component, seen, add);
 }
 
+const route = /^\/(?!proc|sys|dev|tmp)\w[\w./-]*$/;
+
 /** Names that are recognized by their form in a string literal. */
 const patterns = {
   flags: /(?<![\w-])--[a-z][a-z\d-]+(?![\w:)-])/g,
   variables: /\b(?:RAFTWRIGHT|ETCD|ETCDCTL|MAELSTROM|NOTIFY)(?:_[A-Z_]*|$)/g,
-  routes: /^\/(?!proc|sys|dev|tmp)\w[\w./-]*$/g,
   metrics: /^[a-z\d]*(?:_[a-z\d]*)+$/g,
 };
 
@@ -178,6 +181,8 @@ function collect(tree, releasedPaths) {
   function visit(node, add) {
     if (ts.isImportDeclaration(node) || ts.isTypeNode(node)) return;
     if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) {
+      // A path in a template is usually a client's request, which does not show that the route exists.
+      if (ts.isStringLiteral(node) && route.test(node.text)) add('routes', [node.text]);
       for (const [category, pattern] of Object.entries(patterns))
         for (const name of node.text.match(pattern) ?? []) add(category, [name]);
       return;

@@ -37,7 +37,7 @@ const folderOf = (file: string): string =>
 
 interface Rule {
   readonly values: readonly string[];
-  /** Of these, types only. */
+  /** Folders from which only types may be imported. */
   readonly types?: readonly string[];
 }
 
@@ -139,7 +139,7 @@ const product: { readonly [folder: string]: Rule } = {
   },
 };
 
-/** What these folders of the laboratory may import. All others may import all but commands. */
+/** The allowed imports of restricted lab folders. Other lab folders may import anything except CLI code. */
 const laboratory: { readonly [folder: string]: Rule } = {
   'lab/check/checker': { values: ['common', 'lab/ground'] },
   'lab/check/specification': { values: [] },
@@ -158,7 +158,7 @@ function mayImport(from: string, to: string, isTypeOnly: boolean): boolean {
   return rule.values.includes(to) || (isTypeOnly && (rule.types ?? []).includes(to));
 }
 
-test('every import follows the rules of the house', () => {
+test('each source folder imports only from the folders that it is allowed to', () => {
   assert.ok(imports.length > 100, 'the imports were found');
   for (const { from, to, isTypeOnly } of imports) {
     const target = to.startsWith('node:') ? 'node:' : folderOf(to);
@@ -169,7 +169,7 @@ test('every import follows the rules of the house', () => {
   }
 });
 
-/** The rooms of src/store/server, from floor 0 upwards. A room is a folder, or a file beside the folders. */
+/** The modules of src/store/server by layer, lowest first. A module is a top-level folder or file. */
 const floors: readonly (readonly string[])[] = [
   ['config', 'log', 'net', 'passwords', 'pauses.ts', 'tls'],
   ['directory', 'host.ts', 'machine', 'state'],
@@ -194,7 +194,7 @@ const roomOf = (file: string): string | undefined => /^store\/server\/([^/]+)/.e
 
 const floorOf = (room: string): number => floors.findIndex((rooms) => rooms.includes(room));
 
-/** The imports from one room of the server into another, those of types included. */
+/** The imports between server modules, including type imports. */
 const betweenRooms = imports.flatMap(({ from, to }) => {
   const [own, other] = [roomOf(from), roomOf(to)];
   const isBetween = own !== undefined && other !== undefined && own !== other;
@@ -208,7 +208,7 @@ function assertNoCircle(arrows: readonly Pick<Import, 'from' | 'to'>[]): void {
   const visit = (node: string, path: readonly string[]): void => {
     assert.ok(
       !path.includes(node),
-      `a circle: ${[...path.slice(path.indexOf(node)), node].join(' -> ')}`,
+      `import cycle: ${[...path.slice(path.indexOf(node)), node].join(' -> ')}`,
     );
     if (done.has(node)) return;
     for (const next of graph.get(node) ?? []) visit(next, [...path, node]);
@@ -217,54 +217,54 @@ function assertNoCircle(arrows: readonly Pick<Import, 'from' | 'to'>[]): void {
   for (const node of graph.keys()) visit(node, []);
 }
 
-test('each room of the server has one floor', () => {
+test('each server module belongs to exactly one layer', () => {
   const rooms = new Set(sources.flatMap(({ file }) => roomOf(file) ?? []));
   assert.deepEqual([...rooms].sort(), floors.flat().sort());
 });
 
-test('no room of the server imports from a higher floor', () => {
+test('no server module imports from a higher layer', () => {
   assert.ok(betweenRooms.length > 100, 'the imports were found');
   for (const { from, to, own, other } of betweenRooms) {
     assert.ok(
       floorOf(other) <= floorOf(own),
-      `src/${from} (floor ${floorOf(own)}) must not import ${to} (floor ${floorOf(other)})`,
+      `src/${from} (layer ${floorOf(own)}) must not import ${to} (layer ${floorOf(other)})`,
     );
   }
 });
 
-test('the rooms of one floor do not import each other in a circle', () => {
+test('server modules in the same layer have no import cycles', () => {
   const withinFloors = betweenRooms.filter(({ own, other }) => floorOf(own) === floorOf(other));
   assertNoCircle(withinFloors.map(({ own, other }) => ({ from: own, to: other })));
 });
 
-test('a write reaches the keys only through the machine: the member does not import the state', () => {
+test('the member layer does not import the state module, so writes must pass through the state machine', () => {
   for (const { from, to, own, other } of betweenRooms) {
     const isOfMember = floorOf(own) === floorOf('member');
     assert.ok(!isOfMember || other !== 'state', `src/${from} must not import ${to}`);
   }
 });
 
-/** The folders of src/lab from the ground upwards, and its entry in the package. */
+/** The layers of src/lab, lowest first, and its package entry point. */
 const labFloors = ['ground', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
 
 const withinLab = imports.filter(
   ({ from, to }) => from.startsWith('lab/') && to.startsWith('lab/'),
 );
 
-test('no folder of the laboratory imports from a higher floor', () => {
+test('no lab folder imports from a higher layer', () => {
   assert.deepEqual(readdirSync(repositoryFile('src/lab')).sort(), labFloors.toSorted());
   const heightOf = (file: string): number => labFloors.indexOf(file.split('/')[1] ?? '');
   for (const { from, to } of withinLab)
     assert.ok(heightOf(to) <= heightOf(from), `src/${from} must not import ${to}`);
 });
 
-test('the folders on a floor of the laboratory do not import each other in a circle', () => {
+test('lab folders in the same layer have no import cycles', () => {
   const partOf = (file: string): string => file.split('/', 3).join('/');
   const arrows = withinLab.map(({ from, to }) => ({ from: partOf(from), to: partOf(to) }));
   assertNoCircle(arrows.filter(({ from, to }) => from !== to));
 });
 
-test('no file imports itself by a detour', () => assertNoCircle(imports));
+test('source files have no import cycles', () => assertNoCircle(imports));
 
 const pure: readonly string[] = [
   'raft',
@@ -276,7 +276,7 @@ const pure: readonly string[] = [
   'lab/check/specification',
 ];
 
-test('the core and the machines are pure: no clock, no chance, no I/O', () => {
+test('the core and the state machines use no clock, randomness or I/O', () => {
   const impure =
     /\b(Date|setTimeout|setInterval|setImmediate|performance|fetch|console)\b|\bprocess\.(std|env|exit|hrtime|argv|nextTick|on)|Math\.random|crypto/;
   for (const { file, text } of sources) {
@@ -286,14 +286,14 @@ test('the core and the machines are pure: no clock, no chance, no I/O', () => {
   }
 });
 
-test('time and chance come in at one place each', () => {
-  // A page in a browser has the browser's.
+test('only designated files use timers and Date.now, and none uses Math.random', () => {
+  // Browser code uses the browser's timers.
   const isForBrowsers = /(pages\/browser|^lab\/teach\/theatre)\//;
   const where = (pattern: RegExp) =>
     sources
       .filter(({ file, text }) => !isForBrowsers.test(file) && pattern.test(text))
       .map(({ file }) => file);
-  // No simulation uses the files of Windows.
+  // The Windows file helpers never run in a simulation, so they may use real timers.
   const timers = ['common/timers.ts', 'persistence/windows-files.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
   // Only signed tokens, certificates, metrics and the first revision after a restore need the time of day.
@@ -302,7 +302,7 @@ test('time and chance come in at one place each', () => {
   assert.deepEqual(where(/Math\.random\(/), []);
 });
 
-test('a clock that is set while members run changes nothing: its time is only shown', () => {
+test('only logs, traces and metrics read the wall clock through Date() or timeOrigin', () => {
   const readers = sources.filter(({ text }) => /\bnew Date\(\)|\bDate\(\)|timeOrigin/.test(text));
   const inProduct = readers.map(({ file }) => file).filter((file) => !file.startsWith('lab/'));
   assert.deepEqual(inProduct.sort(), [
@@ -315,7 +315,7 @@ test('a clock that is set while members run changes nothing: its time is only sh
   ]);
 });
 
-test('only commands change their process: the library leaves that to its program', () => {
+test('only CLI code changes process-wide state such as the umask and signal handlers', () => {
   // Even without an argument, `umask` clears the mask for a moment, for all threads.
   const change = /\b(umask|chdir|setFlagsFromString|setPriority|setDefault\w+)\(|\bon(ce)?\('SIG/;
   for (const { file, text } of sources) {
@@ -324,14 +324,14 @@ test('only commands change their process: the library leaves that to its program
   }
 });
 
-test('a file has one job, so none is longer than 600 lines', () => {
+test('no source file is longer than 600 lines', () => {
   for (const { file, text } of sources) {
     const lines = text.split('\n').length;
     assert.ok(lines <= 600, `src/${file} has ${lines} lines`);
   }
 });
 
-test('there is no dependency at run time, and one version', () => {
+test('package.json has no runtime dependencies, and its version matches the source', () => {
   const manifest = JSON.parse(readFileSync(repositoryFile('package.json'), 'utf8'));
   for (const kind of ['dependencies', 'peerDependencies', 'optionalDependencies']) {
     assert.equal(manifest[kind], undefined, kind);

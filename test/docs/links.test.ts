@@ -1,4 +1,4 @@
-/** Every link leads somewhere: those between pages, and those in messages, help and comments. */
+/** Checks for broken links between pages, and in messages, help and comments. */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -33,7 +33,7 @@ const targetsOf = (page: string) =>
     anchor,
   }));
 
-test('links between pages lead to a file, and to a heading in it', () => {
+test('links between Markdown pages point to existing files and headings', () => {
   assert.ok(pages.length > 50, 'the pages were found');
   const dead = pages.flatMap((page) =>
     targetsOf(page)
@@ -43,7 +43,7 @@ test('links between pages lead to a file, and to a heading in it', () => {
   assert.deepEqual(dead, []);
 });
 
-test('the source files that pages name exist', () => {
+test('source paths mentioned in Markdown pages exist', () => {
   const dead = pages.flatMap((page) =>
     [...read(page).matchAll(/`(src\/[\w./-]+)`/g)]
       .filter(([, file = '']) => !leadsSomewhere(file, null))

@@ -1,6 +1,6 @@
-/** Measures processor time in a unit that is the same on a fast and on a slow machine. */
+/** Measures CPU time in a unit that is the same on a fast and on a slow machine. */
 
-/** The processor time of an action, in milliseconds. */
+/** The CPU time of an action, in milliseconds. */
 export async function cpuMs(action: () => unknown): Promise<number> {
   const before = process.cpuUsage();
   await action();
@@ -8,13 +8,13 @@ export async function cpuMs(action: () => unknown): Promise<number> {
   return (user + system) / 1000;
 }
 
-/** A fixed piece of work. It takes some 80 ms, and longer on a slower machine. */
+/** A fixed reference workload. It takes about 80 ms, and longer on a slower machine. */
 export function work(): void {
   const texts = Array.from({ length: 100_000 }, (_, at) => `text ${at}`);
   if (JSON.parse(JSON.stringify(texts)).length !== texts.length) throw new Error('JSON is broken');
 }
 
-/** The processor time of an action, as a multiple of that of `work`. */
+/** The CPU time of an action, as a multiple of the reference workload's. */
 export async function costInWorks(action: () => unknown): Promise<number> {
   return (await cpuMs(action)) / (await cpuMs(work));
 }

@@ -1,15 +1,15 @@
-/** Starts child processes for tests, talks to them, and ends them after the test. */
+/** Starts child processes for tests, and collects their output. */
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/** For what would otherwise wait for ever. However slow the machine is, nothing else takes so long. */
+/** A timeout that only a hang can reach, however slow the machine is. */
 export const hangMs: number = 20 * 60_000;
 
-/** Flags of a node that answers whatever it is asked, though the machine stands still meanwhile. */
+/** Node flags that keep requests from timing out when the machine stalls. */
 export const patience: readonly string[] = ['--request-timeout', `${hangMs}`];
 
-/** A file of the repository, seen from the compiled tests. */
+/** Resolves a path relative to the repository root. */
 export function repositoryFile(path: string): string {
   return fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 }
@@ -51,7 +51,7 @@ export class Child {
     this.process.stdin.write(text);
   }
 
-  /** Resolves when `isThere` holds of the output; rejects when the process ends without it. */
+  /** Resolves when the output satisfies `condition`. Rejects if the process exits first. */
   async until(isThere: (child: Child) => boolean): Promise<void> {
     while (!isThere(this)) {
       if (this.process.exitCode !== null || this.process.signalCode !== null) {

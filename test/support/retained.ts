@@ -8,7 +8,7 @@ setFlagsFromString('--expose-gc');
 
 export const collectAll: () => void = runInNewContext('gc');
 
-/** How many of these objects something still refers to. */
+/** Counts the objects that survive garbage collection. */
 export async function countRetained(objects: readonly WeakRef<object>[]): Promise<number> {
   // A `WeakRef` keeps its object until the end of the turn.
   await setImmediate();

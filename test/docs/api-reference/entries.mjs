@@ -1,4 +1,4 @@
-/** The entries of the package, as its manifest has them: what is imported, and the source of it. */
+/** The package's entry points, with their import paths and source files. */
 
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '../../..');
 
-/** Those of the lower layers first: a type that several export stands on the first one's page. */
+/** Lower layers come first, because a type that several entry points export is documented on the first one's page. */
 const order = ['raft', 'machine', 'storage', 'replica', 'maelstrom', 'metrics', 'checker'];
 
 const { exports } = JSON.parse(readFileSync(resolve(root, 'package.json'), 'utf8'));
@@ -16,7 +16,7 @@ const place = (path) => {
   return path === '.' ? order.length + 1 : at === -1 ? order.length : at;
 };
 
-/** The comment at the head of a source, without its frame. */
+/** The opening comment of a source file, without comment markers. */
 function headOf(file) {
   const [, comment = ''] = /^\/\*\*([\s\S]*?)\*\//.exec(readFileSync(file, 'utf8')) ?? [];
   return comment.replaceAll(/^[ ]*\*?[ ]?/gm, '').trim();

@@ -15,7 +15,7 @@ const pages = repositoryFile('docs/api');
 const isWritten = existsSync(join(tools, 'node_modules/typedoc')) && existsSync(pages);
 const options = { skip: isWritten ? false : '`make api` has not been run' };
 
-test('exported types are whole, and exported things say what they are for', options, () => {
+test('every export is documented, and the types in its signature are exported too', options, () => {
   const ended = spawnSync(process.execPath, [join(tools, 'surface.mjs')], {
     cwd: tools,
     encoding: 'utf8',
@@ -42,7 +42,7 @@ function anchorsOf(page: string): ReadonlySet<string> {
   return anchors;
 }
 
-test('the reference has a page for each entry, and its links lead somewhere', options, () => {
+test('the API reference has a page for each entry point, and no broken links', options, () => {
   const written = new Map(
     readdirSync(pages).map((name) => [name, readFileSync(join(pages, name), 'utf8')]),
   );

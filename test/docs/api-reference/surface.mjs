@@ -1,13 +1,13 @@
 /**
- * Reads what each entry of the package exports, with TypeScript's own eyes, and says what is wrong
- * with it, as JSON: a list of findings, each a sentence. Empty when all is well.
+ * Checks the exports of each entry point with the TypeScript compiler API, and prints violations of these rules as
+ * JSON:
  *
- * - A type that an exported declaration mentions is exported by the same entry, so that a user of
- *   the declaration can name it. What a module does not export itself is a part of what mentions it.
- *   A class that another entry exports as a value is exempt, because users import it from there.
- * - Whatever is exported has a doc comment, and so have the methods and accessors of it.
- * - What throws in its own body says so in its doc comment.
- * - A number whose name promises a quantity says its unit, in its name or in its doc comment.
+ * - A type that an exported declaration refers to is exported by the same entry point, so that users can name it. A
+ *   module-private type counts as part of the declaration. A class that another entry point exports as a value is
+ *   exempt, because users import it from there.
+ * - Every export has a doc comment, and so do its methods and accessors.
+ * - A function that contains a `throw` documents it.
+ * - A numeric quantity states its unit, in its name or in its doc comment.
  */
 
 import { relative, resolve } from 'node:path';
@@ -15,7 +15,7 @@ import process from 'node:process';
 import ts from 'typescript';
 import { entries, root } from './entries.mjs';
 
-/** Names that promise a quantity, and do not say of what. */
+/** Names of quantities that do not include a unit. */
 const vagueQuantity =
   /(?:timeout|interval|delay|duration|latency|age|size|weight|length|offset|rate|elapsed|spacing|period)$/i;
 const unit =
@@ -71,14 +71,14 @@ function docOf(node) {
     .join('\n');
 }
 
-/** What a member that says nothing itself has from what its class implements. */
+/** The documentation that a member inherits from an implemented interface. */
 function inheritedDoc(symbol) {
   if (symbol === undefined) return '';
   const tags = symbol.getJsDocTags(checker).map(({ name }) => `@${name}`);
   return [ts.displayPartsToString(symbol.getDocumentationComment(checker)), ...tags].join(' ');
 }
 
-/** Calls `visit` with each name of a type that the outside of a declaration mentions. */
+/** Calls `visit` with each type name in the public signature of a declaration. */
 function eachMention(node, visit) {
   if (ts.isBlock(node) || ts.isJSDoc(node)) return;
   if (ts.isClassElement(node) && isHidden(node)) return;
@@ -128,13 +128,13 @@ const isNumber = (node) => {
   );
 };
 
-/** Whether a throw stands in a body itself, not in a function within it. */
+/** Whether a function body contains a `throw`, excluding nested functions. */
 function throws(body) {
   let found = false;
   const visit = (node) => {
     if (found || ts.isFunctionLike(node) || ts.isClassLike(node)) return;
     if (ts.isTryStatement(node) && node.catchClause !== undefined) {
-      // What is thrown inside is caught.
+      // Exceptions in the try block are caught.
       ts.forEachChild(node.catchClause, visit);
       if (node.finallyBlock !== undefined) visit(node.finallyBlock);
       return;
@@ -194,7 +194,7 @@ function checkMembers(name, declaration) {
     const doc = docOf(member) || inheritedDoc(symbol);
     const isFirst = !seen.has(label);
     seen.add(label);
-    // What a constructor makes is said of the class.
+    // The class's doc comment covers its constructor.
     const needsDoc = isFirst && !ts.isConstructorDeclaration(member);
     if (needsDoc && !hasDoc(symbol, member)) {
       findings.push(`${label} (${where(member)}) has no doc comment`);

@@ -1,10 +1,9 @@
 /**
- * How a page of the reference looks: like the plugin's, but for this.
+ * The theme of the API reference. It differs from the Markdown plugin's default in these ways:
  *
- * - Pages are called as the entries are, and begin with the comment at the head of the source.
- * - A signature is one line, whose types are links. Only what the doc comment says of parameters and
- *   of what is returned follows it.
- * - A union is a list of its variants, each with what is said of it.
+ * - Pages are named after entry points, and begin with the opening comment of the source file.
+ * - A signature is one line, with linked types. Parameters and return values are listed only if they are documented.
+ * - A union is a list of its variants, each with its documentation.
  */
 
 import {
@@ -36,7 +35,7 @@ class Context extends MarkdownThemeContext {
         variantsOf(model) === null
           ? plain.declaration(model, options)
           : union(this, model, variantsOf(model)),
-      // The name of a type parameter stands in the signature already.
+      // The signature already shows the names of type parameters.
       typeParametersTable: () => '',
     };
   }
@@ -46,9 +45,9 @@ function titleOf({ model }) {
   return entries.find(({ page }) => page === model.name)?.path ?? model.name;
 }
 
-/** The first page: what there is to import. */
+/** The index page, which lists the entry points. */
 function contents() {
-  // What most programs need comes first, though its page is written last.
+  // The main entry point is listed first, although its page is generated last.
   const whole = entries.filter(({ path }) => path === 'raftwright');
   const rows = [...whole, ...entries.filter((entry) => !whole.includes(entry))].map(
     ({ path, page, head }) =>
@@ -112,7 +111,7 @@ function accessor(context, model) {
   );
 }
 
-/** The variants of a union that has others than names, or null. */
+/** The variants of a union, or null if it consists only of names. */
 function variantsOf(model) {
   const isUnion = model.kind === ReflectionKind.TypeAlias && model.type instanceof UnionType;
   if (!isUnion) return null;

@@ -9,7 +9,7 @@ export default {
   name: 'raftwright',
   entryPoints: entries.map(({ file }) => file),
   tsconfig: resolve(root, 'tsconfig.json'),
-  // The build has checked them, with the compiler that counts.
+  // The build has already type-checked the sources with the project's own compiler.
   skipErrorChecking: true,
   readme: 'none',
   sort: ['source-order'],

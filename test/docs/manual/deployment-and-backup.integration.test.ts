@@ -25,7 +25,9 @@ function blocksOf(page: string): ReadonlyMap<string, string[]> {
   );
 }
 
-test('a cluster is deployed, restored, and rebuilt from its last member', { skip }, async (t) => {
+test("the manual's commands deploy a cluster, restore it, and rebuild it from its last member", {
+  skip,
+}, async (t) => {
   const blocks = new Map([...blocksOf('deploy.md'), ...blocksOf('backup.md')]);
   const next = (heading: string): string =>
     blocks.get(heading)?.shift() ?? assert.fail(`"${heading}" has no more commands`);
@@ -70,7 +72,7 @@ test('a cluster is deployed, restored, and rebuilt from its last member', { skip
 
   await n1.run(variables + next('Take a backup'));
   await n1.run(`${variables}etcdctl put greeting lost`);
-  // The last command does not end. The variables stand for the default addresses.
+  // The last command keeps running. The variables replace the default addresses.
   const alone = n1.shell(next('Restore it').replace(/^(?=\S+ serve )/m, 'exec '), {
     ETCD_LISTEN_CLIENT_URLS: `http://127.0.0.1:${ownPort}`,
     ETCD_LISTEN_PEER_URLS: `http://127.0.0.1:${ownPeerPort}`,

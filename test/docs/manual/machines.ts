@@ -1,6 +1,6 @@
 /**
- * Machines for the commands of the manual. Each is a directory with its own ports. The commands run in a
- * real shell; those that administer a machine are passed to this process.
+ * Simulated hosts for the manual's commands. Each is a directory with its own ports. Commands run in a real shell, and
+ * this process emulates the system administration commands.
  */
 
 import assert from 'node:assert/strict';
@@ -18,7 +18,7 @@ import { Child, type Ended, hangMs, repositoryFile } from '../../support/process
 
 const standIns = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
 
-/** Each stand-in prints its arguments, and waits until this process has done its work. */
+/** Each stub prints its arguments, and waits until this process has done its work. */
 const prelude = standIns.map((name) => `${name}() { echo "@${name} $*"; read -r done; }`);
 
 /** A slow machine needs longer than `etcdctl` waits by default. `member add` ignores the variables for these flags. */
@@ -34,7 +34,7 @@ export class Machine {
   /** The inodes of the files and directories that belong to the service's user. */
   readonly #owned = new Set<number>();
 
-  /** @param ports stand for the addresses in the manual */
+  /** @param ports replace the addresses in the manual */
   constructor(root: string, ports: ReadonlyMap<string, number>) {
     this.#root = root;
     this.#ports = ports;
@@ -51,7 +51,7 @@ export class Machine {
     return join(this.#root, path);
   }
 
-  /** A text of the manual, with the paths of this machine and local addresses. */
+  /** Rewrites text from the manual to use this host's paths and local addresses. */
   local(text: string): string {
     return text
       .replace(/(?<![\w/])\/(etc|opt|var)\//g, (path) => this.path(path))
@@ -113,7 +113,7 @@ export class Machine {
     this.#owned.add(found.ino);
   }
 
-  /** Does what the unit says. */
+  /** Starts the member as the systemd unit specifies. */
   #start(): void {
     const unit = readFileSync(this.path('etc/systemd/system/raftwright.service'), 'utf8');
     const setting = (name: string): string =>
@@ -145,7 +145,7 @@ export class Machine {
     this.#member = null;
   }
 
-  /** An empty machine takes the place of this one. */
+  /** Replaces this host with an empty one. */
   async lose(): Promise<void> {
     await this.stop('SIGKILL');
     rmSync(this.#root, { recursive: true });

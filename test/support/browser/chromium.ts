@@ -1,5 +1,5 @@
 /**
- * Controls Debian's Chromium without a window through its debugging protocol over a pipe. It
+ * Controls headless Chromium through its debugging protocol over a pipe. It
  * opens pages and reports all their errors. (https://chromedevtools.github.io/devtools-protocol/)
  */
 
@@ -55,7 +55,7 @@ const flags = [
   '--remote-debugging-pipe',
 ];
 
-/** Why tests that need it are skipped; false when it is there. For the option `skip` of a test. */
+/** The `skip` option for browser tests: a reason if Chromium is missing, and otherwise false. */
 export const withoutChromium: string | false =
   spawnSync('chromium', ['--version']).status === 0
     ? false
@@ -171,7 +171,7 @@ function within<T>(
   });
 }
 
-/** A page that goes to another address does not answer what it was just asked. */
+/** A page that navigates away does not answer pending commands. */
 function falseIfGone(error: Error): false {
   if (/navigated|context was destroyed/.test(error.message)) return false;
   throw error;
@@ -194,9 +194,9 @@ export class Page {
   readonly #session: string;
   readonly #target: string;
   readonly #listeners = new Map<string, (() => void)[]>();
-  /** What the console calls an error, exceptions, and whatever could not be loaded. */
+  /** Console errors, uncaught exceptions and failed resource loads. */
   readonly errors: string[] = [];
-  /** Whatever the page asked the network for, itself included. */
+  /** All network requests of the page, including the one for the document. */
   readonly requests: string[] = [];
 
   constructor(browser: Chromium, session: string, target: string) {
@@ -209,7 +209,7 @@ export class Page {
     return this.#browser.send(method, params, this.#session);
   }
 
-  /** Resolves when the protocol says this next. */
+  /** Resolves at the next occurrence of a protocol event. */
   hear(method: string): Promise<void> {
     return within(method, (resolve) => {
       this.#listeners.set(method, [...(this.#listeners.get(method) ?? []), resolve]);
@@ -277,7 +277,7 @@ export class Page {
     await this.send('Input.dispatchMouseEvent', { type, x, y, ...more });
   }
 
-  /** Writes what is seen now, or the whole page, as a PNG file. */
+  /** Saves a PNG screenshot of the viewport or of the whole page. */
   async screenshot(file: string, isWholePage = false, clip: Clip | null = null): Promise<void> {
     const { data } = await this.send('Page.captureScreenshot', {
       captureBeyondViewport: isWholePage,
@@ -286,7 +286,7 @@ export class Page {
     writeFileSync(file, Buffer.from(String(data), 'base64'));
   }
 
-  /** How far the page is wider than its window, in pixels: 0 when nothing has to be scrolled. */
+  /** The horizontal overflow of the page, in pixels. */
   async overflow(): Promise<number> {
     return this.evaluate(
       'document.documentElement.scrollWidth - document.documentElement.clientWidth',

@@ -1,7 +1,6 @@
 /**
- * Measures how fluent a space-time diagram is, for people: pans and zooms at several distances, and
- * prints how long frames took to draw, how much the page computed for each, and how far they were
- * apart.
+ * A manual tool that measures the rendering performance of a space-time diagram. It pans and zooms at several zoom
+ * levels, and prints the draw time, CPU time and interval of the frames.
  *
  *     node dist/test/support/browser/frames.js FILE [WIDTH]
  */
@@ -27,7 +26,7 @@ console.log(`opened in ${openMs.toFixed(0)} ms; loaded after ${scriptMs.toFixed(
 
 await page.send('Performance.enable', { timeDomain: 'threadTicks' });
 
-/** The processor time of the page's main thread, in milliseconds. Other processes do not change it. */
+/** The CPU time of the page's main thread, in milliseconds. Other processes do not change it. */
 async function computedMs(): Promise<number> {
   const { metrics } = await page.send('Performance.getMetrics');
   const all = metrics as readonly { readonly name: string; readonly value: number }[];

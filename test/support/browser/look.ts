@@ -1,9 +1,9 @@
 /**
- * Takes pictures of a page, for people: in light and dark, 1280 and 390 pixels wide.
+ * Takes screenshots of a page for manual review: in light and dark mode, 1280 and 390 pixels wide.
  *
- *     node dist/test/support/browser/look.js URL-OR-FILE DIRECTORY [EXPRESSION]
+ *     node dist/test/support/browser/screenshot.js URL-OR-FILE DIRECTORY [EXPRESSION]
  *
- * The expression is evaluated in the page before. Errors of the page are printed.
+ * The expression is evaluated in the page first. Errors of the page are printed.
  */
 
 import { existsSync, mkdirSync } from 'node:fs';

@@ -11,7 +11,7 @@ import { pathToFileURL } from 'node:url';
 import { repositoryFile } from '../process.ts';
 import { Chromium, type Clip } from './chromium.ts';
 
-/** From the heading of the one section to that of another, with some space around. */
+/** The area between two section headings, with a margin. */
 const part = `(() => {
   const topOf = (name) => [...document.querySelectorAll('h2')]
     .find((heading) => heading.textContent.trim() === name)

@@ -16,7 +16,7 @@ build() {
     -ldflags='-s -w' -o "$bin/$1" "$2${4:-}"
 }
 
-# 3.4 is no Go module of its major version, so its commit names it.
+# etcd 3.4 has no /v3 module path, so it needs a pseudo-version.
 commit=v0.5.0-alpha.5.0.20200910180754-dd1b699fc489
 build etcd-3.4.13 go.etcd.io/etcd $commit
 build etcdctl-3.4.13 go.etcd.io/etcd $commit /etcdctl

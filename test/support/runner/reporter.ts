@@ -35,7 +35,7 @@ export async function* report(
   yield `\n${failures.length} failed:\n${failures.join('\n')}\n`;
 }
 
-/** Nothing for a suite or a test that failed only because one within it did. */
+/** The summary line for a failed test. There is none if it failed only because of a subtest. */
 function nameOf({ file, line, name, details }: Extract<TestEvent, { type: 'test:fail' }>['data']) {
   const { failureType } = details.error as Error & { readonly failureType?: string };
   if (failureType === 'subtestsFailed') return [];

@@ -19,13 +19,13 @@ function selected(tier: Tier, ...only: string[]): string {
   return selection.paths.map((path) => path.split('.')[0]).join(' ');
 }
 
-test('each tier runs its files, and the deep one runs all', () => {
+test('each test tier selects its own files, and the deep tier selects all', () => {
   assert.equal(selected('test'), 'raft/log raft/reads raft-node');
   assert.equal(selected('integration'), 'raft/reads store/tls');
   assert.equal(selected('deep'), 'raft/log raft/reads raft-node store/churn store/tls');
 });
 
-test('a folder or a file is found as people write it', () => {
+test('ONLY accepts a folder or a file in the usual path forms', () => {
   for (const name of ['raft', 'raft/', 'test/raft', './test/raft/', 'src/raft']) {
     assert.equal(selected('test', name), 'raft/log raft/reads', name);
   }
@@ -36,14 +36,14 @@ test('a folder or a file is found as people write it', () => {
   assert.equal(selected('test', 'raft/log', 'raft-node'), 'raft/log raft-node');
 });
 
-test('a name that selects nothing is refused, with the command that runs it', () => {
+test('an ONLY value that selects no test is rejected, with a hint at the right command', () => {
   assert.match(selected('test', 'raft', 'rafts'), /no folder or file of tests named rafts/);
   assert.match(selected('test', 'store/tls'), /Run `make integration ONLY=store\/tls`/);
   assert.match(selected('integration', 'store/churn'), /Run `make deep ONLY=store\/churn`/);
   assert.match(selected('integration', 'raft/log'), /Run `make test ONLY=raft\/log`/);
 });
 
-test('a file belongs to the first part that names it, and a new folder to the last', () => {
+test('a test file belongs to the first matching PART, and otherwise to the last', () => {
   const paths = ['lab/teach/course/a.test.ts', 'lab/run/store/a.test.ts', 'new/a.test.ts'];
   assert.deepEqual(paths.map(partOf), ['course', 'lab', 'core']);
 });

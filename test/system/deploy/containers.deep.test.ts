@@ -84,7 +84,7 @@ const withEnv = (spec: ContainerSpec, env: ContainerSpec['env']): ContainerSpec 
 });
 
 test(
-  'the image runs alone, as any user, also as etcd, and ends as process 1',
+  'the image runs a single member as any user, also under the name etcd, and stops cleanly as PID 1',
   asRoot,
   async (t) => {
     const containers = await containersFor(t);
@@ -103,7 +103,7 @@ test(
   },
 );
 
-test('any user of the image has the usual certificate authorities', asRoot, async (t) => {
+test('the image provides the standard CA certificates to any user', asRoot, async (t) => {
   const container = await (await containersFor(t)).start({ ...plainContainer, user: '7:8' });
   const print = "fs.readFileSync('/etc/ssl/certs/ca-certificates.crt', 'utf8')";
   const { stdout } = await container.exec('node', '--print', print);
@@ -118,19 +118,23 @@ test('the image can be built from the npm package, too', asRoot, async (t) => {
   await untilReady([await containers.start(plainContainer)]);
 });
 
-test('a member waits for its own name, and meanwhile ends at a signal', asRoot, async (t) => {
-  const containers = await containersFor(t);
-  const spec = withEnv(plainContainer, { ETCD_LISTEN_PEER_URLS: `http://plain:2380` });
-  const first = await containers.start(spec);
-  await logged(first, /waits for its host name.*(ENOTFOUND|EAI_AGAIN)/);
-  assert.equal((await first.exec(...imageHealthCheck)).status, 1);
-  assert.equal((await first.stop('SIGTERM')).status, 143);
-  containers.name(first);
-  const second = await containers.start(spec);
-  await logged(second, /waits for its host name.*EADDRNOTAVAIL/);
-  containers.name(second);
-  await logged(second, /ready to serve/);
-});
+test(
+  'a member waits for its host name to resolve, and exits on a signal while waiting',
+  asRoot,
+  async (t) => {
+    const containers = await containersFor(t);
+    const spec = withEnv(plainContainer, { ETCD_LISTEN_PEER_URLS: `http://plain:2380` });
+    const first = await containers.start(spec);
+    await logged(first, /waits for its host name.*(ENOTFOUND|EAI_AGAIN)/);
+    assert.equal((await first.exec(...imageHealthCheck)).status, 1);
+    assert.equal((await first.stop('SIGTERM')).status, 143);
+    containers.name(first);
+    const second = await containers.start(spec);
+    await logged(second, /waits for its host name.*EADDRNOTAVAIL/);
+    containers.name(second);
+    await logged(second, /ready to serve/);
+  },
+);
 
 test('the members of the Compose file are healthy while they have a quorum', asRoot, async (t) => {
   const [a, b, c] = await startCluster(await containersFor(t), composeContainers);
@@ -139,7 +143,7 @@ test('the members of the Compose file are healthy while they have a quorum', asR
   assert.equal((await a.exec(...imageHealthCheck)).status, 0);
 });
 
-test('pods find each other when their names resolve late, and move', asRoot, async (t) => {
+test('pods find each other when DNS names resolve late and addresses change', asRoot, async (t) => {
   const containers = await containersFor(t);
   for (const round of ['first start', 'new addresses']) {
     const all = await startAll(containers, pods());
@@ -156,20 +160,24 @@ test('pods find each other when their names resolve late, and move', asRoot, asy
 });
 
 for (const state of [{}, { 'cluster-state': 'existing' }]) {
-  test(`each pod in turn loses its volume: ${JSON.stringify(state)}`, asRoot, async (t) => {
-    const containers = await containersFor(t);
-    const all = await startCluster(containers, pods());
-    await ctl(all[0], 'put', 'key', 'kept');
-    for (const [at, spec] of pods(state).entries()) {
-      await all[at]?.stop('SIGKILL');
-      containers.loseVolume(spec);
-      [all[at]] = await startCluster(containers, [spec]);
-    }
-    assert.equal(await value(all[0]), 'kept');
-  });
+  test(
+    `each pod in turn rejoins after losing its volume, with ConfigMap ${JSON.stringify(state)}`,
+    asRoot,
+    async (t) => {
+      const containers = await containersFor(t);
+      const all = await startCluster(containers, pods());
+      await ctl(all[0], 'put', 'key', 'kept');
+      for (const [at, spec] of pods(state).entries()) {
+        await all[at]?.stop('SIGKILL');
+        containers.loseVolume(spec);
+        [all[at]] = await startCluster(containers, [spec]);
+      }
+      assert.equal(await value(all[0]), 'kept');
+    },
+  );
 }
 
-test('a pod that loses its volume before there is a cluster takes part', asRoot, async (t) => {
+test('a pod that loses its volume before bootstrap still joins the cluster', asRoot, async (t) => {
   const containers = await containersFor(t);
   const [early] = await startAll(containers, pods().slice(0, 1));
   containers.name(early);
@@ -179,38 +187,42 @@ test('a pod that loses its volume before there is a cluster takes part', asRoot,
   await startCluster(containers, pods());
 });
 
-test('two pods without data make no cluster, and a backup brings it back', asRoot, async (t) => {
-  const containers = await containersFor(t);
-  const [a, b, c] = await startCluster(containers, pods());
-  await ctl(c, 'put', 'key', 'kept');
-  const loseTwo = async (
-    old: readonly Container[],
-    specs: ContainerSpec[],
-  ): Promise<Container[]> => {
-    await Promise.all(old.map((pod) => pod.stop('SIGKILL')));
-    for (const { spec } of old) containers.loseVolume(spec);
-    const empty = await startAll(containers, specs.slice(0, 2));
-    containers.name(...empty);
-    for (const pod of empty) await logged(pod, /cannot join yet|not admitted to a cluster yet/);
-    for (const pod of empty) {
-      assert.notEqual(await containers.statusOf(pod, probeOf('readiness')), 200);
+test(
+  'two pods that lost their data do not bootstrap a new cluster, and a backup restores the old one',
+  asRoot,
+  async (t) => {
+    const containers = await containersFor(t);
+    const [a, b, c] = await startCluster(containers, pods());
+    await ctl(c, 'put', 'key', 'kept');
+    const loseTwo = async (
+      old: readonly Container[],
+      specs: ContainerSpec[],
+    ): Promise<Container[]> => {
+      await Promise.all(old.map((pod) => pod.stop('SIGKILL')));
+      for (const { spec } of old) containers.loseVolume(spec);
+      const empty = await startAll(containers, specs.slice(0, 2));
+      containers.name(...empty);
+      for (const pod of empty) await logged(pod, /cannot join yet|not admitted to a cluster yet/);
+      for (const pod of empty) {
+        assert.notEqual(await containers.statusOf(pod, probeOf('readiness')), 200);
+      }
+      return empty;
+    };
+    const beside = await loseTwo([a, b], pods());
+    await ctl(c, 'snapshot', 'save', 'backup.db');
+    await c.stop('SIGKILL');
+    // While the third is down, only the ConfigMap tells them that there is a cluster.
+    const existing = pods({ 'cluster-state': 'existing' });
+    const alone = await loseTwo(beside, existing);
+    const restored = `${c.spec.volumePath}/restored`;
+    const all = [...alone, await containers.start(c.spec)];
+    for (const pod of all) containers.copy(c.spec, pod.spec, 'backup.db');
+    for (const pod of all) {
+      const ended = await pod.exec('raftwright', 'restore', 'backup.db', '--data-dir', restored);
+      assert.equal(ended.status, 0, ended.stderr);
+      await pod.stop('SIGTERM');
     }
-    return empty;
-  };
-  const beside = await loseTwo([a, b], pods());
-  await ctl(c, 'snapshot', 'save', 'backup.db');
-  await c.stop('SIGKILL');
-  // While the third is down, only the ConfigMap tells them that there is a cluster.
-  const existing = pods({ 'cluster-state': 'existing' });
-  const alone = await loseTwo(beside, existing);
-  const restored = `${c.spec.volumePath}/restored`;
-  const all = [...alone, await containers.start(c.spec)];
-  for (const pod of all) containers.copy(c.spec, pod.spec, 'backup.db');
-  for (const pod of all) {
-    const ended = await pod.exec('raftwright', 'restore', 'backup.db', '--data-dir', restored);
-    assert.equal(ended.status, 0, ended.stderr);
-    await pod.stop('SIGTERM');
-  }
-  const specs = existing.map((spec) => withEnv(spec, { ETCD_DATA_DIR: restored }));
-  assert.equal(await value((await startCluster(containers, specs))[0]), 'kept');
-});
+    const specs = existing.map((spec) => withEnv(spec, { ETCD_DATA_DIR: restored }));
+    assert.equal(await value((await startCluster(containers, specs))[0]), 'kept');
+  },
+);

@@ -45,7 +45,7 @@ export interface Container {
   readonly address: string;
   readonly child: Child;
   exec(...command: string[]): Promise<Ended>;
-  /** Sends a signal to its process 1, waits for its end, and takes its address away. */
+  /** Signals the container's PID 1, waits for it to exit, and releases the address. */
   stop(signal: NodeJS.Signals): Promise<Ended>;
 }
 
@@ -76,7 +76,7 @@ export class Containers {
     writeFileSync(join(this.#directory, 'hosts'), `127.0.0.1 localhost\n${lines.join('')}`);
   }
 
-  /** The volume of the container with this name is empty at its next start. */
+  /** Wipes the volume of the named container. */
   loseVolume({ host }: ContainerSpec): void {
     rmSync(join(this.#directory, host), { recursive: true });
   }
@@ -87,7 +87,7 @@ export class Containers {
     if (to.host !== from.host) writeFileSync(join(this.#directory, to.host, name), bytes);
   }
 
-  /** Starts a container at an address that none has had. Its volume has root's lost+found. */
+  /** Starts a container at a fresh address. Its volume contains a root-owned lost+found. */
   async start(spec: ContainerSpec): Promise<Container> {
     const [root, number] = [this.#image, ++this.#started];
     const [address, volume] = [`10.99.0.${number + 1}`, join(this.#directory, spec.host)];
@@ -132,7 +132,7 @@ export class Containers {
     return container;
   }
 
-  /** Asks from outside, as a kubelet does. The status is 0 without an answer. */
+  /** Sends an HTTP probe from outside, as a kubelet does. The status is 0 if there is no response. */
   async statusOf({ address }: Container, portAndPath: string): Promise<number> {
     const script = 'fetch(process.argv[1]).then(({ status }) => console.log(String(status)))';
     const asking = [process.execPath, '-e', script, `http://${address}:${portAndPath}`];

@@ -17,7 +17,7 @@ test('each container has valid flags, and its data in its volume', () => {
   }
 });
 
-test('each member of three rejoins, and tells the name by which others reach it', () => {
+test('each Compose and Kubernetes member enables rejoin, and advertises its own host name', () => {
   for (const { command, env, host } of members) {
     const flags = parseMemberFlags(command.slice(2), env);
     assert.deepEqual(flags.advertisePeerUrls, [`http://${host}:2380`]);
@@ -26,20 +26,20 @@ test('each member of three rejoins, and tells the name by which others reach it'
   }
 });
 
-test('the probes that kill a pod need no quorum', () => {
+test('the startup and liveness probes do not depend on a quorum', () => {
   assert.deepEqual([probeOf('startup'), probeOf('liveness')], ['2381/livez', '2381/livez']);
 });
 
-test('the StatefulSet leaves the version of the image to its user', () => {
+test('the StatefulSet has a placeholder for the image version', () => {
   assert.ok(deployFile('kubernetes.yaml').includes('/raftwright:VERSION\n'));
 });
 
-test('the unit is also where scripts for version 0.2.0 look for it', () => {
+test('the systemd unit is still available at its 0.2.0 path', () => {
   const unit = readFileSync(repositoryFile('systemd/raftwright.service'), 'utf8');
   assert.equal(unit, deployFile('raftwright.service'));
 });
 
-test('the build of the image gets the sources of every program', () => {
+test('the Docker build context includes the sources of every program', () => {
   const allowed = deployFile('Dockerfile.dockerignore').split('\n');
   const build = readFileSync(repositoryFile('build/bundle.js'), 'utf8');
   const folders = new Set([...build.matchAll(/': '(\w+)\//g)].map(([, folder]) => folder));

@@ -7,7 +7,7 @@ import { repositoryFile } from '../../support/process.ts';
 
 export type Variables = Record<string, string>;
 
-/** What a container gets besides its image. */
+/** A container's settings, apart from its image. */
 export interface ContainerSpec {
   /** The name by which the others reach it. */
   readonly host: string;

@@ -1,11 +1,11 @@
-/** Carries out the Dockerfile without a container engine. It needs root, for chroot. */
+/** Executes the Dockerfile without a container engine. It needs root, for chroot. */
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { deployFile, instructions } from './files.ts';
 
-/** Stands for the base image: these programs of this machine, and the libraries that they and Node.js need. */
+/** Builds a substitute for the base image from this machine's programs, Node.js and their shared libraries. */
 function makeBase(root: string): void {
   const programs = ['/bin/sh', '/usr/bin/env', '/bin/chmod', '/bin/mkdir', '/bin/ln'];
   const copy = (from: string, to: string): void => cpSync(realpathSync(from), join(root, to));

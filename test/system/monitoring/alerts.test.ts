@@ -33,7 +33,7 @@ function field(text: string, name: string): string {
 }
 
 integrationTest(
-  'configuration and rules are what Prometheus accepts',
+  'promtool accepts the Prometheus configuration and the alert rules',
   { skip: withoutPrometheus },
   () => {
     for (const args of [
@@ -61,7 +61,7 @@ integrationTest(
   },
 );
 
-test('no alert is without a test that it fires, and one that it is silent before', () => {
+test('every alert has a test that it fires, and every delayed alert a test that it does not fire early', () => {
   assert.ok(alerts.length >= 15);
   for (const { name } of alerts) {
     const asked = `- expr: 'ALERTS{alertname="${name}",alertstate="firing"}'\n        eval_time: \\w+\n`;
@@ -71,7 +71,7 @@ test('no alert is without a test that it fires, and one that it is silent before
   }
 });
 
-test('an alert says how bad it is, what is wrong, and what to do', () => {
+test('every alert has a severity, a summary and a description', () => {
   for (const { name, text } of alerts) {
     assert.match(name, /^Raftwright[A-Z]/);
     assert.match(text, /labels: \{severity: (critical|warning|info)\}/, name);
@@ -85,7 +85,7 @@ const isOfStore = (metric: string): boolean =>
   metric.startsWith('raftwright_') &&
   readFileSync(repositoryFile('docs/store/monitoring.md'), 'utf8').includes(`\`${metric}\``);
 
-test('an alert reads only what a node shows', () => {
+test('alert expressions use only metrics that nodes export', () => {
   for (const { name, expression } of alerts) {
     const names = metricNamesOf(expression);
     assert.ok(names.length > 0, `${name}: ${expression}`);
@@ -101,7 +101,7 @@ test('an alert reads only what a node shows', () => {
   }
 });
 
-test('the words that say what an alert means name families that exist', () => {
+test('alert descriptions mention only existing metrics', () => {
   for (const [word] of rules.matchAll(/\b(?:raft|kv|process|nodejs|maelstrom)_[a-z0-9_]+\b/g)) {
     assert.ok(familyOf(word) ?? familyOf(`${word}_sum`), word);
   }

@@ -10,7 +10,7 @@ import { dashboard, expressions, type Panel } from './dashboard.ts';
 import { familyOf, metricNamesOf } from './families.ts';
 import { promtool, withoutPrometheus } from './tools.ts';
 
-test('panels have ids of their own and do not lie on each other', () => {
+test('dashboard panels have unique IDs and do not overlap', () => {
   const { panels } = dashboard;
   assert.equal(new Set(panels.map(({ id }) => id)).size, panels.length);
   const taken = new Map<string, string>();
@@ -27,7 +27,7 @@ test('panels have ids of their own and do not lie on each other', () => {
   }
 });
 
-test('a panel says what it shows, in which unit, from the data source that was chosen', () => {
+test('every dashboard panel has a description and a unit, and uses the selected data source', () => {
   const isRow = ({ type }: Panel): boolean => type === 'row';
   assert.ok(dashboard.panels.filter(isRow).length >= 7);
   for (const panel of dashboard.panels.filter((each) => !isRow(each))) {
@@ -44,7 +44,7 @@ test('a panel says what it shows, in which unit, from the data source that was c
   assert.ok(dashboard.schemaVersion >= 38, 'of Grafana 10');
 });
 
-test('data source, cluster and node are chosen at the top', () => {
+test('the dashboard has variables for the data source, cluster and node', () => {
   const variables = dashboard.templating.list.map(({ name, type }) => `${name}: ${type}`);
   assert.deepEqual(variables, ['datasource: datasource', 'job: query', 'node: query']);
   for (const { name, definition } of dashboard.templating.list.slice(1)) {
@@ -52,7 +52,7 @@ test('data source, cluster and node are chosen at the top', () => {
   }
 });
 
-test('every expression reads only what a node shows', () => {
+test('dashboard queries use only metrics that nodes export', () => {
   for (const expression of expressions()) {
     const names = metricNamesOf(expression);
     assert.ok(names.length > 0, expression);
@@ -64,7 +64,7 @@ test('every expression reads only what a node shows', () => {
   }
 });
 
-integrationTest('Prometheus can read every expression', { skip: withoutPrometheus }, () => {
+integrationTest('Prometheus can parse every dashboard query', { skip: withoutPrometheus }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-dashboard-'));
   const file = join(directory, 'rules.json'); // JSON is YAML
   const rules = expressions().map((expr, position) => ({ record: `panel:${position}`, expr }));

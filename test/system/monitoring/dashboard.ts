@@ -44,7 +44,7 @@ export const dashboard = JSON.parse(
   readFileSync(repositoryFile('monitoring/grafana/raftwright.json'), 'utf8'),
 ) as Dashboard;
 
-/** All expressions, with what Grafana would put for its variables. */
+/** All dashboard queries, with Grafana's variables substituted. */
 export function expressions(): string[] {
   const all = [
     ...dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),

@@ -28,7 +28,7 @@ export const families: ReadonlyMap<string, KnownFamily> = new Map(
   ),
 );
 
-/** Words that stand where a metric's name may stand, and are none. */
+/** PromQL keywords, which could be mistaken for metric names. */
 const keywords = new Set(
   (
     'and or unless by without on ignoring group_left group_right bool offset ' +

@@ -31,7 +31,10 @@ after(async () => {
   await prometheus?.stop();
 });
 
-test('all nodes are found and scraped, each under its name', { skip, timeout }, async () => {
+test('Prometheus discovers and scrapes every node, labelled with its name', {
+  skip,
+  timeout,
+}, async () => {
   const up = await prometheus.until('three targets are up', async () => {
     const series = await prometheus.query('up{job="raftwright"} == 1');
     return series.length === 3 && series;
@@ -48,7 +51,7 @@ test('all nodes are found and scraped, each under its name', { skip, timeout }, 
   }
 });
 
-test('one node leads, and all know it', { skip, timeout }, async () => {
+test('scraped metrics show one leader, which all nodes know', { skip, timeout }, async () => {
   await prometheus.until('one leader, known to all', async () => {
     const [leader, ...more] = await prometheus.query('raft_is_leader == 1');
     if (leader?.metric['node'] !== cluster.leader || more.length > 0) return false;
@@ -58,7 +61,7 @@ test('one node leads, and all know it', { skip, timeout }, async () => {
   assert.deepEqual(new Set(members.map(({ value }) => value)), new Set([3]));
 });
 
-test('the commit index grows by what is written, on every node', { skip, timeout }, async () => {
+test('the scraped commit index grows with writes on every node', { skip, timeout }, async () => {
   const before = await prometheus.until('a commit index', () =>
     prometheus.value('max(raft_commit_index)'),
   );
@@ -72,7 +75,10 @@ test('the commit index grows by what is written, on every node', { skip, timeout
   });
 });
 
-test('requests are counted where they are answered, each once', { skip, timeout }, async () => {
+test('request metrics count each request once, at the node that answers it', {
+  skip,
+  timeout,
+}, async () => {
   const sent = { n0: 7, n1: 11, n2: 13 };
   for (const [node, count] of Object.entries(sent)) {
     await Promise.all(
@@ -89,12 +95,15 @@ test('requests are counted where they are answered, each once', { skip, timeout 
   assert.equal(await prometheus.value(duration), 31);
 });
 
-test('Prometheus takes every family for what it is', { skip, timeout }, async () => {
+test('Prometheus reports the documented type for every metric family', {
+  skip,
+  timeout,
+}, async () => {
   const metadata = (await prometheus.get('metadata')) as {
     readonly [family: string]: readonly { readonly type: string; readonly help: string }[];
   };
   const known = [...families.values()].flatMap((family) => {
-    // OpenMetrics names a family of counters without the ending of its samples.
+    // OpenMetrics names a counter family without the _total suffix.
     const told = metadata[family.name] ?? metadata[family.name.replace(/_total$/, '')];
     return told === undefined ? [] : [{ family, told }];
   });
@@ -103,7 +112,7 @@ test('Prometheus takes every family for what it is', { skip, timeout }, async ()
     const types = new Set(told.map(({ type }) => type));
     assert.deepEqual(types, new Set([family.type]), family.name);
   }
-  // Every family of a node is known; what else is told comes from nowhere.
+  // Every family that a node exports must be documented.
   const names = new Set(
     [...families.keys()].flatMap((name) => [name, name.replace(/_total$/, '')]),
   );
@@ -133,7 +142,7 @@ test('every alert can be evaluated, and a healthy cluster raises none', {
 });
 
 deepTest(
-  'a node that is killed is missed, and found again at its new port',
+  'Prometheus reports a killed node as down, and rediscovers it at its new port',
   {
     skip,
     timeout,

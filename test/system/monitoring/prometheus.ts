@@ -59,7 +59,7 @@ export class Prometheus {
     return prometheus;
   }
 
-  /** Where nodes write that they are there. */
+  /** The directory in which nodes write their service discovery files. */
   get targets(): string {
     return join(this.#directory, 'targets');
   }
@@ -103,7 +103,7 @@ export class Prometheus {
     return series?.value;
   }
 
-  /** Resolves with what `ask` finds, as soon as that is something. */
+  /** Polls `ask` until it returns a result. */
   async until<Found>(
     what: string,
     ask: () => Promise<Found | null | undefined | false>,

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { hangMs } from '../../support/process.ts';
 
-/** Why tests that need them are skipped; false when they are there. For the option `skip`. */
+/** The `skip` option: a reason if Prometheus or promtool is missing, and otherwise false. */
 export const withoutPrometheus: string | false = ['prometheus', 'promtool'].every(
   (tool) => spawnSync(tool, ['--version']).status === 0,
 )

@@ -1,4 +1,4 @@
-/** Demands that a slow network alone causes no election and no failure. */
+/** Asserts that a slow network alone causes no election and no failure. */
 
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
@@ -15,7 +15,7 @@ async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<numb
 
 /**
  * Runs steps, during which member 0 must stay the leader. One cause of an election is accepted: the machine was so busy
- * that the leader or the emulator stood still for about half an election timeout. A failure of the steps then proves
+ * that the leader or the emulator stalled for about half an election timeout. A failure of the steps then proves
  * nothing, and the test says so.
  *
  * @param link between the leader and its majority

@@ -71,7 +71,7 @@ export class Cluster {
     this.network = new Emulator(options.size + 1);
   }
 
-  /** Founds a cluster on these links, lets member 0 lead, and stops everything after the work. */
+  /** Bootstraps a cluster on these links, makes member 0 the leader, runs the callback, and stops the cluster. */
   static async with<T>(
     options: ClusterOptions,
     work: (cluster: Cluster) => Promise<T>,
@@ -100,7 +100,7 @@ export class Cluster {
     return join(this.#directory, `${at}.sock`);
   }
 
-  /** Starts a member. The one after the last founder joins the cluster. */
+  /** Starts a member. An index beyond the initial members joins the existing cluster. */
   async start(at: number): Promise<void> {
     const { size, programs = [], flags = [] } = this.#options;
     const members = Array.from(

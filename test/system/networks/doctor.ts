@@ -1,4 +1,4 @@
-/** What the doctor says on slow networks. */
+/** Checks the findings of `ctl doctor` on slow networks. */
 
 import assert from 'node:assert/strict';
 import type { Diagnosis } from '../../../src/store/api/doctor.ts';
@@ -19,13 +19,13 @@ export async function askDoctor(
   return JSON.parse((await run(file, args)).stdout);
 }
 
-/** The findings that need a person, without those that a busy machine causes. */
+/** The findings that need an operator, without those that a busy machine causes. */
 export const alarmsOf = ({ findings }: Result): string[] =>
   findings
     .filter(({ severity, what }) => severity !== 'note' && !/slow disk|changes often/.test(what))
     .map(({ what }) => what);
 
-/** A network that carries its load is no reason for an alarm. */
+/** Asserts that the doctor reports round-trip times, and raises no alarm while the network keeps up with the load. */
 export async function showsRoundTrips(cluster: Cluster, { roundTripMs = 0 }: Link): Promise<void> {
   const size = cluster.running.length;
   await eventually(async () => {

@@ -30,7 +30,7 @@ IFF_TUN_NO_PI = 0x1001
 # A link drops a packet that would wait longer than this for its bandwidth.
 QUEUE_SECONDS = 0.2
 
-# Shorter packets are not counted. They are heartbeats and the like, whose number follows the time.
+# Shorter packets are not counted. They are heartbeats and the like, whose number depends on the run's duration.
 COUNTED_BYTES = 256
 
 

@@ -94,11 +94,17 @@ describe('the store on slow networks', { concurrency: 7, skip: whyNoEmulator() }
   );
   onEach('a large write is sent once', [[3, 'thin']], withoutElection(writeLarge));
   onEach('a member is replaced', [[5, 'far']], withoutElection(replaceMember));
-  onEach('a member catches up by entries', [[3, 'lossy']], catchesUp('entries'));
-  onEach('a member catches up by a snapshot', [[3, 'thin']], catchesUp('snapshot'));
-  onEach('a minority fails', [], (_, size, link) => Cluster.with({ size, link }, failOver));
-  onEach('a member of 0.3.0 takes part', [[3, 'far']], mixed);
-  test('the doctor names a link that is too slow, and its remedy helps', { timeout: hangMs }, () =>
-    Cluster.with({ size: 3, link: {}, flags: ['--preferred-leader', 'n0'] }, namesSlowLink),
+  onEach('a member catches up from the log', [[3, 'lossy']], catchesUp('entries'));
+  onEach('a member catches up from a snapshot', [[3, 'thin']], catchesUp('snapshot'));
+  onEach(
+    'the cluster survives the failure of a minority that includes the leader',
+    [],
+    (_, size, link) => Cluster.with({ size, link }, failOver),
+  );
+  onEach('a 0.3.0 member follows without disrupting the cluster', [[3, 'far']], mixed);
+  test(
+    'ctl doctor reports an overloaded link, and its suggested remedy works',
+    { timeout: hangMs },
+    () => Cluster.with({ size: 3, link: {}, flags: ['--preferred-leader', 'n0'] }, namesSlowLink),
   );
 });

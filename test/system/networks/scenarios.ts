@@ -1,4 +1,6 @@
-/** What the store promises on slow networks, as steps for a cluster whose member 0 leads. None depends on a time. */
+/**
+ * Scenarios that check the store's guarantees on slow networks. Member 0 must be the leader. None asserts a duration.
+ */
 
 import assert from 'node:assert/strict';
 import {
@@ -70,7 +72,7 @@ export function settleSnapshots(cluster: Cluster): Promise<void> {
   });
 }
 
-/** Sets the last member's link, and waits until the leader has measured it. A new detour's limits depend on that. */
+/** Configures the last member's link, and waits until the leader has measured it. Relay route limits depend on that. */
 export async function measureLink(cluster: Cluster, link: Link): Promise<void> {
   const last = lastOf(cluster);
   await cluster.network.set(link, last);

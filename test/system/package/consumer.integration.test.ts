@@ -29,7 +29,7 @@ const entries = Object.keys(exports)
   .filter((path) => !path.endsWith('.json'))
   .map((path) => path.replace(/^\./, 'raftwright'));
 
-/** What can be compiled without the types of Node.js. */
+/** The entry points that compile without the Node.js types. */
 const pureEntries = ['raft', 'machine', 'replica', 'checker'].map((name) => `raftwright/${name}`);
 
 /** The compiler of this project, and one of the generation before it, where that is installed. */
@@ -112,7 +112,7 @@ test('the types of every entry compile for ES2021', () => {
 const isReferenceWritten = existsSync(repositoryFile('docs/api'));
 const reference = { skip: isReferenceWritten ? false : '`make api` has not been run' };
 
-deepTest('what the reference shows compiles', reference, () => {
+deepTest('the examples in the API reference compile', reference, () => {
   const pages = readdirSync(repositoryFile('docs/api'));
   const examples = pages.flatMap((page) => {
     const text = readFileSync(repositoryFile(`docs/api/${page}`), 'utf8');
@@ -128,11 +128,11 @@ deepTest('what the reference shows compiles', reference, () => {
   compile({ name: 'examples', files, types: ['node'], module: 'nodenext' });
 });
 
-test('the program runs', () => {
+test('a consumer program runs against the installed package', () => {
   assert.equal(runNode('built-program-nodenext/program.js'), 'all is well\n');
 });
 
-test('each entry is found, and exports what it says', () => {
+test('each entry point of the installed package can be imported, and has the expected exports', () => {
   const script = `const found = {};
     for (const entry of ${JSON.stringify(entries)}) {
       found[entry] = Object.entries(await import(entry)).map(([name, value]) => [name, typeof value]);
@@ -157,7 +157,7 @@ test('each entry can be required, and has types for compilers that ignore `expor
   }
 });
 
-test('there is no way past the entries', () => {
+test('deep imports into the installed package are rejected', () => {
   for (const path of [
     'dist/src/raft/raft.js',
     'dist/src/raft/index.js',
@@ -170,7 +170,7 @@ test('there is no way past the entries', () => {
   }
 });
 
-deepTest('the commands run from where they are installed, and do their main job', () => {
+deepTest('the installed commands run, and the installed node passes a test run', () => {
   const bin = (name: string): string => join('node_modules', '.bin', name);
   mkdirSync(join(directory, 'run'), { recursive: true });
   assert.match(runNode(bin('raftwright'), '--version'), /^raftwright \d+\.\d+\.\d+$/m);

@@ -17,11 +17,11 @@ function run(tool: string, ...args: readonly string[]): void {
   assert.equal(status, 0, stdout + stderr);
 }
 
-deepTest('publint finds nothing', () => {
+deepTest('publint reports no problems in the package', () => {
   run('publint/src/cli.js', 'run', tarball.path, '--strict');
 });
 
-deepTest('Are the types wrong? finds nothing for users of ES modules', () => {
+deepTest('arethetypeswrong reports no problems for ES module consumers', () => {
   const profile = ['--profile', 'esm-only', '--no-emoji', '--no-color'];
   run('@arethetypeswrong/cli/dist/index.js', tarball.path, ...profile);
 });

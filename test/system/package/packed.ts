@@ -20,14 +20,14 @@ export interface Tarball {
   readonly files: readonly PackedFile[];
 }
 
-/** A directory that is gone after the tests. */
+/** Creates a directory that is deleted after the tests. */
 export function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-package-'));
   after(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** Runs npm, offline; what goes wrong is thrown with what npm has said. */
+/** Runs npm offline. Throws with npm's output if it fails. */
 export function npm(directory: string, args: readonly string[]): string {
   return execFileSync('npm', ['--offline', '--no-audit', '--no-fund', ...args], {
     cwd: directory,
@@ -63,7 +63,7 @@ function packInto(directory: string): Tarball {
   return { path: join(directory, facts.filename), size: facts.size, files: facts.files };
 }
 
-/** A new project that has installed the tarball, and, linked, the types of Node.js. */
+/** Creates a project, installs the tarball, and links the Node.js types. */
 export function installInto(directory: string, tarball: Tarball): void {
   mkdirSync(directory, { recursive: true });
   const manifest = { name: 'consumer', version: '1.0.0', private: true, type: 'module' };
@@ -73,7 +73,7 @@ export function installInto(directory: string, tarball: Tarball): void {
   symlinkSync(types, join(directory, 'node_modules/@types'));
 }
 
-/** What the installed bench says of the installed node, in a run that is long enough for a verdict. */
+/** Runs the installed node under the installed test harness, long enough for a verdict, and returns the output. */
 export function runInstalledBench(directory: string): string {
   const bin = (name: string): string => join('node_modules', '.bin', name);
   for (let seconds = 1; ; seconds *= 2) {

@@ -1,4 +1,4 @@
-/** The version stands in package.json alone, and every program has it from there. */
+/** package.json is the single source of the version number. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

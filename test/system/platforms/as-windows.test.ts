@@ -20,7 +20,7 @@ function pretendWindows(t: TestContext): void {
 
 const failure = (code: string): Error => Object.assign(new Error(code), { code });
 
-test('only Windows may decline the sync of a directory, and a failure of the disk counts', async (t) => {
+test('an unsupported directory fsync is ignored only on Windows, and I/O errors are never ignored', async (t) => {
   let code = 'EPERM';
   const handle = { sync: () => Promise.reject(failure(code)), close: async () => {} };
   const open = t.mock.method(fs.promises, 'open', async () => handle);
@@ -36,7 +36,7 @@ test('only Windows may decline the sync of a directory, and a failure of the dis
   await assert.rejects(disk.syncNames(), { code });
 });
 
-test('a rename waits for a file that is open', async (t) => {
+test('on Windows, a rename is retried while the file is open', async (t) => {
   pretendWindows(t);
   const refuse = (): never => {
     throw failure('EPERM');
@@ -70,7 +70,7 @@ test('the course finds programs by the file extensions of Windows', (t) => {
   assert.equal(commandOf(directory), 'direct raft.exe');
 });
 
-test('printed commands have the quotes of Windows', (t) => {
+test('on Windows, printed commands use Windows quoting', (t) => {
   pretendWindows(t);
   assert.deepEqual(['C:\\a\\node.py', 'my raft'].map(shellWord), ['C:\\a\\node.py', '"my raft"']);
 });

@@ -122,15 +122,18 @@ deepTest('Kubernetes runs on the store', async (t) => {
     ...[`--etcd-certfile=${client.certFile}`, `--etcd-keyfile=${client.keyFile}`],
     ...['--event-ttl=2s', '--lease-reuse-duration-seconds=1', '--etcd-compaction-interval=0'],
   ]);
-  await t.test('a change that is based on an old version is refused', () => changeOneObject(api));
-  await t.test('the pages of a list show one moment', () => listInPages(api));
+  await t.test('an update with a stale resourceVersion is rejected', () => changeOneObject(api));
+  await t.test('a paginated list is a consistent snapshot', () => listInPages(api));
   await t.test('a custom resource can be defined and used', () => useCustomResource(api));
   await t.test('deploy/kubernetes.yaml is accepted', () => applyManifest(api));
-  await t.test('an event ends with its lease', () => letEventExpire(api));
+  await t.test('a Kubernetes event expires with its lease', () => letEventExpire(api));
   let names: string[] = [];
-  await t.test('a watch has each write once, although each member is killed in turn', async () => {
-    names = await writeDuringKills(api, members);
-  });
+  await t.test(
+    'a watch delivers each write once while the members are killed in turn',
+    async () => {
+      names = await writeDuringKills(api, members);
+    },
+  );
   await api.kill();
   for (const at of [0, 1, 2]) await members.kill(at, 'SIGTERM');
 

@@ -1,5 +1,5 @@
 /**
- * What users do on Windows. `windows.deep.test.ts` runs this file under Wine. On Windows itself, run it after the build:
+ * End-to-end Windows tests. `windows.deep.test.ts` runs this file under Wine. On Windows itself, run it after the build:
  * `node dist/test/system/platforms/on-windows.js`. It needs Python.
  */
 
@@ -59,7 +59,7 @@ test('a file is replaced when its reader has closed it', async () => {
   assert.equal(String(await disk.read('old')), 'new');
 });
 
-test('a directory takes one store at a time, and a killed one blocks nobody', async () => {
+test('a data directory is locked by one store at a time, and a kill releases the lock', async () => {
   const options = { ...patient, directory: join(root, 'one', 'data') };
   const other = new Child(
     process.execPath,
@@ -78,7 +78,7 @@ test('a directory takes one store at a time, and a killed one blocks nobody', as
   await assert.rejects(startStore(options), /in use by process \d+ \(this one\)/);
 });
 
-test('a store with its keys on disk takes backups, which restore', async () => {
+test('a store with its keys on disk takes backups that can be restored', async () => {
   const [directory, backups] = [join(root, 'tables'), join(root, 'backups')];
   const flags = ['--keys-in-memory-bytes=0', '--memtable-bytes=16K', '--snapshot-count=20'];
   {
@@ -100,7 +100,7 @@ test('a store with its keys on disk takes backups, which restore', async () => {
   }
 });
 
-test('a member heals a damaged log from the others', async () => {
+test('a member repairs a corrupt log from its peers', async () => {
   const peers = await freeAddresses('a', 'b', 'c');
   const lines: string[] = [];
   const log = ({ msg }: { readonly msg: string }): void => void lines.push(msg);
@@ -116,7 +116,7 @@ test('a member heals a damaged log from the others', async () => {
   assert.equal(await a.client.get('key'), 'kept');
 });
 
-test('stores for tests start and stop, and a program may exit without stopping one', async () => {
+test('temporary stores start and stop, and a program can exit without stopping one', async () => {
   await using cluster = await startCluster(3, patient);
   await cluster.client.put('key', 'value');
   await assert.rejects(startStore({ listen: 'unix://store' }), /lacks on Windows/);
@@ -140,7 +140,7 @@ for (const language of ['python', 'javascript']) {
   });
 }
 
-test('the course takes a solution, a command, a command line and a batch file', async () => {
+test('the course grader accepts a source file, a command, a command line and a batch file', async () => {
   await assertPasses(3, repositoryFile('course/raft.py'));
   const program = repositoryFile('bin/short-raft');
   writeFileSync(join(root, 'run.cmd'), `@node "${program}"\r\n`);
@@ -149,7 +149,7 @@ test('the course takes a solution, a command, a command line and a batch file', 
   await assertPasses(0, join(root, 'run'));
 });
 
-test('the course ends a program that hangs', async () => {
+test('the course grader kills a program that hangs', async () => {
   const file = join(root, 'loop.mjs');
   writeFileSync(file, 'for (;;);');
   const { status, stdout } = await raftwright('course', 'check', '--hang-timeout=1', file);

@@ -1,6 +1,6 @@
 // Command handshake does TLS handshakes with the code of etcd and etcdctl, on Unix sockets.
 //
-// Each line of its input is an order in JSON. It answers with a line, which is "ok" or an error.
+// Each line of its input is a command in JSON. It answers with a line, which is "ok" or an error.
 package main
 
 import (
@@ -24,7 +24,7 @@ const greeting = "welcome"
 
 var listener net.Listener
 
-// listen greets the callers that it accepts, until the next order to listen.
+// listen sends a greeting to each accepted client, until the next listen command.
 func listen(path string, files transport.TLSInfo) error {
 	if listener != nil {
 		listener.Close()
@@ -52,7 +52,8 @@ func listen(path string, files transport.TLSInfo) error {
 	return nil
 }
 
-// call waits for the greeting, because a caller in TLS 1.3 ends its handshake before it is judged.
+// call dials and waits for the greeting, because a TLS 1.3 client completes its handshake before the server verifies
+// it.
 func call(path string, files transport.TLSInfo) error {
 	config, err := files.ClientConfig()
 	if err != nil {

@@ -14,7 +14,7 @@ import {
 } from 'raftwright/raft';
 import type { Clock, Observer, Outcome, Transport } from 'raftwright/replica';
 
-/** A cluster of one, whose disk is done at once. */
+/** Commits a command in a single-node cluster whose writes are durable immediately. */
 export function commitOne(command: string): readonly string[] {
   const id = asNodeId('n1');
   const core = Raft.create<string>({ id, membership: membershipOf([id]), seed: 1 });
@@ -79,7 +79,7 @@ export function judge(): string {
   return describeResult(checkHistory(history));
 }
 
-/** What others hand in can be written without Node.js, too. */
+/** The injected interfaces must also be usable without the Node.js types. */
 export interface Surroundings<Command, Result> {
   readonly transport: Transport<Command, Result>;
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 import { managed, newDirectory, runner } from './support.js';
 
-test('works when it is imported under fake timers, also after they are removed', async () => {
+test('the package works when imported under fake timers, and after they are removed', async () => {
   runner.useFakeTimers();
   const { start, timeoutMs } = await import('./nodes.js');
   const { startStore } = await import('raftwright/store');

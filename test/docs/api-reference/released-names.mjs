@@ -136,7 +136,10 @@ function collectFields(checker, type, seen, add) {
   for (const [, component] of components) collectFields(checker, component, seen, add);
 }
 
-const route = /^\/(?!proc|sys|dev|tmp)\w[\w./-]*$/;
+/** Whether a string literal is a URL path, or a path segment that a router switches on. */
+const isRoute = (node) =>
+  /^\/(?!proc|sys|dev|tmp)\w[\w./-]*$/.test(node.text) ||
+  (ts.isCaseClause(node.parent) && node.getSourceFile().fileName.endsWith('routes.ts'));
 
 /** Names that are recognized by their form in a string literal. */
 const patterns = {
@@ -182,7 +185,7 @@ function collect(tree, releasedPaths) {
     if (ts.isImportDeclaration(node) || ts.isTypeNode(node)) return;
     if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) {
       // A path in a template is usually a client's request, which does not show that the route exists.
-      if (ts.isStringLiteral(node) && route.test(node.text)) add('routes', [node.text]);
+      if (ts.isStringLiteral(node) && isRoute(node)) add('routes', [node.text]);
       for (const [category, pattern] of Object.entries(patterns))
         for (const name of node.text.match(pattern) ?? []) add(category, [name]);
       return;

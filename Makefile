@@ -1,4 +1,4 @@
-# `make run` and `make test` need Node.js 20.19 or newer, git and make. npm brings the compiler and the linter.
+# `make run` and `make test` need Node.js 20.19+ or 22.3+, git and make. npm brings the compiler and the linter.
 # `make integration` and `make deep` also need Go, and the programs that `make tools` installs. `make bench` needs Go.
 # `make laptop`, `make newest` and `make deep` need micromamba, which installs programs into .tools.
 
@@ -26,14 +26,14 @@ NETWORK_TESTS := rpc search/fuzz/http search/fuzz/transport store/server/http st
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
 
-run: build ## five nodes, twenty seconds, a failover and partitions: is it linearizable?
+run: build ## run five nodes through a failover and partitions for 20 s, and check linearizability
 	bin/raftwright test -w lin-kv --bin bin/lin-kv --node-count 5 --time-limit 20 --rate 100 \
 	  --concurrency 4n --isolate-leader --nemesis partition --nemesis-interval 4
 
 play: build ## start five nodes, and inject faults by hand in your browser
 	bin/raftwright test --play --bin bin/lin-kv
 
-maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice more, some eight minutes; ARGS='hard ring'
+maelstrom: build ## run every workload, and two more lin-kv presets, under the real Maelstrom, in about eight minutes; ARGS='hard ring'
 	maelstrom/run $(or $(ARGS),default)
 
 test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in three minutes; ONLY=raft runs a folder or a file
@@ -41,26 +41,26 @@ test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in thre
 unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
-integration: build $(JS_TOOLS) $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in about half an hour; ONLY=store
+integration: build $(API_TOOLS) $(JS_TOOLS) $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in about half an hour; ONLY=store
 	@sh test/support/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
 laptop: node_modules/.package-lock.json .tools/node-$(NEWEST_NODE)/.installed ## `make run` and the quick tests on the newest Node.js, without root and /proc, as on a Mac; ONLY=cli
 	sh test/support/laptop/run.sh .tools/node-$(NEWEST_NODE) make $(if $(ONLY),ONLY='$(ONLY)',run) unit
 
-newest: build $(ETCD_TOOLS) laptop ## `make laptop`, and the tests of the network on the newest Node.js, in six minutes
+newest: build $(ETCD_TOOLS) laptop ## `make laptop`, and the network tests on the newest Node.js, in six minutes
 	@sh test/support/tools.sh check
 	@$(ON_NEWEST) --version
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
-deep: build api $(JS_TOOLS) $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in about four hours; PART=store or ONLY=lsm
+deep: build api $(JS_TOOLS) $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, full model checking, Kubernetes and Wine, in about four hours; PART=store or ONLY=lsm
 	@sh test/support/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 
 tools: ## install the Debian packages that `make integration` needs; run it as root. FOR=deep adds those of `make deep`
 	@sh test/support/tools.sh install $(FOR)
 
-check: build ## run the linter, and check the format and the types of pages
+check: build ## run the linter, and check formatting and the types of browser code
 	$(BIN)/tsc -p build/tsconfig.browser.json
 	$(BIN)/biome ci .
 
@@ -90,7 +90,7 @@ $(JS_TOOLS): test/system/tools/package.json test/system/tools/package-lock.json
 	sh test/support/conda.sh $(@D) --platform win-64 nodejs=22 python=3.12
 	@touch $@
 
-fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, one after the other
+fuzz: build ## fuzz every parser with SEEDS=10000 random inputs
 	FUZZ_SEEDS=$(or $(SEEDS),10000) node --test --test-concurrency=1 dist/test/search/fuzz/*.test.js
 
 build: dist/.built dist/examples/.built ## install, and compile what has changed
@@ -120,13 +120,13 @@ format: node_modules/.package-lock.json ## format and apply safe lint fixes
 scenarios: build ## regenerate the traces in test/scenarios; read the diff before you commit it
 	UPDATE=1 node --test dist/test/scenarios/scenarios.test.js
 
-rules: build ## regenerate test/scenarios/rules.md: which function follows each rule, which scenario shows it
+rules: build ## regenerate test/scenarios/rules.md: each Raft rule with its function and its scenario
 	UPDATE=1 node --test dist/test/scenarios/rules.test.js
 
-guide: build ## regenerate the blocks of docs/learn/guide: traces, quoted code, what commands print
+guide: build ## regenerate the blocks of docs/learn/guide: traces, quoted code, command output
 	UPDATE=1 node --test dist/test/docs/guide/guide.integration.test.js
 
-api: docs/api/README.md ## write docs/api, which git ignores: what the package exports, from its doc comments
+api: docs/api/README.md ## generate the API reference in docs/api, which git ignores
 docs/api/README.md: dist/.built $(API_TOOLS)
 	cd test/docs/api-reference && node node_modules/typedoc/bin/typedoc --options typedoc.config.mjs \
 	  --treatWarningsAsErrors --logLevel Warn --out ../../../docs/api
@@ -136,42 +136,42 @@ $(API_TOOLS): test/docs/api-reference/package.json test/docs/api-reference/packa
 	cd test/docs/api-reference && npm ci --no-audit --no-fund
 	@touch $@
 
-metrics: build ## regenerate the tables of docs/maelstrom/metrics.md: every family that a node shows
+metrics: build ## regenerate the tables of docs/maelstrom/metrics.md: every metric that a node exports
 	UPDATE=1 node --test dist/test/maelstrom/metrics-page.test.js
 
-theatre: build ## regenerate docs/learn/theatre/index.html: the core in a page, to be played by hand
+theatre: build ## regenerate docs/learn/theatre/index.html: the interactive Raft visualization
 	UPDATE=1 node --test dist/test/lab/teach/theatre/page.test.js
 
 soak: build ## simulate many seeds of the core and of the store, on all cores: make soak SEEDS=1..100000
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..1000)
 	bin/raftwright simulate --store --seeds $(or $(SEEDS),1..1000)
 
-explore: build ## visit every state of all small worlds, some minutes; see docs/testing/simulation.md
+explore: build ## model-check small clusters exhaustively, in a few minutes; see docs/testing/exploration.md
 	bin/raftwright explore
 
-exploration: build ## regenerate test/lab/simulate/exploration/worlds.md: how many states each world has
+exploration: build ## regenerate test/lab/simulate/exploration/worlds.md: the number of states of each model
 	UPDATE=1 node --test dist/test/lab/simulate/exploration/worlds.integration.test.js
 
-museum: build ## put known bugs back in, one at a time, and see which kinds of tests catch them; SEEDS=20000
+museum: build ## mutation tests: seed known bugs one at a time, and record which tests detect them; SEEDS=20000
 	node dist/test/search/museum/run.js --write --seeds $(or $(SEEDS),1000)
 
-course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'
+course-comparison: build ## count the course's seeded mistakes that a one-minute harness run detects; ARGS='--jobs 2 --only vote'
 	node dist/test/lab/teach/course/compare.js $(ARGS)
 
-course-mutants: build ## which small changes of the course's solutions the grader misses; ARGS='--solution raft.ts --lines 114..144'
+course-mutants: build ## list the mutants of the course's solutions that the grader misses; ARGS='--solution raft.ts --lines 114..144'
 	node dist/test/lab/teach/course/mutants/run.js $(ARGS)
 
-bench: build ## measure everything, in about 80 minutes, and write docs/benchmarks.md; ARGS='core loop' for only these sections
+bench: build ## run all benchmarks, in about 80 minutes, and update docs/benchmarks.md; ARGS='nodes failover' runs only these
 	node dist/test/benchmarks/run.js $(ARGS)
 
-profile: build ## where a loaded cluster spends its time; ARGS='dist/test/benchmarks/core-child.js core 64' for a script
+profile: build ## take a CPU profile of a loaded cluster; ARGS='dist/test/benchmarks/core-child.js core 64' for a script
 	node dist/test/benchmarks/profile.js $(ARGS)
 
-bench-storage: build ## compare the file store's speed with that of the disk alone; ARGS='--dir DIR'
+bench-storage: build ## compare the write-ahead log's throughput with raw disk writes; ARGS='--dir DIR'
 	node dist/test/benchmarks/storage.js $(ARGS)
 
-torture: build ## minutes of kills and failing system calls on real processes: make torture SECONDS=300
+torture: build ## kill real nodes under load, and inject system call failures: make torture SECONDS=300
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/persistence/torture/*.test.js
 
-clean: ## remove what was built, installed and stored
+clean: ## remove build output, installed tools and test results
 	rm -rf dist node_modules .npm .tools store test/docs/api-reference/node_modules test/system/tools/node_modules test/support/etcd/bin

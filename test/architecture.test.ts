@@ -308,7 +308,7 @@ test('only logs, traces and metrics read the wall clock through Date() or timeOr
   assert.deepEqual(inProduct.sort(), [
     'cli/node-trace.ts',
     'cli/watching/create-metrics.ts',
-    'cli/watching/node-watch.ts',
+    'cli/watching/status-tracker.ts',
     'maelstrom/log-line.ts',
     'observe/metrics/process-families.ts',
     'store/server/log/logger.ts',

@@ -17,8 +17,8 @@ test('simulated directory and address faults never mix cluster histories or lose
     /an empty disk/,
     /its older copy/,
     /-clone\d+ starts/,
-    /leads to b/,
-    /files aside/,
+    /is redirected to b/,
+    /quarantines its files/,
   ]) {
     assert.match(stories.join('\n'), accident);
   }

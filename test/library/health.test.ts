@@ -135,7 +135,7 @@ test('a removed node fails /readyz, and its errors say that it is not a member',
   await passing(cluster.clock, leader.changeMembership([leader.id, kept.id]));
   await cluster.clock.advance(2000);
   assert.equal(removed.leader, null);
-  assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is no member of/);
+  assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is not a member of/);
   assert.equal(await cluster.probe(removed, 'livez'), 'ok');
   // Once it has missed an entry, it can no longer catch up.
   await passing(cluster.clock, leader.command(1));
@@ -149,7 +149,7 @@ test('a partitioned learner stops reporting a leader', async (t) => {
   const learner = await cluster.start('d', { isJoining: true });
   assert.match(
     await cluster.probe(learner, 'readyz'),
-    /member failed: d is no member of the cluster/,
+    /member failed: d is not a member of the cluster/,
   );
   await passing(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
   await cluster.clock.advance(500);

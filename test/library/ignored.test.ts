@@ -37,9 +37,9 @@ test('the node, state machine and disk APIs reject invalid arguments', async () 
   await assertRefused([
     [
       () => node.command(1, js({ retries: 3 })),
-      /knows no retries: its options are \{ timeoutMs \}/,
+      /unknown option retries: its options are \{ timeoutMs \}/,
     ],
-    [() => node.query('sum', js({ stale: true })), /knows no stale/],
+    [() => node.query('sum', js({ stale: true })), /unknown option stale/],
     [() => startNode(js(Promise.resolve({}))), /is an await missing/],
     [() => new LocalNetwork(js({ latency: 5 })), /\{ delayMs \}/],
     [() => sessions({ limit: {} }), /did you mean limits/],
@@ -79,15 +79,15 @@ test('the storage engine rejects invalid arguments', async () => {
 test('the simulator and the checkers reject invalid arguments', async () => {
   const plan = simulator.drawPlan(1);
   await assertRefused([
-    [() => simulator.drawPlan(js({ seed: 1 })), /needs a number first/],
+    [() => simulator.drawPlan(js({ seed: 1 })), /seed must be a number/],
     [() => simulator.drawPlan(1, js({ node: 3 })), /did you mean nodes/],
     [() => simulator.runPlan(plan, js({ onEvents() {} })), /did you mean onEvent/],
     [() => simulator.simulate(js({ seed: 1, workload() {} })), /needs a machine/],
     [() => simulator.explainFailure(plan, simulator.runPlan, js({ runs: 1 })), /maxRuns/],
     [() => checker.checkHistory(js([])), /readHistory/],
-    [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /knows no model/],
+    [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /unknown option model/],
     [() => checker.checkKafka([], js({ linearisable: true })), /did you mean linearizable/],
-    [() => checker.checkListAppend([], js(['serialisable'])), /some of these: .*serializable/],
+    [() => checker.checkListAppend([], js(['serialisable'])), /array of these names: .*serializable/],
   ]);
 });
 
@@ -106,7 +106,7 @@ test('the metrics API rejects invalid arguments', async () => {
           definition,
           js(async () => 1),
         ),
-      /is not async/,
+      /needs a synchronous function/,
     ],
     [() => gauge.set(js({ path: '/' })), /takes a number/],
     [() => gauge.set(js(undefined)), /takes a number/],

@@ -8,7 +8,7 @@ export const exploreHelp = `Usage: raftwright explore [WORLD...] [flags]
 
 Visits every reachable state of a small world of two or three nodes, in every order of messages,
 timeouts, disk writes and crashes, and checks the rules of Raft in each state. Without a name, it
-explores all worlds. See docs/testing/simulation.md.
+explores all worlds. See docs/testing/exploration.md.
 
       --list            list the worlds
       --max-states N    stop after N distinct states of a world; default 5000000

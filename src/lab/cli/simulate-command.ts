@@ -47,7 +47,7 @@ run on every machine.
       --max-failures N   stop after N failing seeds; default 10
       --no-pages         write no report.html and diagram.html; see below
       --no-shrink        do not search for the shortest run that breaks the same rule as the first
-                         failing seed; see docs/testing/simulation.md
+                         failing seed; see docs/testing/simulation-failures.md
       --trace FILE       write a trace of all events, for a single run: docs/testing/reports.md
       --json             print only the results, as one line of JSON; write no pages
       --store DIRECTORY  where failures and pages are written; default: store

@@ -121,7 +121,7 @@ test('a history in which nothing ended ok is unknown, whatever the workload', ()
 test('without --workload, what clients did tells whose history it is', () => {
   const cases: readonly (readonly [f: string, asked: string, got: string, said: RegExp])[] = [
     [':write', '7', '7', /^Linearizable/m],
-    [':echo', '"hello"', '{:type "echo_ok", :echo "hello"}', /everything that came back/],
+    [':echo', '"hello"', '{:type "echo_ok", :echo "hello"}', /every echo matched its request/],
     [':generate', 'nil', '"n1-7"', /no id was given out twice/],
     [':txn', '[[:append 5 1]]', '[[:append 5 1]]', /the history is strict-serializable/],
     [':read', '[[:r 5 nil]]', '[[:r 5 nil]]', /nothing in the history contradicts/],
@@ -154,7 +154,7 @@ test('the order of fields, commas and lines do not matter to that', () => {
     value: [['r', 1, read]],
   });
   const json = JSON.stringify([event('invoke', null), event('ok', [7])], null, 2);
-  assert.match(check('transactions.json', json).said, /read \[7\] of key 1; nobody appended 7/);
+  assert.match(check('transactions.json', json).said, /read \[7\] of key 1; no transaction appended 7/);
 });
 
 test('the first fenced block of a page in Markdown is read, and lines are those of the page', () => {
@@ -167,10 +167,10 @@ test('a list of events stands alone: a second history is refused', () => {
   const list = `[${edn('7')}]`;
   const array = `[${jsonEvents('7').join(',')}]`;
   for (const [text, fault] of [
-    [`${list}\n${list}`, /line 7: something follows the list/],
-    [`${edn('7')}\n${list}`, /line 7: a list follows/],
-    [`${array}\n${array}`, /line 2: another history begins/],
-    [`${array}\n${jsonEvents('7').join('\n')}`, /line 2: another history begins/],
+    [`${list}\n${list}`, /line 7: unexpected content after the top-level list/],
+    [`${edn('7')}\n${list}`, /line 7: unexpected top-level list/],
+    [`${array}\n${array}`, /line 2: a second history begins/],
+    [`${array}\n${jsonEvents('7').join('\n')}`, /line 2: a second history begins/],
   ] as const) {
     const { status, said } = check('two', text);
     assert.equal(status, 254);
@@ -253,15 +253,15 @@ test('a run is judged as strictly as when it ran', () => {
 
 test('what is no history is named', () => {
   const cases: readonly (readonly [content: string | Buffer, message: RegExp])[] = [
-    ['{:stats {:valid? true},\n :valid? true}', /these are results/],
+    ['{:stats {:valid? true},\n :valid? true}', /this is a results file/],
     ['{"format":"raftwright-trace","version":1}\n', /this is a trace/],
-    ['{\n  "verdict": "valid"\n}\n', /these are results/],
-    ['<!DOCTYPE html>\n<html>', /this is a page/],
+    ['{\n  "verdict": "valid"\n}\n', /this is a results file/],
+    ['<!DOCTYPE html>\n<html>', /this is an HTML page/],
     ["{'process': 0, 'type': 'invoke'}\n", /Python prints a dict/],
     ['PK\x03\x04', /is a zip archive/],
     ['Dear all,\nhere is the history.\n', /line 1: neither EDN, JSON, nor the columns/],
     [edn('7').replace(':type :ok', ':type :done'), /line 2: :type is :done/],
-    [`[${jsonEvents('7').join(',')}`, /the array of events has no end/],
+    [`[${jsonEvents('7').join(',')}`, /unterminated array of events/],
   ];
   for (const [content, message] of cases) {
     const { status, said } = check('strange', content);
@@ -282,10 +282,10 @@ test('a history of another workload is refused, not read as an empty one', () =>
 {:process 0, :type :ok, :f :read, :value ${value}}
 `;
   const cases = [
-    ['g-set', '7', /line 2: a read is a list, not 7/],
-    ['broadcast', '"7"', /line 2: a read is a list, not "7"/],
-    ['g-counter', '[7]', /line 2: a counter holds numbers, not \[7\]/],
-    ['pn-counter', '"none"', /line 2: a counter holds numbers, not "none"/],
+    ['g-set', '7', /line 2: a read must return a list, not 7/],
+    ['broadcast', '"7"', /line 2: a read must return a list, not "7"/],
+    ['g-counter', '[7]', /line 2: a counter value must be a number, not \[7\]/],
+    ['pn-counter', '"none"', /line 2: a counter value must be a number, not "none"/],
   ] as const;
   for (const [workload, value, fault] of cases) {
     const { status, said } = check('other.edn', history(value), '-w', workload);

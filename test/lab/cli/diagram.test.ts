@@ -74,7 +74,7 @@ test('what is no trace, or is not there, is an error that names it', async () =>
   assert.match(stderr, /^raftwright diagram: diagram takes traces; .*\n$/, 'no stack');
   const wrong = fileOf(['{"a":1}']);
   const cases: [args: string[], message: RegExp][] = [
-    [[wrong], /\.jsonl:1: no trace/],
+    [[wrong], /\.jsonl:1: not a trace/],
     [[inside('missing.jsonl')], /missing\.jsonl/],
     [[wrong, '--size', '3'], /--size/],
   ];

@@ -60,7 +60,7 @@ test('what makes no sense is an error of usage', async () => {
     [['--seed', '4294967296'], /--seed must be a number from 0 to 4294967295/],
     [['--nodes', '0'], /--nodes must be a number from 1 to 25/],
     [['--set', 'faults.loss=2'], /faults.loss=2: must be a number from 0 to 1/],
-    [['--set', 'faults.weather=1'], /no "faults.weather"/],
+    [['--set', 'faults.weather=1'], /unknown parameter "faults.weather"/],
     [['--net', 'fishing'], /--net must be one of invariants/],
     [['--jobs', '0'], /--jobs must be/],
     [['--nonsense'], /--nonsense/],

@@ -158,9 +158,9 @@ test('wrong flags and files that are no traces are refused', () => {
     [['trace', 'show', simulated, '--kind', 'later'], /--kind must be one of start, step/],
     [['trace', 'show', simulated, '--node', 'N1', '--to', '9'], /no node or client N1 .* n1 n2/],
     [['trace', 'show', simulated, '--from', '9', '--to', '8'], /--from 9 is after --to 8/],
-    [['trace', 'show', repositoryFile('package.json')], /package\.json:1: no trace/],
+    [['trace', 'show', repositoryFile('package.json')], /package\.json:1: not a trace/],
     [['trace', 'check', file('missing')], /missing cannot be read: ENOENT/],
-    [['trace', 'merge', simulated, simulated], /each of a whole run: simulation and simulation/],
+    [['trace', 'merge', simulated, simulated], /each cover a whole run: simulation and simulation/],
     [['trace', 'merge', simulated, '--output', simulated], /is one of the traces/],
     [['trace', 'merge', simulated, '--output', directory], /--output cannot be written: EISDIR/],
     ...(existsSync('/dev/full')

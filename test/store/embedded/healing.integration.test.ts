@@ -45,7 +45,7 @@ test('an embedded member repairs corruption at the same endpoint, and its client
   const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
   assert.equal((await changes.next()).value?.value, 'first');
   await damageA();
-  await until('a sets its files aside', () => lines.some((line) => /^a: .*files aside/.test(line)));
+  await until('a sets its files aside', () => lines.some((line) => /^a: .*quarantined its damaged files/.test(line)));
   assert.equal(await a.client.get('key'), 'first');
   await b.client.put('key', 'second');
   assert.equal((await changes.next()).value?.value, 'second');

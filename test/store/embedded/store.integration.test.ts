@@ -180,7 +180,7 @@ test('an invalid startStore option throws a TypeError that shows the usage', asy
     [{ dataDir: 'data' }, /unknown option dataDir: its options are name, directory, peers/],
     [{ Directory: 'data' }, /did you mean directory/],
     [{ directory: '' }, /directory must be a path/],
-    [{ listen: 2379 }, /listen must be a text/],
+    [{ listen: 2379 }, /listen must be a string/],
     [{ listen: 'localhost' }, /^the option listen expects URLs such as/],
     [{ name: 'a', peers: { a: '127.0.0.1:1' } }, /needs a directory/],
     [{ ...member, peers: ['127.0.0.1:1'] }, /each member's name to its address/],

@@ -59,7 +59,7 @@ appendFileSync(
 );
 const load = (file: string) => import(pathToFileURL(join(directory, file)).href);
 const { readCertificates }: typeof Certificates = await load('store/server/tls/certificates.js');
-const { connectSecurely }: typeof Trusting = await load('store/client/trusting.js');
+const { connectSecurely }: typeof Trusting = await load('store/client/tls-connect.js');
 
 const root = authority(null);
 const intermediate = authority(authority(null));

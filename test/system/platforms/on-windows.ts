@@ -112,14 +112,14 @@ test('a member repairs a corrupt log from its peers', async () => {
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'kept');
   await changeBit(firstOf(join(root, 'a'), '.wal'), 250);
-  await until('a sets its files aside', () => lines.some((line) => /files aside/.test(line)));
+  await until('a sets its files aside', () => lines.some((line) => /quarantined its damaged files/.test(line)));
   assert.equal(await a.client.get('key'), 'kept');
 });
 
 test('temporary stores start and stop, and a program can exit without stopping one', async () => {
   await using cluster = await startCluster(3, patient);
   await cluster.client.put('key', 'value');
-  await assert.rejects(startStore({ listen: 'unix://store' }), /lacks on Windows/);
+  await assert.rejects(startStore({ listen: 'unix://store' }), /does not support on Windows/);
   const exiting = programOf('await startStore(); process.exit();');
   const { status, stderr } = await run(process.execPath, exiting, { TEMP: root });
   assert.deepEqual([status, stderr], [0, '']);

@@ -105,7 +105,7 @@ function followScrub(endpoint: string, isStarting: boolean): () => Promise<boole
 /** Describes how a member recovered, as the end of a sentence. */
 function wayBack(lines: readonly string[]): string {
   const has = (text: string): boolean => lines.some((line) => line.includes(text));
-  if (has('has set its damaged files aside')) return 'has quarantined its files and rejoined';
+  if (has('quarantined its damaged files') || has('has set its damaged files aside')) return 'has quarantined its files and rejoined';
   if (has('replace its previous')) return 'has rejoined';
   if (lines.some(tellsDamage)) return 'has rewritten the file';
   return 'has replaced the file, or does not need it';

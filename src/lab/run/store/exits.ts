@@ -16,7 +16,7 @@ const refusals = [
   /runs on an older copy/,
   /another directory has taken the place/,
   /the cluster has no member at/,
-  /start this one when/,
+  /start this (one|member) when/,
 ];
 
 /** Whether a log line is a fatal error that explains why the cluster rejected the member. */

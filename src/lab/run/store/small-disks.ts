@@ -88,7 +88,7 @@ export class SmallDisks {
   /** Whether a member has warned that it lacks the space to catch up, and has not logged its recovery since. */
   #staysBehind(name: string): boolean {
     const lines = this.#context.members.logs.linesOf(name);
-    const last = lines.findLast((line) => line.includes('and stays behind'));
+    const last = lines.findLast((line) => /and (stays behind|cannot catch up)/.test(line));
     return last?.includes('"level":"warn"') ?? false;
   }
 

@@ -57,7 +57,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
     });
     await world.sleepUpTo(1000);
   };
-  for (const server of servers) server.expectedFailure = /has a snapshot of version .* upgrade it/;
+  for (const server of servers) server.expectedFailure = /has a snapshot of machine version .* upgrade it/;
   for (const server of cluster.shuffled()) {
     await deploy(server, old + 1);
     const isUnfinished = servers.some(({ version }) => version === old);

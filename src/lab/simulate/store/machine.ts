@@ -297,15 +297,15 @@ export class Machine {
       life.awaitsSpace = true;
       this.onNoSpace();
     }
-    if (/space is short, so the files/.test(message))
+    if (/quarantined files to free disk space/.test(message))
       world.reach('files that were set aside make room');
-    if (message === 'the files of earlier healings are deleted') world.reach(message);
+    if (message === 'deleted the quarantined files of earlier repairs') world.reach(message);
     if (message === 'this member is admitted to its cluster')
       this.#options.onAdmitted?.(`${fields?.['identity']}`);
     if (/member is damaged|damaged file is/.test(message))
       this.health.noteReport(`${message}: ${fields?.['cause']}`);
     if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
-    if (/do not show that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
+    if (/do not prove that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
       world.clock.defer(() => this.#startAfresh(life));
     if (level !== 'info' || /elected|the keys/.test(message))
       world.tell(

@@ -29,7 +29,7 @@ const sights = [
   'a member with other keys heals',
   'a crash interrupts a healing',
   'a member has healed too often',
-  'the files of earlier healings are deleted',
+  'deleted the quarantined files of earlier repairs',
   'all members have healed',
   'a damaged majority keeps its files',
   'a write is refused for a disk',

@@ -193,7 +193,7 @@ test('wrong flags are refused with the flag named', async () => {
       ['--bin', linKv, '--nemesis', 'partition,fire'],
       /--nemesis must be one of partition, kill, pause: fire/,
     ],
-    [['--bin', linKv, '--seed', '1.5'], /--seed must be a whole number/],
+    [['--bin', linKv, '--seed', '1.5'], /--seed must be an integer/],
     [['--bin', linKv, '--time-limit', ''], /--time-limit must be a number/],
   ];
   for (const [flags, error] of table) {

@@ -70,7 +70,7 @@ describe('correct nodes', { concurrency: 3 }, () => {
 });
 
 const wrong: [workload: string, program: string, flags: string[], args: string[], why: RegExp][] = [
-  ['echo', 'plain', [], ['lies'], /Not the same: "Please echo/],
+  ['echo', 'plain', [], ['lies'], /Mismatch: "Please echo/],
   ['echo', 'plain', [], ['extra-key'], /echo_ok must not have "at"/],
   [
     'unique-ids',
@@ -87,9 +87,9 @@ const wrong: [workload: string, program: string, flags: string[], args: string[]
     'gossip-set',
     [],
     ['phantom'],
-    /Unexpected: element \d+ .* refused to process .* for good/,
+    /Unexpected: element \d+ .* definitely rejected for process/,
   ],
-  ['g-set', 'gossip-set', [], ['doubles'], /Duplicated: element \d+ is 2 times/],
+  ['g-set', 'gossip-set', [], ['doubles'], /Duplicated: element \d+ appears 2 times/],
   ['g-set', 'gossip-set', [], ['counts'], /"value" of read_ok must be a list/],
   ['g-set', 'gossip-set', [], ['extra-key'], /add_ok must not have "version"/],
   [
@@ -100,11 +100,11 @@ const wrong: [workload: string, program: string, flags: string[], args: string[]
     /Not linearizable: .*element \d+/,
   ],
   ['broadcast', 'gossip-set', partitions, ['drops', 'broadcast'], /Lost: message \d+/],
-  ['broadcast', 'gossip-set', [], ['invents', 'broadcast'], /message "what nobody said" .* nobody/],
+  ['broadcast', 'gossip-set', [], ['invents', 'broadcast'], /message "what nobody said" .* never added/],
   ['g-counter', 'gossip-counter', [], ['twice'], /Wrong sum: \d+ in the final read/],
   ['g-counter', 'gossip-counter', [], ['boasts'], /Impossible: \d+ in the read of/],
   ['pn-counter', 'gossip-counter', [], ['forgets'], /Wrong sum: -?\d+ in the final read/],
-  ['pn-counter', 'gossip-counter', [], ['text'], /"value" of read_ok must be a whole number/],
+  ['pn-counter', 'gossip-counter', [], ['text'], /"value" of read_ok must be an integer/],
   [
     'pn-counter',
     'central',

@@ -76,7 +76,7 @@ test('a read of a value that nobody wrote is found, whatever :process, :type and
         const text = event(invoke, ':r 5 nil') + event(ok, ':r 5 [9]');
         const { verdict, reasons } = verdictOn(text);
         assert.equal(verdict, 'invalid', text);
-        assert.match(reasons, /nobody appended 9/);
+        assert.match(reasons, /no transaction appended 9/);
       }
     }
   }
@@ -120,7 +120,7 @@ test('an answer with other steps than were asked is refused', () => {
   for (const other of ['[:append 1 6] [:r 2 []]', '[:append 1 5] [:r 3 []]', '[:append 1 5]']) {
     assert.throws(
       () => verdictOn(text(other)),
-      /line 3: the answer has other steps than were asked/,
+      /line 3: the steps of the response do not match the request/,
     );
   }
 });
@@ -133,6 +133,6 @@ test('what is no EDN, or no transaction, is said to be none', () => {
   assert.throws(() => eventsOf('{:type'), MalformedHistory);
   assert.throws(
     () => verdictOn('\n{:type :invoke, :f :create-table, :value nil, :process 0}'),
-    /line 2: a transaction is an array of steps/,
+    /line 2: a transaction must be an array of steps/,
   );
 });

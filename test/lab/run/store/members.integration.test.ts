@@ -81,7 +81,7 @@ test('after a disk fault has ended, an exit is allowed only if the member logged
   const blames = (level: string, reason: string) => blamesDisk(JSON.stringify({ level, reason }));
   assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
   assert.ok(!blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
-  assert.ok(!blames('fatal', 'EngineFault: data/state: the file has not arrived as it was sent'));
+  assert.ok(!blames('fatal', 'EngineFault: data/state: the received file failed verification'));
   assert.ok(!blames('warn', 'EIO: i/o error, fsync'));
 });
 

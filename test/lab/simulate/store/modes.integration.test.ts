@@ -121,7 +121,7 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
     { ...healing, victims: 'inTurn', steps: repeat(9, 'fill', 'corrupt') },
   ],
   [
-    ['a member has healed too often', 'the files of earlier healings are deleted'],
+    ['a member has healed too often', 'deleted the quarantined files of earlier repairs'],
     { ...healing, victims: 'same', steps: repeat(12, 'fill', 'corrupt') },
   ],
   [

@@ -96,7 +96,7 @@ test('a script with a fault is played up to it, and the fault has its line', () 
   assert.equal(session.cursor, 2);
   const { line, text, reason } = session.fault ?? {};
   assert.deepEqual([line, text], [5, 'deliver nonsense']);
-  assert.match(reason ?? '', /no message "nonsense"/);
+  assert.match(reason ?? '', /unknown message kind "nonsense"/);
   session.moveTo(1);
   assert.equal(session.fault, null);
 });

@@ -312,7 +312,7 @@ test('a click on an entry says why it is not committed, and so does a key', { sk
     for (const act of [() => page.click(entry), pressed]) {
       await act();
       const said = await page.evaluate<string>(`document.querySelector('.menu').textContent`);
-      assert.match(said, /of an older term than 4, so it is committed only together with index 3/);
+      assert.match(said, /from a term before 4, so it is committed only together with index 3/);
       await press(page, 'Escape');
       await page.until(`document.querySelector('.menu').hidden`);
     }
@@ -356,7 +356,7 @@ test('a pasted script with a fault says which line, and plays up to it', { skip 
     );
     await page.click(buttonOf('play-script'));
     const note = await page.evaluate<string>(`document.querySelector('dialog .note').textContent`);
-    assert.match(note, /^Line 3, "deliver nonsense": no message "nonsense"; known: /);
+    assert.match(note, /^Line 3, "deliver nonsense": unknown message kind "nonsense"; known: /);
     assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '2 / 4');
     await press(page, 'Escape');
   }),

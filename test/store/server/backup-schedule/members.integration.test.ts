@@ -146,11 +146,11 @@ test('startStore rejects an invalid backups option by name', async () => {
   const directory = join(root, 'never');
   for (const [backups, message] of [
     [directory, /backups must be an object/],
-    [{ keep: 2 }, /backups.directory must be a path, and not undefined/],
+    [{ keep: 2 }, /backups.directory must be a path, got undefined/],
     [{ directory, interval: 5 }, /did you mean intervalMs/],
     [{ directory, intervalMs: '1h' }, /intervalMs must be a number/],
     [{ directory, intervalMs: Number.NaN }, /backups.intervalMs must be at least 100/],
-    [{ directory, keep: 0 }, /backups.keep must be a whole number from 1, and not 0/],
+    [{ directory, keep: 0 }, /backups.keep must be a positive integer, got 0/],
   ] as const) {
     await assert.rejects(startStore({ backups: backups as never }), { name: 'TypeError', message });
   }

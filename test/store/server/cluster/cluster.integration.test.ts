@@ -184,7 +184,7 @@ test('a drained member gives up leadership and serves no clients, but still vote
   const ctl = repositoryFile('bin/raftwright');
   const { status, stdout, stderr } = await run(ctl, ['ctl', 'drain', id, ...flags]);
   assert.equal(status, 0, stderr);
-  assert.match(stdout, /serves no clients any more/);
+  assert.match(stdout, /no longer serves clients/);
   await members.kill(third);
   while ((await post(members.ports[other], 'kv/put', put('after'))).status !== 200);
   await assert.rejects(async () => {

@@ -199,7 +199,7 @@ test('the last member of three continues alone, refuses a former member, and gro
   await members.add();
   await members.kill(0);
   assert.equal((await run(program, ['wal', 'verify', members.dataOf(0)])).status, 0);
-  assert.match((await run(program, ['wal', 'verify', wal])).stderr, /name its data directory/);
+  assert.match((await run(program, ['wal', 'verify', wal])).stderr, /specify its data directory/);
   await members.restart(0);
   const { body } = await post(members.ports[0], 'cluster/member/list', {});
   assert.deepEqual((body['members'] as { name: string }[]).map(({ name }) => name).sort(), [

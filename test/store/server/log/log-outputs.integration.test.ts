@@ -64,7 +64,7 @@ test("the log rotation settings match etcd's", () => {
     ...[1024 ** 2, 2 * 86_400_000, 3, true, true],
   ]);
   for (const wrong of ['{', '[]', '1', '{"maxsize":"1"}', '{"maxage":0.5}', '{"compress":1}']) {
-    assert.throws(() => flags(...rotated(wrong)), /--log-rotation-config-json is/, wrong);
+    assert.throws(() => flags(...rotated(wrong)), /--log-rotation-config-json must be/, wrong);
   }
 });
 

@@ -117,7 +117,7 @@ test('a listener replaces a stale Unix socket, but not a live socket or another 
   await start({ path: stale });
   assert.equal(await call(`unix://${stale}`), 'hello');
   writeFileSync(path, 'data');
-  await assert.rejects(start({ path }), /is no socket/);
+  await assert.rejects(start({ path }), /is not a socket/);
   assert.equal(readFileSync(path, 'utf8'), 'data');
 });
 

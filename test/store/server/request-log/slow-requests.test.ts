@@ -109,7 +109,7 @@ test("the slow request threshold is the lower of etcd's two warning duration fla
   assert.equal(slowMsOf('--warning-unary-request-duration=2s'), 2000);
   assert.equal(slowMsOf('--experimental-warning-apply-duration=50ms'), 50);
   assert.equal(slowMsOf('--warning-apply-duration=1s'), 300);
-  assert.throws(() => slowMsOf('--warning-unary-request-duration=5'), /is a duration/);
+  assert.throws(() => slowMsOf('--warning-unary-request-duration=5'), /must be a duration/);
 });
 
 test('a member logs a slow request to the JSON gateway', async () => {

@@ -133,7 +133,7 @@ integrationTest(
     const { stdout } = await run(program, ['restore', ...etcd, '--dry-run=false']);
     assert.match(
       stdout,
-      /refused, as etcd refuses them: 2\.\n {2}1: user name is empty\n {2}1: permission denied\n/,
+      /rejected, as etcd would reject them: 2\.\n {2}1: user name is empty\n {2}1: permission denied\n/,
     );
   },
 );

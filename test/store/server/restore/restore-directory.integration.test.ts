@@ -102,7 +102,7 @@ test('restore picks the newest good backup regardless of timestamps, and reports
     'Skipped: .*draft.part is an unfinished backup',
     'Skipped: .*notes.txt cannot be restored',
     `Used: .*${good} \\(revision 3, taken 2026-01-01`,
-    'Every member must print this name',
+    'Every member must print this cluster name',
   ]) {
     assert.match(stdout, new RegExp(`^${line}`, 'm'));
   }

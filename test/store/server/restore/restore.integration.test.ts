@@ -187,7 +187,7 @@ test('an invalid restore source is rejected with the cause, and nothing is writt
     assert.throws(() => rmSync(target, { recursive: true }), /ENOENT/);
   };
   await refused(stored('empty', Buffer.alloc(0)), /empty/);
-  await refused(stored('text', Buffer.from('hello')), /no bbolt file/);
+  await refused(stored('text', Buffer.from('hello')), /not a bbolt file/);
   await refused(stored('damaged', damaged), /do not match the SHA-256/);
   await refused(stored('cut', backup.subarray(0, 20_000)), /damaged or truncated/);
   await refused(stored('bare', withoutHash), /no SHA-256.*--skip-hash-check/);
@@ -196,7 +196,7 @@ test('an invalid restore source is rejected with the cause, and nothing is writt
   await refused(stored('good', backup), /full is not empty/, '--data-dir', full);
   await refused(
     stored('good', backup),
-    /belong together/,
+    /must be used together/,
     '--bump-revision',
     '0',
     '--mark-compacted',

@@ -21,12 +21,12 @@ type Command =
     }
   | { readonly kind: 'release'; readonly token: number };
 
-type Answer =
+type LockResult =
   | { readonly kind: 'acquired'; readonly token: number }
   | { readonly kind: 'heldBy'; readonly client: string; readonly untilMs: number }
   | { readonly kind: 'free' };
 
-interface Hold {
+interface Lease {
   readonly client: string;
   readonly token: number;
   readonly untilMs: number;
@@ -35,14 +35,14 @@ interface Hold {
 interface State {
   readonly nowMs: number;
   readonly lastToken: number;
-  readonly hold: Hold | null;
+  readonly hold: Lease | null;
 }
 
-class LockMachine implements StateMachine<Command, void, Answer, State> {
+class LockMachine implements StateMachine<Command, void, LockResult, State> {
   /** The state is immutable, so `snapshot` can return it without copying. */
   #state: State = { nowMs: 0, lastToken: 0, hold: null };
 
-  apply(command: Command): Answer {
+  apply(command: Command): LockResult {
     if (command.kind === 'release') {
       const isHolder = this.#state.hold?.token === command.token;
       if (isHolder) this.#state = { ...this.#state, hold: null };
@@ -58,7 +58,7 @@ class LockMachine implements StateMachine<Command, void, Answer, State> {
     return { kind: 'acquired', token };
   }
 
-  query(): Answer {
+  query(): LockResult {
     const { hold } = this.#state;
     if (hold === null) return { kind: 'free' };
     return { kind: 'heldBy', client: hold.client, untilMs: hold.untilMs };
@@ -91,16 +91,16 @@ class Resource {
 let nowMs = 1000;
 
 async function acquire(
-  node: RaftNode<Command, void, Answer>,
+  node: RaftNode<Command, void, LockResult>,
   client: string,
 ): Promise<number | null> {
-  const answer = await node.command({ kind: 'acquire', client, nowMs, forMs: 500 });
-  if (answer.kind !== 'acquired') {
-    console.log(`${client} must wait: ${JSON.stringify(answer)}`);
+  const result = await node.command({ kind: 'acquire', client, nowMs, forMs: 500 });
+  if (result.kind !== 'acquired') {
+    console.log(`${client} must wait: ${JSON.stringify(result)}`);
     return null;
   }
-  console.log(`${client} has the lock, with token ${answer.token}`);
-  return answer.token;
+  console.log(`${client} has the lock, with token ${result.token}`);
+  return result.token;
 }
 
 const nodes = ['a', 'b', 'c'];
@@ -110,16 +110,16 @@ const start = (id: string) =>
 const [a, b, c] = await Promise.all([start('a'), start('b'), start('c')]);
 const resource = new Resource();
 
-const annas = await acquire(a, 'anna');
+const annasToken = await acquire(a, 'anna');
 await acquire(b, 'ben');
 
 console.log('anna is paused');
 nowMs += 800;
-const bens = await acquire(b, 'ben');
-if (bens !== null) console.log(`ben: ${resource.write('by ben', bens)}`);
+const bensToken = await acquire(b, 'ben');
+if (bensToken !== null) console.log(`ben: ${resource.write('by ben', bensToken)}`);
 // Anna resumes, unaware that her lease has expired.
-if (annas !== null) console.log(`anna: ${resource.write('by anna', annas)}`);
+if (annasToken !== null) console.log(`anna: ${resource.write('by anna', annasToken)}`);
 
-if (bens !== null) await b.command({ kind: 'release', token: bens });
+if (bensToken !== null) await b.command({ kind: 'release', token: bensToken });
 console.log(`the lock is ${(await c.query()).kind}`);
 await Promise.all([a.stop(), b.stop(), c.stop()]);

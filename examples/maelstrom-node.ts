@@ -102,7 +102,7 @@ node.onInit(async () => {
 node.onEnd(() => void replica?.stop());
 
 /** Runs an operation, and translates failures into Maelstrom errors. */
-async function ask(
+async function execute(
   operation: (node: RaftNode<Command, string, Result>) => Promise<Result>,
 ): Promise<Result> {
   if (replica === null) throw new RpcError(errorCodes.temporarilyUnavailable, 'starting');
@@ -122,17 +122,17 @@ async function ask(
 const keyOf = (body: Body): string => JSON.stringify(body['key'] ?? null);
 
 node.handle('read', async (body) => {
-  const result = await ask((raft) => raft.query(keyOf(body)));
+  const result = await execute((raft) => raft.query(keyOf(body)));
   return { type: 'read_ok', value: result.kind === 'value' ? result.value : null };
 });
 node.handle('write', async (body) => {
   const value = body['value'] ?? null;
-  await ask((raft) => raft.command({ kind: 'write', key: keyOf(body), value }));
+  await execute((raft) => raft.command({ kind: 'write', key: keyOf(body), value }));
   return { type: 'write_ok' };
 });
 node.handle('cas', async (body) => {
   const [from, to] = [body['from'] ?? null, body['to'] ?? null];
-  await ask((raft) => raft.command({ kind: 'cas', key: keyOf(body), from, to }));
+  await execute((raft) => raft.command({ kind: 'cas', key: keyOf(body), from, to }));
   return { type: 'cas_ok' };
 });
 await node.run();

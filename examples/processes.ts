@@ -106,7 +106,7 @@ async function freePorts(count: number): Promise<string[]> {
   return ports;
 }
 
-async function lead(): Promise<void> {
+async function runParent(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-'));
   const ports = await freePorts(nodes.length);
   const start = async (id: string): Promise<Child> => {
@@ -136,5 +136,5 @@ async function lead(): Promise<void> {
 }
 
 const [id, directory, ...ports] = process.argv.slice(2);
-if (id === undefined || directory === undefined) await lead();
+if (id === undefined || directory === undefined) await runParent();
 else await serve(id, directory, ports);

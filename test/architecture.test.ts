@@ -170,7 +170,7 @@ test('each source folder imports only from the folders that it is allowed to', (
 });
 
 /** The modules of src/store/server by layer, lowest first. A module is a top-level folder or file. */
-const floors: readonly (readonly string[])[] = [
+const layers: readonly (readonly string[])[] = [
   ['config', 'log', 'net', 'passwords', 'pauses.ts', 'tls'],
   ['directory', 'host.ts', 'machine', 'state'],
   ['batching', 'member'],
@@ -190,20 +190,21 @@ const floors: readonly (readonly string[])[] = [
   ['serve.ts', 'services.ts', 'start'],
 ];
 
-const roomOf = (file: string): string | undefined => /^store\/server\/([^/]+)/.exec(file)?.[1];
+const moduleOf = (file: string): string | undefined => /^store\/server\/([^/]+)/.exec(file)?.[1];
 
-const floorOf = (room: string): number => floors.findIndex((rooms) => rooms.includes(room));
+const layerOf = (moduleName: string): number =>
+  layers.findIndex((modules) => modules.includes(moduleName));
 
 /** The imports between server modules, including type imports. */
-const betweenRooms = imports.flatMap(({ from, to }) => {
-  const [own, other] = [roomOf(from), roomOf(to)];
+const betweenModules = imports.flatMap(({ from, to }) => {
+  const [own, other] = [moduleOf(from), moduleOf(to)];
   const isBetween = own !== undefined && other !== undefined && own !== other;
   return isBetween ? [{ from, to, own, other }] : [];
 });
 
-function assertNoCircle(arrows: readonly Pick<Import, 'from' | 'to'>[]): void {
+function assertNoCycle(edges: readonly Pick<Import, 'from' | 'to'>[]): void {
   const graph = new Map<string, string[]>();
-  for (const { from, to } of arrows) graph.set(from, [...(graph.get(from) ?? []), to]);
+  for (const { from, to } of edges) graph.set(from, [...(graph.get(from) ?? []), to]);
   const done = new Set<string>();
   const visit = (node: string, path: readonly string[]): void => {
     assert.ok(
@@ -218,53 +219,53 @@ function assertNoCircle(arrows: readonly Pick<Import, 'from' | 'to'>[]): void {
 }
 
 test('each server module belongs to exactly one layer', () => {
-  const rooms = new Set(sources.flatMap(({ file }) => roomOf(file) ?? []));
-  assert.deepEqual([...rooms].sort(), floors.flat().sort());
+  const modules = new Set(sources.flatMap(({ file }) => moduleOf(file) ?? []));
+  assert.deepEqual([...modules].sort(), layers.flat().sort());
 });
 
 test('no server module imports from a higher layer', () => {
-  assert.ok(betweenRooms.length > 100, 'the imports were found');
-  for (const { from, to, own, other } of betweenRooms) {
+  assert.ok(betweenModules.length > 100, 'the imports were found');
+  for (const { from, to, own, other } of betweenModules) {
     assert.ok(
-      floorOf(other) <= floorOf(own),
-      `src/${from} (layer ${floorOf(own)}) must not import ${to} (layer ${floorOf(other)})`,
+      layerOf(other) <= layerOf(own),
+      `src/${from} (layer ${layerOf(own)}) must not import ${to} (layer ${layerOf(other)})`,
     );
   }
 });
 
 test('server modules in the same layer have no import cycles', () => {
-  const withinFloors = betweenRooms.filter(({ own, other }) => floorOf(own) === floorOf(other));
-  assertNoCircle(withinFloors.map(({ own, other }) => ({ from: own, to: other })));
+  const withinLayers = betweenModules.filter(({ own, other }) => layerOf(own) === layerOf(other));
+  assertNoCycle(withinLayers.map(({ own, other }) => ({ from: own, to: other })));
 });
 
 test('the member layer does not import the state module, so writes must pass through the state machine', () => {
-  for (const { from, to, own, other } of betweenRooms) {
-    const isOfMember = floorOf(own) === floorOf('member');
+  for (const { from, to, own, other } of betweenModules) {
+    const isOfMember = layerOf(own) === layerOf('member');
     assert.ok(!isOfMember || other !== 'state', `src/${from} must not import ${to}`);
   }
 });
 
 /** The layers of src/lab, lowest first, and its package entry point. */
-const labFloors = ['ground', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
+const labLayers = ['ground', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
 
 const withinLab = imports.filter(
   ({ from, to }) => from.startsWith('lab/') && to.startsWith('lab/'),
 );
 
 test('no lab folder imports from a higher layer', () => {
-  assert.deepEqual(readdirSync(repositoryFile('src/lab')).sort(), labFloors.toSorted());
-  const heightOf = (file: string): number => labFloors.indexOf(file.split('/')[1] ?? '');
+  assert.deepEqual(readdirSync(repositoryFile('src/lab')).sort(), labLayers.toSorted());
+  const heightOf = (file: string): number => labLayers.indexOf(file.split('/')[1] ?? '');
   for (const { from, to } of withinLab)
     assert.ok(heightOf(to) <= heightOf(from), `src/${from} must not import ${to}`);
 });
 
 test('lab folders in the same layer have no import cycles', () => {
   const partOf = (file: string): string => file.split('/', 3).join('/');
-  const arrows = withinLab.map(({ from, to }) => ({ from: partOf(from), to: partOf(to) }));
-  assertNoCircle(arrows.filter(({ from, to }) => from !== to));
+  const edges = withinLab.map(({ from, to }) => ({ from: partOf(from), to: partOf(to) }));
+  assertNoCycle(edges.filter(({ from, to }) => from !== to));
 });
 
-test('source files have no import cycles', () => assertNoCircle(imports));
+test('source files have no import cycles', () => assertNoCycle(imports));
 
 const pure: readonly string[] = [
   'raft',

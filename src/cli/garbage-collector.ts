@@ -1,6 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { ifStillRunning } from '../common/timers.ts';
+import { afterUnref } from '../common/timers.ts';
 
 /**
  * Tunes V8's garbage collector for a busy store member.
@@ -19,12 +19,12 @@ export function tuneGarbageCollector(): void {
 const mebibyte = 2 ** 20;
 
 /** With a memory budget of at least this size, V8's garbage is only a small part of the budget. */
-const roomyBytes = 768 * mebibyte;
+const largeBudgetBytes = 768 * mebibyte;
 
 /** Sets the garbage collector up for a store with this memory budget, in bytes. */
 export function fitGarbageCollector(budgetBytes: number): void {
   letHeapGrowBy(Math.min(budgetBytes / 5, 128 * mebibyte));
-  if (budgetBytes < roomyBytes) keepGarbageSmall(budgetBytes);
+  if (budgetBytes < largeBudgetBytes) keepGarbageSmall(budgetBytes);
 }
 
 /**
@@ -35,11 +35,11 @@ function letHeapGrowBy(bytes: number): void {
   const percent = Math.round((100 * bytes) / getHeapStatistics().used_heap_size);
   // 0 selects V8's default, which lets a large heap grow by at least this much.
   setFlagsFromString(`--heap-growing-percent=${percent < 50 ? 0 : Math.min(percent, 400)}`);
-  ifStillRunning(1000, () => letHeapGrowBy(bytes));
+  afterUnref(1000, () => letHeapGrowBy(bytes));
 }
 
 /** How often to poll the memory usage, in milliseconds. */
-const lookMs = 20;
+const pollIntervalMs = 20;
 
 /**
  * Bounds two kinds of garbage, for which Node.js has no setting once it runs:
@@ -56,22 +56,22 @@ function keepGarbageSmall(budgetBytes: number): void {
     const { used_heap_size, external_memory } = getHeapStatistics();
     return used_heap_size + external_memory;
   };
-  let leastBytes = usedBytes();
+  let minBytes = usedBytes();
   let mayGrow = true;
-  const shortBytes = Math.max(budgetBytes / 3, budgetBytes - 256 * mebibyte);
-  const look = (): void => {
-    ifStillRunning(lookMs, look);
+  const pressureBytes = Math.max(budgetBytes / 3, budgetBytes - 256 * mebibyte);
+  const poll = (): void => {
+    afterUnref(pollIntervalMs, poll);
     const young = mayGrow && getHeapSpaceStatistics().find((it) => it.space_name === 'new_space');
     if (young && young.space_size >= budgetBytes / 32) {
       setFlagsFromString('--semi-space-growth-factor=1');
       mayGrow = false;
     }
     const bytes = usedBytes();
-    leastBytes = Math.min(leastBytes, bytes);
+    minBytes = Math.min(minBytes, bytes);
     // A collection blocks the process, so force one only under memory pressure, and only if it may free a lot.
-    if (bytes - leastBytes < budgetBytes / 10 || bytes < shortBytes) return;
+    if (bytes - minBytes < budgetBytes / 10 || bytes < pressureBytes) return;
     collect();
-    leastBytes = usedBytes();
+    minBytes = usedBytes();
   };
-  look();
+  poll();
 }

@@ -6,7 +6,7 @@ import type { AnyWorkload } from '../maelstrom/workload.ts';
 import { workloads } from '../maelstrom/workloads/index.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from './flags.ts';
-import type { TraceWish } from './node-trace.ts';
+import type { TraceConfig } from './node-trace.ts';
 
 /** The program that was called. For `lin-kv`, the name determines the machine. */
 export type NodeProgram = 'raft-node' | 'lin-kv';
@@ -91,7 +91,7 @@ export interface NodeFlags {
   readonly seed: number;
   /** The number of entries between snapshots, or null for the default. */
   readonly snapshotEntries: number | null;
-  readonly trace: TraceWish | null;
+  readonly trace: TraceConfig | null;
 }
 
 /** Calls `serve` with the parsed flags, or prints the help, the version or a usage error. */
@@ -179,11 +179,11 @@ export function parseNodeFlags(
   };
 }
 
-function workloadOf(program: NodeProgram, wish: string | undefined): AnyWorkload {
-  if (program === 'lin-kv' && wish !== undefined) {
+function workloadOf(program: NodeProgram, machineFlag: string | undefined): AnyWorkload {
+  if (program === 'lin-kv' && machineFlag !== undefined) {
     throw new UsageError('--machine is only supported by raft-node, not by lin-kv');
   }
-  const name = program === 'lin-kv' ? program : wish;
+  const name = program === 'lin-kv' ? program : machineFlag;
   if (name === undefined) throw new UsageError(`--machine is missing: one of ${names.join(', ')}`);
   const found = workloads.find((workload) => workload.name === name);
   if (found !== undefined) return found;
@@ -194,7 +194,7 @@ function parseTrace(
   flag: string | undefined,
   levelFlag: string | undefined,
   env: { readonly [name: string]: string | undefined },
-): TraceWish | null {
+): TraceConfig | null {
   if (flag === '') throw new UsageError('--trace must name a file');
   const path = flag ?? env['RAFTWRIGHT_TRACE'] ?? '';
   const level = levelFlag ?? env['RAFTWRIGHT_TRACE_LEVEL'] ?? 'full';

@@ -11,7 +11,7 @@ import { type Observer, realClock } from '../replica/index.ts';
 import { joinHooks } from './join-hooks.ts';
 
 /** What a node's trace contains, and where it is written. */
-export interface TraceWish {
+export interface TraceConfig {
   /** All nodes of a cluster have the same path: see traceFile. */
   readonly path: string;
   readonly level: TraceLevel;
@@ -32,14 +32,14 @@ export function traceFile(path: string, node: string): string {
 /** Adds a trace to `observer`. Failures to write it are logged. */
 export function withTrace<Machine>(
   node: MaelstromNode,
-  wish: TraceWish,
+  config: TraceConfig,
   observer: WorkloadObserver<Machine>,
   run: string,
 ): WorkloadObserver<Machine> {
   // Opened only once the node knows its name.
   let trace: NodeTrace | null | undefined;
   const opened = (): NodeTrace | null => {
-    if (trace === undefined) trace = open(node, wish, run);
+    if (trace === undefined) trace = open(node, config, run);
     return trace;
   };
   const always: Observer = {
@@ -48,7 +48,7 @@ export function withTrace<Machine>(
   };
   // If only roles are traced, no function is called for each step.
   const tracing: Observer =
-    wish.level === 'roles'
+    config.level === 'roles'
       ? { ...always, onRoleChange: (change) => opened()?.onRoleChange(change) }
       : {
           ...always,
@@ -59,7 +59,7 @@ export function withTrace<Machine>(
   return joinHooks(observer, tracing);
 }
 
-function open(node: MaelstromNode, { path, level }: TraceWish, run: string): NodeTrace | null {
+function open(node: MaelstromNode, { path, level }: TraceConfig, run: string): NodeTrace | null {
   const file = traceFile(path, node.id);
   const onFailed = (reason: string): void =>
     node.log(`${file} cannot be written, no trace: ${reason}`);

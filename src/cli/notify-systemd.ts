@@ -46,7 +46,7 @@ const sendmsg = sendmsgNumbers[process.arch];
 type Command = readonly [program: string, ...args: string[]];
 
 /** Debian and Ubuntu always have Perl. Red Hat systems have Python, though on version 8 it is not in PATH. */
-const lenders: readonly Command[] = [
+const socketHelpers: readonly Command[] = [
   ['python3', '-IS', '-c', python],
   ['/usr/libexec/platform-python', '-IS', '-c', python],
   ...(sendmsg === undefined ? [] : [['perl', '-e', perl, sendmsg] as const]),
@@ -58,27 +58,28 @@ const timeout = 60_000;
 /** Sends `READY=1` if `NOTIFY_SOCKET` is set. A failure is reported to `problems`. */
 export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log): Promise<void> {
   if (!process.env['NOTIFY_SOCKET']) return;
-  const faults: string[] = [];
+  const failures: string[] = [];
   const works = (program: string, attempt: Promise<unknown>): Promise<boolean> =>
     attempt.then(
       () => true,
       (error: NodeJS.ErrnoException) => {
-        const fault = error.code === 'ENOENT' ? 'not found' : lastLine(messageOf(error));
-        faults.push(`${program}: ${fault}`);
+        const failure = error.code === 'ENOENT' ? 'not found' : lastLine(messageOf(error));
+        failures.push(`${program}: ${failure}`);
         return false;
       },
     );
   const notified = (): void => log('info', 'successfully notified init daemon');
-  for (const lender of lenders) if (await works(lender[0], sendWith(lender))) return notified();
+  for (const helper of socketHelpers)
+    if (await works(helper[0], sendWith(helper))) return notified();
   const tool = 'systemd-notify';
   const isSent = await works(tool, promisify(execFile)(tool, ['--ready'], { timeout }));
   // Only root may send on behalf of another process.
   if (isSent && process.getuid?.() === 0) return notified();
   if (isSent)
-    faults.push(`${tool}: sent the message, but systemd accepts it only with NotifyAccess=all`);
+    failures.push(`${tool}: sent the message, but systemd accepts it only with NotifyAccess=all`);
   problems.note('notify', {
     what: 'systemd may not know that this member is ready',
-    cause: faults.join('; '),
+    cause: failures.join('; '),
     remedy:
       'check NOTIFY_SOCKET. Install python3 or perl, or set NotifyAccess=all or Type=simple in the unit',
   });

@@ -16,7 +16,7 @@ import { described } from '../store/server/restore/choose-backup.ts';
 import { type DryRunReport, dryRun } from '../store/server/restore/dry-run.ts';
 import { listOf, type RestoreOptions } from '../store/server/restore/plan.ts';
 import { type RestoreReport, restore } from '../store/server/restore/restore.ts';
-import { judgeCertificates } from '../store/server/start/key-material.ts';
+import { checkMemberCertificates } from '../store/server/start/key-material.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
 import { withProgress } from './progress.ts';
@@ -58,7 +58,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(help);
     return exitStatus.valid;
   }
-  const { source, own, others } = separated(args);
+  const { source, own, others } = splitArguments(args);
   const bumpRevision = bumpOf(own);
   const skipHashCheck = own.get('skip-hash-check') === 'true';
   let flags: MemberFlags;
@@ -76,7 +76,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   try {
     if (own.get('dry-run') === 'true') {
       const { findings, outcome } = await withProgress((onProgress) =>
-        dryRun({ ...options, onProgress }, flags, judgeCertificates),
+        dryRun({ ...options, onProgress }, flags, checkMemberCertificates),
       );
       const isGood = findings.every(({ verdict }) => verdict !== 'failure');
       process.stdout.write(checklist(findings, isGood));
@@ -88,14 +88,14 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     process.stderr.write(clockWarning(source, report));
     return exitStatus.valid;
   } catch (error) {
-    const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
+    const isFileSystemError = (error as NodeJS.ErrnoException).code !== undefined;
     const isKnown = [DataFault, StoreRefusal, EngineFault, ProtobufFault].some(
       (kind) => error instanceof kind,
     );
-    if (!isOfFileSystem && !isKnown) throw error;
+    if (!isFileSystemError && !isKnown) throw error;
     // Unwrap disk failures, because their advice is meant for a running member.
-    const isOfDisk = error instanceof EngineFault && error.problem === 'failed';
-    const cause = isOfDisk ? (error.cause ?? error) : error;
+    const isDiskError = error instanceof EngineFault && error.problem === 'failed';
+    const cause = isDiskError ? (error.cause ?? error) : error;
     const text =
       cause instanceof StoreRefusal ? cause.message : withRemedy(messageOf(cause), cause);
     process.stderr.write(`raftwright restore: ${text}\n`);
@@ -112,10 +112,10 @@ function checklist(findings: DryRunReport['findings'], isGood: boolean): string 
   return `${lines.join('\n')}\nNothing was written. ${end}\n`;
 }
 
-const mayRepeat =
+const revisionWarning =
   'If the old cluster has reached a higher revision, revisions move back: restart its clients.';
 
-const sameFile =
+const sameFileHint =
   'Every member must print this cluster name, or it will be rejected. If one prints another, copy this backup to it and restore again.';
 
 function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
@@ -123,13 +123,13 @@ function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
   const lines = [
     ...(choice ? [`Used: ${described(choice.used)}.`] : []),
     `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bumpRevision)}.`,
-    ...(bumpRevision !== null && report.etcd === undefined ? [mayRepeat] : []),
+    ...(bumpRevision !== null && report.etcd === undefined ? [revisionWarning] : []),
     ...findings
       .filter(({ verdict }) => verdict !== 'ok')
       .map(({ text }) => `Warning: ${escapeControls(text)}.`),
     ...takeoverLines(report),
     `The new cluster is called "${cluster}".`,
-    ...(choice && members.length > 1 ? [sameFile] : []),
+    ...(choice && members.length > 1 ? [sameFileHint] : []),
     'Start it by running raftwright serve with the same flags.',
   ];
   return `${lines.join('\n')}\n`;
@@ -191,7 +191,7 @@ function clockWarning(
 
 const ownSwitches: readonly string[] = ['dry-run', 'skip-hash-check', 'mark-compacted'];
 
-interface Separated {
+interface SplitArguments {
   readonly source: string;
   /** This command's own flags. */
   readonly own: ReadonlyMap<string, string>;
@@ -200,7 +200,7 @@ interface Separated {
 }
 
 /** The file comes first or last. */
-function separated(args: readonly string[]): Separated {
+function splitArguments(args: readonly string[]): SplitArguments {
   const isFlag = (arg: string): boolean => /^-./s.test(arg);
   const isFirst = args[0] !== undefined && !isFlag(args[0]);
   const source = args.at(isFirst ? 0 : -1) ?? '';

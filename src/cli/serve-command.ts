@@ -4,7 +4,7 @@ import { messageOf } from '../common/message-of.ts';
 import { version } from '../common/version.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, memberFlagsOf } from '../store/server/config/flags.ts';
-import type { Given } from '../store/server/config/given.ts';
+import type { RawFlags } from '../store/server/config/given.ts';
 import { readFlags } from '../store/server/config/read-flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { failureOf } from '../store/server/log/advice.ts';
@@ -109,7 +109,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(`etcd Version: ${apiVersion}\nraftwright Version: ${version}\n`);
     return exitStatus.valid;
   }
-  let given: Given;
+  let given: RawFlags;
   let flags: MemberFlags;
   try {
     given = readFlags(args, process.env);
@@ -125,7 +125,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   return await run(flags, given, output).finally(() => output.close());
 }
 
-async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise<number> {
+async function run(flags: MemberFlags, given: RawFlags, output: LogOutput): Promise<number> {
   // The files contain all keys and password hashes, so other users must not read them.
   const socketMode = 0o777 & ~process.umask(0o077);
   const log = logAbove(flags.logLevel, output, flags.logFormat);
@@ -136,8 +136,8 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
   fitGarbageCollector(flags.thresholds.budgetBytes);
   const running = await serve({ socketMode, ...flags }, log).catch((error: unknown) => {
     const { dataDir } = flags;
-    const told = { error: failureOf(error, dataDir).text, 'data-dir': dataDir };
-    log('fatal', 'the member cannot start', told);
+    const logFields = { error: failureOf(error, dataDir).text, 'data-dir': dataDir };
+    log('fatal', 'the member cannot start', logFields);
     return null;
   });
   if (running === null) return 1;

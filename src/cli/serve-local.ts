@@ -5,19 +5,19 @@ import { messageOf } from '../common/message-of.ts';
 import { localMembers } from '../store/embedded/local-members.ts';
 import { MemberThread } from '../store/embedded/member-thread.ts';
 import type { MemberFlags } from '../store/server/config/flags.ts';
-import type { Given } from '../store/server/config/given.ts';
+import type { RawFlags } from '../store/server/config/given.ts';
 import { isSecure, socketAddressOf } from '../store/server/config/urls.ts';
 import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import { lineOf } from '../store/server/log/logger.ts';
 
 /** The flags that differ between the members, or that concern this process. The members get all others. */
-const notPassedOn =
+const unsharedFlags =
   /^(?:name|local|log-outputs?|enable-log-rotation|log-rotation-.*|initial-(?:cluster|adv.*)|discovery.*|(?:data|wal)-dir|.*-urls)$/;
 
 /** @param output receives the log lines of all members */
 export async function runLocal(
   { local, dataDir, walDir, logFormat, listenClientUrls: [url = ''] }: MemberFlags,
-  given: Given,
+  given: RawFlags,
   output: LogOutput,
 ): Promise<number> {
   const first = socketAddressOf(url).port || 2379;
@@ -33,7 +33,7 @@ export async function runLocal(
       return { client, peer: client + 1 };
     },
   });
-  const shared = given.all().filter(([name]) => !notPassedOn.test(name));
+  const shared = given.all().filter(([name]) => !unsharedFlags.test(name));
   const threads = members.map(({ name, flags }) => {
     const thread = new MemberThread({
       flags: [

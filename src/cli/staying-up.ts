@@ -2,13 +2,13 @@
 
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { ifStillRunning } from '../common/timers.ts';
+import { afterUnref } from '../common/timers.ts';
 import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import type { Log } from '../store/server/log/logger.ts';
 import type { Problems } from '../store/server/log/problems.ts';
 
 /** How often to check the output of the log, in milliseconds. */
-const lookMs = 1000;
+const pollIntervalMs = 1000;
 
 /** Lets the process continue when its terminal hangs up. `nohup` does not suffice, because Node.js resets signals. */
 export function surviveHangUp(log: Log): void {
@@ -23,7 +23,7 @@ export function surviveHangUp(log: Log): void {
 /** Reports a failing log output as a problem, so that `ctl doctor` and the web page show it. */
 export function watchLogOutput(member: { readonly problems: Problems }, output: LogOutput): void {
   let hasFailed = false;
-  const look = (): void => {
+  const poll = (): void => {
     const cause = output.fault;
     const what = 'log lines cannot be written';
     const remedy =
@@ -31,7 +31,7 @@ export function watchLogOutput(member: { readonly problems: Problems }, output: 
     // Report only after two failed polls in a row, because a reader may lag briefly.
     member.problems.set('log', cause !== null && hasFailed ? { what, cause, remedy } : null);
     hasFailed = cause !== null;
-    ifStillRunning(lookMs, look);
+    afterUnref(pollIntervalMs, poll);
   };
-  look();
+  poll();
 }

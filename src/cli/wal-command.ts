@@ -9,7 +9,7 @@ import type { Disk } from '../persistence/disk.ts';
 import { type Examination, examineStore } from '../persistence/examine.ts';
 import { damageOf, type FileDamage } from '../persistence/file-damage.ts';
 import { identityFile } from '../persistence/identity.ts';
-import { userOf } from '../persistence/node-disk.ts';
+import { lockHolderOf } from '../persistence/node-disk.ts';
 import { StoreRefusal } from '../persistence/refusal.ts';
 import { repairStore } from '../persistence/repair.ts';
 import { planRepair, type RepairPlan } from '../persistence/repair-plan.ts';
@@ -75,23 +75,23 @@ export async function walCommand(args: readonly string[]): Promise<number> {
     }
   } catch (error) {
     const damage = damageOf(error);
-    if (damage !== null) return sayUnreadable(damage, rest);
-    const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
-    if (!isOfFileSystem) throw error;
+    if (damage !== null) return printUnreadable(damage, rest);
+    const isFileSystemError = (error as NodeJS.ErrnoException).code !== undefined;
+    if (!isFileSystemError) throw error;
     throw new UsageError(String(withRemedy(messageOf(error), error)));
   }
 }
 
 /** Reports corruption that ends the examination, such as an unreadable file. */
-function sayUnreadable(damage: FileDamage, args: readonly string[]): number {
+function printUnreadable(damage: FileDamage, args: readonly string[]): number {
   const finding = {
     problem: 'damaged',
     file: damage.where,
     offset: null,
     what: damage.what,
   } as const;
-  if (args.includes('--json')) say([unreadableJson(finding)]);
-  else say([...findingLines(finding, { point: null, later: null }), '', ...unreadableLines]);
+  if (args.includes('--json')) printLines([unreadableJson(finding)]);
+  else printLines([...findingLines(finding, { point: null, later: null }), '', ...unreadableLines]);
   return exitStatus.invalid;
 }
 
@@ -112,20 +112,21 @@ async function inspect(args: readonly string[]): Promise<number> {
   const to = indexFlag('to', values.to);
   const { disk, user } = await storeIn(positionals);
   const examination = await examine(disk, user);
-  if (values.json) say(examinationJson(examination, disk.path, user));
+  if (values.json) printLines(examinationJson(examination, disk.path, user));
   else {
     const summary = [...summaryLines(examination), ...tablesLine(examination)];
-    say([...headLines(examination, disk), ...summary, '']);
-    say([...fileLines(examination), ...findingsAndTail(examination)]);
+    printLines([...headLines(examination, disk), ...summary, '']);
+    printLines([...fileLines(examination), ...findingsAndTail(examination)]);
   }
   if (values.records || from !== null || to !== null) {
-    if (!values.json) say(['']);
+    if (!values.json) printLines(['']);
     const isWanted = (index: number): boolean => index >= (from ?? 0) && index <= (to ?? index);
     const isAll = from === null && to === null;
     await examineStore(disk, (record, place, isBeyondDamage) => {
       if (!isAll && !(record.kind === 'entry' && isWanted(record.entry.index))) return;
-      if (values.json) say([recordJson(record, place, isBeyondDamage)]);
-      else say([`${recordLine(record, place)}${isBeyondDamage ? ' (beyond the damage)' : ''}`]);
+      if (values.json) printLines([recordJson(record, place, isBeyondDamage)]);
+      else
+        printLines([`${recordLine(record, place)}${isBeyondDamage ? ' (beyond the damage)' : ''}`]);
     });
   }
   return statusOf(examination);
@@ -140,13 +141,17 @@ async function verify(args: readonly string[]): Promise<number> {
   const { disk, user } = await storeIn(positionals);
   const examination = await examine(disk, user);
   if (values.json) {
-    say(examinationJson(examination, disk.path, user).slice(0, 1));
+    printLines(examinationJson(examination, disk.path, user).slice(0, 1));
     return statusOf(examination);
   }
-  say([...headLines(examination, disk), ...summaryLines(examination), ...tablesLine(examination)]);
-  say(findingsAndTail(examination));
+  printLines([
+    ...headLines(examination, disk),
+    ...summaryLines(examination),
+    ...tablesLine(examination),
+  ]);
+  printLines(findingsAndTail(examination));
   if (examination.findings.length > 0) {
-    say(['', ...adviceLines(await planRepair(disk), examination, disk.path)]);
+    printLines(['', ...adviceLines(await planRepair(disk), examination, disk.path)]);
   }
   return statusOf(examination);
 }
@@ -159,12 +164,12 @@ async function repair(args: readonly string[]): Promise<number> {
   });
   const { disk, user } = await storeIn(positionals);
   if (!values.yes) {
-    if (user !== null) return refuse(disk, user);
+    if (user !== null) return reportInUse(disk, user);
     const examination = await examine(disk, user);
     const plan = await planRepair(disk);
-    sayPlan(plan, examination, disk);
+    printPlan(plan, examination, disk);
     if (plan.kind === 'possible') {
-      say([
+      printLines([
         '',
         `Nothing was changed. To apply the repair: raftwright wal repair ${disk.path} --yes`,
       ]);
@@ -174,7 +179,7 @@ async function repair(args: readonly string[]): Promise<number> {
   try {
     await disk.acquire();
   } catch (error) {
-    if (error instanceof StoreRefusal) return refuse(disk, user);
+    if (error instanceof StoreRefusal) return reportInUse(disk, user);
     throw error;
   }
   try {
@@ -187,41 +192,41 @@ async function repair(args: readonly string[]): Promise<number> {
 async function repairNow(disk: Disk): Promise<number> {
   const examination = await examineDirectory(disk);
   const plan = await planRepair(disk);
-  sayPlan(plan, examination, disk);
+  printPlan(plan, examination, disk);
   if (plan.kind === 'notNeeded') return statusOf(examination);
   if (plan.kind === 'impossible') return exitStatus.invalid;
   const kept = await repairStore(disk, plan.repairSteps);
   const [left] = (await examineDirectory(disk)).findings;
-  if (left === undefined) say(['', 'Repaired and verified: the node can start.']);
+  if (left === undefined) printLines(['', 'Repaired and verified: the node can start.']);
   else
-    say([
+    printLines([
       '',
       'The log is repaired, but this problem remains:',
       ...findingLines(left, { point: null, later: null }),
     ]);
-  say([...keptLines(kept), '', ...summaryLines(await examineStore(disk))]);
+  printLines([...keptLines(kept), '', ...summaryLines(await examineStore(disk))]);
   const losses = plan.repairSteps.flatMap(({ loss }) => loss ?? []);
   if (losses.length > 0) process.stderr.write(`\n${warning(losses, disk.path)}\n`);
   return left === undefined ? exitStatus.valid : exitStatus.invalid;
 }
 
-function sayPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Disk): void {
-  say([...headLines(examination, disk), ...summaryLines(examination)]);
-  say(findingsAndTail(examination));
+function printPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Disk): void {
+  printLines([...headLines(examination, disk), ...summaryLines(examination)]);
+  printLines(findingsAndTail(examination));
   switch (plan.kind) {
     case 'notNeeded':
-      if (examination.findings.length === 0) return say(['There is nothing to repair.']);
-      return say(['', ...adviceLines(plan, examination, disk.path)]);
+      if (examination.findings.length === 0) return printLines(['There is nothing to repair.']);
+      return printLines(['', ...adviceLines(plan, examination, disk.path)]);
     case 'impossible':
-      return say(['', ...adviceLines(plan, examination, disk.path)]);
+      return printLines(['', ...adviceLines(plan, examination, disk.path)]);
     case 'possible':
-      say(['', 'The repair:', ...plan.repairSteps.flatMap(repairStepLines)]);
-      say(['  The old files are first backed up under names that end in .damaged.']);
-      return say(['', ...lossLines(plan.repairSteps)]);
+      printLines(['', 'The repair:', ...plan.repairSteps.flatMap(repairStepLines)]);
+      printLines(['  The old files are first backed up under names that end in .damaged.']);
+      return printLines(['', ...lossLines(plan.repairSteps)]);
   }
 }
 
-function refuse({ path }: Disk, user: number | null): number {
+function reportInUse({ path }: Disk, user: number | null): number {
   const who = user === null ? 'another process' : `process ${user}`;
   process.stderr.write(`raftwright wal: ${path} is in use by ${who}; stop it first\n`);
   return exitStatus.invalid;
@@ -250,11 +255,11 @@ async function storeIn(
     throw error instanceof DataFault ? new UsageError(error.message) : error;
   }
   const contents = contentsOf(await disk.list());
-  if (contents === 'nothing') throw new UsageError(noStore(directory));
-  return { disk, user: await userOf(directory) };
+  if (contents === 'nothing') throw new UsageError(noStoreMessage(directory));
+  return { disk, user: await lockHolderOf(directory) };
 }
 
-function noStore(directory: string): string {
+function noStoreMessage(directory: string): string {
   const isStore = (name: string): boolean =>
     statSync(join(directory, name, identityFile), { throwIfNoEntry: false }) !== undefined;
   const stores = readdirSync(directory, { withFileTypes: true })
@@ -328,6 +333,6 @@ function statusOf({ findings }: Examination): number {
 }
 
 /** Escapes control characters, because stored names may contain any text. */
-function say(lines: readonly string[]): void {
+function printLines(lines: readonly string[]): void {
   process.stdout.write(lines.map((line) => `${escapeControls(line)}\n`).join(''));
 }

@@ -13,7 +13,7 @@ import type { Damage } from '../persistence/log-reading.ts';
 import { damageAmong, readBootstrap } from '../store/server/cluster/bootstrap.ts';
 import { membersFile, samplesFile } from '../store/server/directory/files.ts';
 import { logPointer, pointerDamage } from '../store/server/directory/log-directory.ts';
-import { unsealed } from '../store/server/directory/sealed-json.ts';
+import { parseWithChecksum } from '../store/server/directory/sealed-json.ts';
 import { stateDirectory } from '../store/server/directory/state-directory.ts';
 import { realFiles } from '../store/server/directory/text-files.ts';
 import { type WithTables, withTables } from './wal-tables.ts';
@@ -22,7 +22,7 @@ export interface DirectoryExamination extends WithTables {
   /** Damage to files that the next startup rewrites. */
   readonly harmless: readonly Damage[];
   /** Whether the directory belongs to a member of the store. */
-  readonly isOfStore: boolean;
+  readonly isStoreMember: boolean;
   /** The size of the cluster. Null if the node cannot rejoin, or if no file records the size. */
   readonly memberCount: number | null;
 }
@@ -32,10 +32,11 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
   const examination = await withTables(await examineStore(disk), disk);
   const hasState = existsSync(join(path, stateDirectory));
   const { identity } = examination;
-  const isOfStore = existsSync(join(path, membersFile)) || (hasState && !isOfLibrary(identity));
+  const isStoreMember =
+    existsSync(join(path, membersFile)) || (hasState && !isLibraryNode(identity));
   const [findings, harmless]: [Damage[], Damage[]] = [[...examination.findings], []];
   /** Runs `read`. If it finds corruption, adds the corruption to `list` and returns undefined. */
-  const reading = async <Read>(
+  const tryRead = async <Read>(
     list: Damage[],
     read: () => Read | Promise<Read>,
   ): Promise<Read | undefined> => {
@@ -52,19 +53,19 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
   const state = await examineState(disk);
   if ('problem' in state) findings.push(state);
   const record = 'problem' in state ? undefined : state.cluster;
-  const stored = await reading(findings, () => readBootstrap({ dataDir: path }));
-  if (isOfStore && stored !== undefined && record !== undefined && identity !== null) {
+  const stored = await tryRead(findings, () => readBootstrap({ dataDir: path }));
+  if (isStoreMember && stored !== undefined && record !== undefined && identity !== null) {
     const damage = damageAmong(path, { stored, identity, record });
     const finding = damage && findingOf(damage, path);
     if (finding !== null) (finding.file === stateFile ? harmless : findings).push(finding);
   }
-  await reading(harmless, () => {
+  await tryRead(harmless, () => {
     const text = realFiles.read(join(path, samplesFile));
-    return text === null || unsealed(join(path, samplesFile), text);
+    return text === null || parseWithChecksum(join(path, samplesFile), text);
   });
   if (hasState) {
     const tables = nodeDisk(join(path, stateDirectory));
-    await reading(harmless, async () => readManifest(tables, await tables.list()));
+    await tryRead(harmless, async () => readManifest(tables, await tables.list()));
   }
   for (const finding of pointerDamage(path).map((damage) => findingOf(damage, path))) {
     // If the pointer to the log is damaged, the log only seems to be missing.
@@ -74,7 +75,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
 
   const holders = record?.bindings.filter(({ directory }) => directory !== null) ?? [];
   const memberCount = Math.max(holders.length, Object.keys(stored?.addresses ?? {}).length) || null;
-  return { ...examination, findings, harmless, isOfStore, memberCount };
+  return { ...examination, findings, harmless, isStoreMember, memberCount };
 }
 
 function findingOf({ where, what }: FileDamage, directory: string): Damage {
@@ -84,5 +85,5 @@ function findingOf({ where, what }: FileDamage, directory: string): Damage {
 }
 
 /** `startNode` names a cluster after its initial members. Its state machine may also keep files in a `state` folder. */
-const isOfLibrary = (identity: Identity | null): boolean =>
+const isLibraryNode = (identity: Identity | null): boolean =>
   identity === null || identity.cluster.includes(' ') || identity.cluster === identity.node;

@@ -5,7 +5,7 @@ import type { Examination } from '../persistence/examine.ts';
 import type { Damage } from '../persistence/log-reading.ts';
 import type { StoreRepair } from '../persistence/opening.ts';
 import type { Change } from '../persistence/planned-disk.ts';
-import type { KeptAside } from '../persistence/repair.ts';
+import type { QuarantinedFile } from '../persistence/repair.ts';
 import type { RepairPlan } from '../persistence/repair-plan.ts';
 import type { Loss, RepairStep } from '../persistence/repair-step.ts';
 import { segmentName } from '../persistence/segment-file.ts';
@@ -68,7 +68,7 @@ export function adviceLines(
       'Start the member with the --wal-dir that has its log. It then writes this file again.',
     ];
   }
-  const safe = safeLines(examination);
+  const safe = safeRecoveryLines(examination);
   const isLossless =
     plan.kind === 'possible' && plan.repairSteps.every(({ loss }) => loss === null);
   const local = findings.map(({ file }) => localRemedies.get(file ?? ''));
@@ -117,14 +117,14 @@ const localRemedies = new Map([
 ]);
 
 /** Advice on how to continue without this directory. */
-function safeLines({ memberCount, isOfStore }: DirectoryExamination): string[] {
+function safeRecoveryLines({ memberCount, isStoreMember }: DirectoryExamination): string[] {
   if (memberCount === 1) {
     return [
-      `No other member has a copy. The safe way: restore a backup${isOfStore ? ' (raftwright restore --help)' : ''}.`,
+      `No other member has a copy. The safe way: restore a backup${isStoreMember ? ' (raftwright restore --help)' : ''}.`,
     ];
   }
   if (memberCount === 2) {
-    const how = isOfStore
+    const how = isStoreMember
       ? 'start that one with --force-new-cluster'
       : 'start a new cluster from its backup';
     return [
@@ -132,14 +132,14 @@ function safeLines({ memberCount, isOfStore }: DirectoryExamination): string[] {
     ];
   }
   const replace = 'remove this node from the membership, and add it again with an empty directory.';
-  if (memberCount === null && !isOfStore) {
+  if (memberCount === null && !isStoreMember) {
     return [
       `The safe way: ${replace}`,
       'The other members send it everything that was committed. Keep this directory until then.',
     ];
   }
   return [
-    `The safe way: start it with ${isOfStore ? '--rejoin' : 'the option rejoinAs'}. Once an intact majority approves, it quarantines`,
+    `The safe way: start it with ${isStoreMember ? '--rejoin' : 'the option rejoinAs'}. Once an intact majority approves, it quarantines`,
     'its files and gets a new copy from the others.',
   ];
 }
@@ -163,7 +163,7 @@ export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
 }
 
 /** Lists the copies of changed files, for analysis or to undo the repair. */
-export function keptLines(kept: readonly KeptAside[]): string[] {
+export function keptLines(kept: readonly QuarantinedFile[]): string[] {
   if (kept.length === 0) return [];
   return [`The original files are kept as: ${listText(kept.map(({ aside }) => aside))}`];
 }

@@ -1,7 +1,7 @@
 import { messageOf } from './message-of.ts';
 
 /** Tracks a node's shutdown: why it stopped, and when all its resources are closed. */
-export class Ending {
+export class Shutdown {
   reason: string | null = null;
   hasBegun = false;
   readonly ended: Promise<string | null>;
@@ -19,9 +19,9 @@ export class Ending {
   }
 
   /** Closes the resources in order. A failure is recorded, and the remaining ones are still closed. */
-  async end(closings: readonly (() => Promise<void> | undefined)[]): Promise<string | null> {
+  async end(closers: readonly (() => Promise<void> | undefined)[]): Promise<string | null> {
     this.hasBegun = true;
-    for (const close of closings) {
+    for (const close of closers) {
       try {
         await close();
       } catch (error) {

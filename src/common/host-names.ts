@@ -9,39 +9,39 @@ import dns, { type LookupAddress } from 'node:dns';
 import { readFileSync } from 'node:fs';
 import { isIP, type LookupFunction } from 'node:net';
 import { promisify } from 'node:util';
-import { namesLane, type SideWork, sideWork } from './side-work.ts';
+import { type BackgroundIo, backgroundIo, dnsLane } from './side-work.ts';
 import { systemTimers, type Timers } from './system-timers.ts';
 
-type Ask = () => Promise<readonly string[]>;
+type Resolve = () => Promise<readonly string[]>;
 
 /** How long to wait for the system resolver before also querying directly, in milliseconds. */
-const lateMs = 100;
+const fallbackDelayMs = 100;
 
 export class Lookups {
-  readonly #budget: SideWork;
+  readonly #budget: BackgroundIo;
   readonly #clock: Timers;
   /** Attempts share the lookup that is under way. Otherwise a slow name server would get an ever longer queue. */
-  readonly #running = new Map<string, ReturnType<Ask>>();
+  readonly #running = new Map<string, ReturnType<Resolve>>();
   /** A result may arrive after its connection attempt has given up, so it is cached for as long as the lookup took. */
   readonly #found = new Map<string, { untilMs: number; answer: readonly string[] }>();
 
-  constructor(budget: SideWork, clock: Timers) {
+  constructor(budget: BackgroundIo, clock: Timers) {
     this.#budget = budget;
     this.#clock = clock;
   }
 
   /** Resolves to the first answer. Only the system's resolver can fail the lookup. */
-  async find(key: string, system: Ask, direct: Ask): ReturnType<Ask> {
+  async find(key: string, system: Resolve, direct: Resolve): ReturnType<Resolve> {
     const sinceMs = this.#clock.now();
     for (const [it, { untilMs }] of this.#found) if (untilMs <= sinceMs) this.#found.delete(it);
     const known = this.#found.get(key);
     if (known !== undefined) return known.answer;
     const running =
       this.#running.get(key) ??
-      this.#budget.run(namesLane, system).finally(() => this.#running.delete(key));
+      this.#budget.run(dnsLane, system).finally(() => this.#running.delete(key));
     this.#running.set(key, running);
     const answer = await new Promise<readonly string[]>((resolve, reject) => {
-      const cancel = this.#clock.after(lateMs, async () => {
+      const cancel = this.#clock.after(fallbackDelayMs, async () => {
         const found = await direct().catch(() => []);
         if (found.length > 0) resolve(found);
       });
@@ -53,18 +53,18 @@ export class Lookups {
   }
 }
 
-const lookups = new Lookups(sideWork, systemTimers);
+const lookups = new Lookups(backgroundIo, systemTimers);
 
 /** The IP addresses of a host. Rejects as `dns.lookup` does, and takes its `hints`. */
-export function addressesOf(host: string, hints = 0): ReturnType<Ask> {
-  const system: Ask = async () =>
+export function addressesOf(host: string, hints = 0): ReturnType<Resolve> {
+  const system: Resolve = async () =>
     (await promisify(dns.lookup)(host, { all: true, hints })).map(({ address }) => address);
-  return lookups.find(`${host} ${hints}`, system, () => askDirectly(host));
+  return lookups.find(`${host} ${hints}`, system, () => resolveDirectly(host));
 }
 
 /** The name of an IP address. Rejects as `dns.lookupService` does. */
 export async function nameOf(address: string): Promise<string> {
-  const system: Ask = async () => [(await dns.promises.lookupService(address, 0)).hostname];
+  const system: Resolve = async () => [(await dns.promises.lookupService(address, 0)).hostname];
   const [name = ''] = await lookups.find(address, system, () => newResolver().reverse(address));
   return name;
 }
@@ -82,7 +82,7 @@ export const lookup: LookupFunction = (host, { all, hints }, callback) => {
 /** Each query gets a new resolver, because a resolver reads resolv.conf only once. */
 const newResolver = () => new dns.promises.Resolver({ timeout: 5000, tries: 1 });
 
-async function askDirectly(host: string): Promise<string[]> {
+async function resolveDirectly(host: string): Promise<string[]> {
   const lines = readFileSync('/etc/hosts', 'utf8').replace(/#.*/g, '').split('\n');
   const listed = lines.flatMap((line) => {
     const [address = '', ...names] = line.toLowerCase().trim().split(/\s+/);
@@ -90,7 +90,7 @@ async function askDirectly(host: string): Promise<string[]> {
   });
   if (listed.length > 0 || host === 'localhost') return listed;
   const resolver = newResolver();
-  for (const name of searched(host, readFileSync('/etc/resolv.conf', 'utf8'))) {
+  for (const name of searchCandidates(host, readFileSync('/etc/resolv.conf', 'utf8'))) {
     const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
     const isAbsent = answers.every(
       (it) => it.status === 'rejected' && [dns.NOTFOUND, dns.NODATA].includes(it.reason.code),
@@ -102,10 +102,10 @@ async function askDirectly(host: string): Promise<string[]> {
 }
 
 /** The names to try, in order (resolv.conf(5)). Only the system's resolver does this by itself. */
-export function searched(name: string, settings: string): string[] {
+export function searchCandidates(name: string, settings: string): string[] {
   if (name.endsWith('.')) return [name];
   const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';
   const longer = (list.match(/\S*[^\s.]/g) ?? []).map((domain) => `${name}.${domain}`);
-  const leastDots = Number(/^options.*\bndots:(\d+)/m.exec(settings)?.[1] ?? 1);
-  return name.split('.').length > leastDots ? [name, ...longer] : [...longer, name];
+  const minDots = Number(/^options.*\bndots:(\d+)/m.exec(settings)?.[1] ?? 1);
+  return name.split('.').length > minDots ? [name, ...longer] : [...longer, name];
 }

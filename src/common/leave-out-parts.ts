@@ -7,7 +7,7 @@
  * @param attempt resolves to whether the failure remains with these items. If so, `items` must shrink to them, or to
  *   fewer
  */
-export async function leaveOutParts<Item>(
+export async function deltaDebug<Item>(
   items: () => readonly Item[],
   attempt: (kept: Item[]) => Promise<boolean>,
 ): Promise<void> {

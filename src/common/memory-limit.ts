@@ -9,7 +9,7 @@ export const ownMemoryLimit = (): number =>
   Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
 /** Like `ownMemoryLimit`, but also considers ancestor cgroups, such as a systemd slice. */
-export const memoryLimit = (): number => Math.min(ownMemoryLimit(), limitOfGroups(textOf));
+export const memoryLimit = (): number => Math.min(ownMemoryLimit(), cgroupLimit(textOf));
 
 /** cgroup v2 and v1, identified by their lines in /proc/self/cgroup. (cgroups(7)) */
 const hierarchies = [
@@ -27,7 +27,7 @@ const hierarchies = [
  *
  * @param read returns a file's text, which is empty if the file cannot be read
  */
-export function limitOfGroups(read: (path: string) => string): number {
+export function cgroupLimit(read: (path: string) => string): number {
   const membership = read('/proc/self/cgroup');
   const paths = hierarchies.flatMap(({ line, root, files }) => {
     const [, group] = line.exec(membership) ?? [];

@@ -18,11 +18,11 @@ export async function withAnySignal<Result>(
   use: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const any = new AbortController();
-  const forgets = signals.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
+  const unsubscribers = signals.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
   for (const signal of signals) if (signal.aborted) any.abort(signal.reason);
   try {
     return await use(any.signal);
   } finally {
-    for (const forget of forgets) forget();
+    for (const unsubscribe of unsubscribers) unsubscribe();
   }
 }

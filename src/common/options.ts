@@ -40,7 +40,7 @@ export function checkOptionsOf<Options extends object>(
 ): void {
   if (kindOf(given) !== 'object' || isPromise(given)) {
     const names = Object.keys(known).slice(0, 5).join(', ');
-    throw new TypeError(`${of} needs options: { ${names} }, not ${shown(given)}`);
+    throw new TypeError(`${of} needs options: { ${names} }, not ${describeValue(given)}`);
   }
   const values = given as { readonly [name: string]: unknown };
   const kindsOf = known as { readonly [name: string]: Kind };
@@ -50,14 +50,14 @@ export function checkOptionsOf<Options extends object>(
     if (value === undefined || value === null) continue;
     const kind = Object.hasOwn(kindsOf, name) ? kindsOf[name] : undefined;
     if (kind === undefined) {
-      const isOpen = (option: string): boolean =>
+      const isCandidate = (option: string): boolean =>
         values[option] === undefined && isOfKind(value, kindsOf[option] ?? 'any');
-      const meant = nearest(name, Object.keys(kindsOf).filter(isOpen));
+      const meant = nearest(name, Object.keys(kindsOf).filter(isCandidate));
       if (meant === null) continue;
       throw new TypeError(`${of}: unknown option ${name}: did you mean ${meant}?`);
     }
     if (kind === 'any' || isOfKind(value, kind)) continue;
-    throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, not ${shown(value)}`);
+    throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, not ${describeValue(value)}`);
   }
 }
 
@@ -106,7 +106,7 @@ function kindOf(value: unknown): Kind {
 }
 
 /** A value as text for an error message. */
-export function shown(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.slice(0, 100));
   if (typeof value === 'function')
     return value.name === '' ? 'a function' : `the function ${value.name}`;
@@ -142,9 +142,9 @@ function editDistance(a: string, b: string): number {
     for (let at = 1; at <= b.length; at++) {
       const isSame = a[row - 1] === b[at - 1];
       const replaced = (last[at - 1] ?? 0) + (isSame ? 0 : 1);
-      const least = Math.min(replaced, (last[at] ?? 0) + 1, (next[at - 1] ?? 0) + 1);
+      const minCost = Math.min(replaced, (last[at] ?? 0) + 1, (next[at - 1] ?? 0) + 1);
       const isSwapped = row > 1 && at > 1 && a[row - 1] === b[at - 2] && a[row - 2] === b[at - 1];
-      next.push(isSwapped ? Math.min(least, (before[at - 2] ?? 0) + 1) : least);
+      next.push(isSwapped ? Math.min(minCost, (before[at - 2] ?? 0) + 1) : minCost);
     }
     [before, last] = [last, next];
   }

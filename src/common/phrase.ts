@@ -37,12 +37,12 @@ export class Phrase {
   }
 
   /** @param word renders a mention of a setting or a command */
-  worded(word: (mention: Mention) => string): string {
+  render(word: (mention: Mention) => string): string {
     return this.parts.map((part) => (typeof part === 'string' ? part : word(part))).join('');
   }
 
   toString(): string {
-    return this.worded(forOperator);
+    return this.render(forOperator);
   }
 
   toJSON(): string {

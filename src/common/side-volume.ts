@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { type Lane, type SideWork, sideWork, volumeLane } from './side-work.ts';
+import { type BackgroundIo, backgroundIo, type Lane, volumeLane } from './side-work.ts';
 import { systemTimers, type Timers } from './system-timers.ts';
 
 /** A file system call has timed out. */
@@ -11,16 +11,16 @@ export class Hanging extends Error {
   override readonly name: string = 'Hanging';
 }
 
-export interface SideVolumeOptions {
+export interface AuxiliaryVolumeOptions {
   /** The deadline of `call`, in milliseconds. */
   readonly limitMs: number;
   readonly clock: Timers;
-  readonly budget: SideWork;
+  readonly budget: BackgroundIo;
   readonly deviceOf: (path: string) => Promise<number>;
 }
 
 /** The device of a path is checked again after this time, because a volume may be mounted later. In milliseconds. */
-const deviceMs = 10_000;
+const deviceCacheMs = 10_000;
 
 /** A file that does not exist yet will be on the device of its directory. */
 async function deviceOf(path: string): Promise<number> {
@@ -31,25 +31,31 @@ async function deviceOf(path: string): Promise<number> {
 const laneOf = (name: string | number): Lane =>
   volumeLane(createHash('sha256').update(`${name}`).digest().readUInt32BE() || 1);
 
-export class SideVolume {
+export class AuxiliaryVolume {
   readonly path: string;
-  readonly #options: SideVolumeOptions;
+  readonly #options: AuxiliaryVolumeOptions;
   /** Paths on the same device share a lane. A path has a lane of its own until its device is known. */
   #lane: Lane;
   #locating: Promise<void> | null = null;
   #locatedMs = Number.NEGATIVE_INFINITY;
-  #lateCalls = 0;
+  #overdueCalls = 0;
 
-  constructor(path: string, options: Partial<SideVolumeOptions> = {}) {
+  constructor(path: string, options: Partial<AuxiliaryVolumeOptions> = {}) {
     this.path = path;
-    this.#options = { limitMs: 3000, clock: systemTimers, budget: sideWork, deviceOf, ...options };
+    this.#options = {
+      limitMs: 3000,
+      clock: systemTimers,
+      budget: backgroundIo,
+      deviceOf,
+      ...options,
+    };
     this.#lane = laneOf(path);
   }
 
   /** Queues work, without a deadline: see `BackgroundIo.run`. */
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
     const { budget, clock, deviceOf } = this.#options;
-    if (clock.now() - this.#locatedMs >= deviceMs) {
+    if (clock.now() - this.#locatedMs >= deviceCacheMs) {
       this.#locating ??= budget.run(this.#lane, async () => {
         this.#lane = laneOf(await deviceOf(this.path));
         this.#locatedMs = clock.now();
@@ -62,8 +68,8 @@ export class SideVolume {
 
   /** Like `run`, with a deadline, after which queued work is not started. @throws Hanging */
   call<Result>(work: () => Promise<Result>): Promise<Result> {
-    return this.inTime(() =>
-      this.run(() => (this.#lateCalls > 0 ? Promise.reject(this.hanging()) : work())),
+    return this.withDeadline(() =>
+      this.run(() => (this.#overdueCalls > 0 ? Promise.reject(this.timeoutError()) : work())),
     );
   }
 
@@ -72,21 +78,21 @@ export class SideVolume {
    *
    * @throws Hanging after the deadline, or immediately while earlier work is overdue
    */
-  async inTime<Result>(begin: () => Promise<Result>): Promise<Result> {
-    if (this.#lateCalls > 0) throw this.hanging();
+  async withDeadline<Result>(begin: () => Promise<Result>): Promise<Result> {
+    if (this.#overdueCalls > 0) throw this.timeoutError();
     const running = begin();
     return new Promise((resolve, reject) => {
       const cancel = this.#options.clock.after(this.#options.limitMs, () => {
-        this.#lateCalls++;
-        void Promise.allSettled([running]).then(() => this.#lateCalls--);
-        reject(this.hanging());
+        this.#overdueCalls++;
+        void Promise.allSettled([running]).then(() => this.#overdueCalls--);
+        reject(this.timeoutError());
       });
       running.finally(cancel).then(resolve, reject);
     });
   }
 
   /** Builds the timeout error, which says whether this volume or another one is hanging. */
-  hanging(): Hanging {
+  timeoutError(): Hanging {
     const { budget, limitMs } = this.#options;
     const what =
       budget.heldBy(this.#lane) > 0

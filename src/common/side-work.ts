@@ -24,8 +24,8 @@ export interface Lane {
   readonly id: number;
 }
 
-export const namesLane: Lane = { slots: [2], id: 0 };
-export const briefLane: Lane = { slots: [2, 1, 0], id: 0 };
+export const dnsLane: Lane = { slots: [2], id: 0 };
+export const shortTaskLane: Lane = { slots: [2, 1, 0], id: 0 };
 export const volumeLane = (id: number): Lane => ({ slots: [0, 1], id });
 
 /**
@@ -40,7 +40,7 @@ const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
 const pollMs = 2;
 
 /** One JavaScript thread's view of the shared slots. */
-export class SideWork {
+export class BackgroundIo {
   readonly #timers: Timers;
   readonly #cells: BigUint64Array;
   readonly #mark: bigint;
@@ -78,7 +78,7 @@ export class SideWork {
   /** Runs each step of a scrub as a short background task. */
   async *steps<Step>(source: AsyncIterable<Step>): AsyncIterable<Step> {
     const steps = source[Symbol.asyncIterator]();
-    const next = () => this.run(briefLane, () => steps.next());
+    const next = () => this.run(shortTaskLane, () => steps.next());
     try {
       for (let step = await next(); !step.done; step = await next()) yield step.value;
     } finally {
@@ -94,7 +94,7 @@ export class SideWork {
 
   slotsOf(thread: number): number[] {
     const markAt = (slot: number): bigint => (Atomics.load(this.#cells, slot) >> 32n) << 32n;
-    return briefLane.slots.filter((slot) => markAt(slot) === markOf(thread));
+    return shortTaskLane.slots.filter((slot) => markAt(slot) === markOf(thread));
   }
 
   /** Frees the slots of a worker that has ended. */
@@ -144,7 +144,7 @@ export const sharedBudget: { readonly raftwrightSideWork: BigUint64Array } = {
 };
 
 /** The budget of this process. Only the workers of members share it, because their slots are freed when they end. */
-export const sideWork: SideWork = new SideWork(
+export const backgroundIo: BackgroundIo = new BackgroundIo(
   systemTimers,
   sharedBudget.raftwrightSideWork,
   threadId,

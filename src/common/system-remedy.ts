@@ -4,36 +4,36 @@ import { os } from './node-os.ts';
 import { phrase, type Text } from './phrase.ts';
 import { isError } from './realm.ts';
 
-const ofName = 'correct the host name, or its entry in DNS or /etc/hosts';
-const ofAccess =
+const dnsRemedy = 'correct the host name, or its entry in DNS or /etc/hosts';
+const accessRemedy =
   'give the user of this process access to this path ("namei -l" shows owners and modes), or run it as the owner';
-const ofDisk = 'check the disk: "dmesg" shows its errors';
-const ofPath = 'correct the path';
+const diskRemedy = 'check the disk: "dmesg" shows its errors';
+const pathRemedy = 'correct the path';
 
 const remedies: { readonly [code: string]: string } = {
   EADDRINUSE:
     'stop the process that listens at this address ("ss -ltnp" shows it), or use another port',
   EADDRNOTAVAIL: 'listen at an address that this machine has, or at 0.0.0.0',
-  ENOTFOUND: ofName,
-  EAI_AGAIN: ofName,
+  ENOTFOUND: dnsRemedy,
+  EAI_AGAIN: dnsRemedy,
   EMFILE: 'raise the limit of open files of this process: "ulimit -n", or LimitNOFILE in systemd',
   ENFILE: 'raise the limit of open files of this machine: the sysctl fs.file-max',
   ENOSPC:
     'enlarge the file system, or move files of other programs away ("df -h" and "df -i" show what is full). Keep all files of the data directory',
   EDQUOT: 'raise the disk quota of the user of this process',
   EFBIG: 'raise the file size limit: "ulimit -f", or LimitFSIZE in systemd',
-  EACCES: ofAccess,
-  EPERM: ofAccess,
+  EACCES: accessRemedy,
+  EPERM: accessRemedy,
   EROFS:
     'mount the file system for writing. If it has become read-only by itself, "dmesg" says why',
   ENOMEM: 'give the process more memory',
-  ENOTDIR: ofPath,
-  EISDIR: ofPath,
-  ELOOP: ofPath,
-  ENAMETOOLONG: ofPath,
-  EIO: ofDisk,
-  EBADMSG: ofDisk,
-  EUCLEAN: ofDisk,
+  ENOTDIR: pathRemedy,
+  EISDIR: pathRemedy,
+  ELOOP: pathRemedy,
+  ENAMETOOLONG: pathRemedy,
+  EIO: diskRemedy,
+  EBADMSG: diskRemedy,
+  EUCLEAN: diskRemedy,
   ESTALE: 'check the file server, and mount the file system again',
 };
 

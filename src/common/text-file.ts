@@ -49,7 +49,7 @@ export function* readTextPieces(path: string): Generator<string, void, undefined
       return;
     }
     const text = decoder.write(piece);
-    yield isFirst ? withoutMark(text) : text;
+    yield isFirst ? stripBom(text) : text;
     isFirst = false;
   }
   yield decoder.end();
@@ -58,13 +58,13 @@ export function* readTextPieces(path: string): Generator<string, void, undefined
 /** Returns the same buffer each time, with the next bytes. */
 function* piecesOf(path: string): Generator<Buffer, void, undefined> {
   const piece = Buffer.allocUnsafe(pieceBytes);
-  const file = orSayWhy(path, () => openSync(path, 'r'));
+  const file = withPathInError(path, () => openSync(path, 'r'));
   try {
     if (fstatSync(file).isDirectory()) {
       throw new TextFileFault(`${path} cannot be read: it is a directory`);
     }
     for (;;) {
-      const bytes = orSayWhy(path, () => readSync(file, piece));
+      const bytes = withPathInError(path, () => readSync(file, piece));
       if (bytes === 0) return;
       yield piece.subarray(0, bytes);
     }
@@ -73,7 +73,7 @@ function* piecesOf(path: string): Generator<Buffer, void, undefined> {
   }
 }
 
-function orSayWhy<T>(path: string, act: () => T): T {
+function withPathInError<T>(path: string, act: () => T): T {
   try {
     return act();
   } catch (error) {
@@ -101,7 +101,7 @@ function decodeText(bytes: Buffer, path: string): string {
   if (bytes.toString('latin1', 257, 262) === 'ustar') {
     throw new TextFileFault(`${path} is a tar archive: unpack it first`);
   }
-  const text = withoutMark(decode(bytes, path));
+  const text = stripBom(decode(bytes, path));
   return text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text;
 }
 
@@ -160,6 +160,6 @@ function isPlain(beginning: Buffer): boolean {
   return !beginning.subarray(0, 2).equals(gzip) && encodingOf(beginning) === 'utf-8';
 }
 
-function withoutMark(text: string): string {
+function stripBom(text: string): string {
   return text.startsWith('\uFEFF') ? text.slice(1) : text;
 }

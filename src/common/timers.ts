@@ -3,9 +3,9 @@
 import { fakeTimers, scheduleOnce } from './fake-timers.ts';
 
 /** The maximum timer delay, about 25 days. Node.js fires longer timers immediately. */
-export const longestMs: number = 2 ** 31 - 1;
+export const maxTimerMs: number = 2 ** 31 - 1;
 
-export const delayOf = (ms: number): number => Math.min(Math.max(0, ms), longestMs);
+export const delayOf = (ms: number): number => Math.min(Math.max(0, ms), maxTimerMs);
 
 /**
  * Calls `action` once after `ms` milliseconds, capped at `maxTimerMs`. Returns a function that cancels it.
@@ -20,7 +20,7 @@ export function after(ms: number, action: () => void): () => void {
 }
 
 /** Calls `action` after `ms` milliseconds, without keeping the process alive. */
-export function ifStillRunning(ms: number, action: () => void): void {
+export function afterUnref(ms: number, action: () => void): void {
   setTimeout(action, ms).unref();
 }
 

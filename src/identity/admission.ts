@@ -15,29 +15,34 @@ import {
   type NodeId,
   type RaftView,
 } from '../raft/index.ts';
-import { patienceFor } from '../raft/timing/links.ts';
+import { responseTimeoutFor } from '../raft/timing/links.ts';
 import { defaultTickMs } from '../replica/index.ts';
-import type { Greeting, Heard, RejoinRole } from './greeting.ts';
+import type { Handshake, PeerHandshakes, RejoinRole } from './greeting.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
 import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
 
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
-const silenceMs = 5000;
+const minSilenceMs = 5000;
 
 /** The silence must also last this many election timeouts, because the leader seldom contacts an idle member. */
-const silentTimeouts = 3;
+const minSilenceElectionTimeouts = 3;
 
 /** Returns a claim for each connected member whose name is vacant. Any admitted node may record these claims. */
-export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
-  return [...heard].flatMap(([node, greeting]) => {
+export function claims(
+  record: ClusterRecord,
+  core: RaftView,
+  handshakes: PeerHandshakes,
+): Binding[] {
+  return [...handshakes].flatMap(([node, handshake]) => {
     const binding = bindingOf(record, node) ?? unbound(node);
     const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
     const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
-    if (!isVacant || !isMember || greeting?.loss !== null) return [];
+    if (!isVacant || !isMember || handshake?.loss !== null) return [];
     // A dead member's connection may outlast its removal. A claim for its directory would block its successor's claim.
-    const told = bindingOf(greeting.cluster, node);
-    if (told?.directory === greeting.directory && told.generation < binding.generation) return [];
-    return [{ ...binding, directory: greeting.directory, since: commitPosition(core) }];
+    const reported = bindingOf(handshake.cluster, node);
+    if (reported?.directory === handshake.directory && reported.generation < binding.generation)
+      return [];
+    return [{ ...binding, directory: handshake.directory, since: commitPosition(core) }];
   });
 }
 
@@ -46,14 +51,18 @@ export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Bin
  *
  * @param saved the record on the leader's disk
  */
-export function admissions(saved: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
+export function admissions(
+  saved: ClusterRecord,
+  core: RaftView,
+  handshakes: PeerHandshakes,
+): Binding[] {
   const hasSaved = (claim: Binding, voter: string): boolean => {
     if (voter === core.id) return true;
-    const greeting = heard.get(voter);
+    const handshake = handshakes.get(voter);
     // 0.2.0 saves no claims, so a cluster with such a member is not protected yet.
-    if (greeting === null) return true;
-    if (greeting === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
-    return greeting.loss === null && isSameClaim(claim, bindingOf(greeting.cluster, claim.node));
+    if (handshake === null) return true;
+    if (handshake === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
+    return handshake.loss === null && isSameClaim(claim, bindingOf(handshake.cluster, claim.node));
   };
   return saved.bindings
     .filter(({ directory, isAdmitted }) => directory !== null && !isAdmitted)
@@ -80,7 +89,7 @@ export function vacancies(record: ClusterRecord, core: RaftView): Binding[] {
 export const hasRole = (membership: Membership, node: string, role: RejoinRole): boolean =>
   (role === 'voter' ? membership.voters : membersOf(membership)).includes(asNodeId(node));
 
-export interface Change {
+export interface MembershipChange {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
 }
@@ -93,19 +102,19 @@ export function rejoiningStep(
   record: ClusterRecord,
   core: RaftView,
   node: NodeId,
-  { loss, rejoinsAs, directory }: Greeting,
-): Change | null {
+  { loss, rejoinsAs, directory }: Handshake,
+): MembershipChange | null {
   if (rejoinsAs === null || core.role.kind !== 'leader') return null;
   const membership = membershipOf(core);
   const voters = membership.voters.filter((it) => it !== node);
   const learners = membership.learners.filter((it) => it !== node);
   if (loss !== null) {
     const former = core.role.progress.find(({ peer }) => peer === node);
-    const leastTicks = Math.max(
-      silenceMs / defaultTickMs,
-      silentTimeouts * patienceFor(core, node),
+    const minTicks = Math.max(
+      minSilenceMs / defaultTickMs,
+      minSilenceElectionTimeouts * responseTimeoutFor(core, node),
     );
-    const isSilent = (former?.ticksSinceContact ?? 0) >= leastTicks;
+    const isSilent = (former?.ticksSinceContact ?? 0) >= minTicks;
     return isSilent && hasMember(node)(membership) ? { voters, learners } : null;
   }
   const { generation, directory: holder } = bindingOf(record, node) ?? unbound(node);

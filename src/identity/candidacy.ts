@@ -7,14 +7,19 @@
  */
 
 import { membersOf, type RaftView } from '../raft/index.ts';
-import { clusterOf, type Founders, nextPledge, othersAmong } from './founding.ts';
-import { type Contents, type Greeting, type Heard, runsWithoutIdentity } from './greeting.ts';
+import { bootstrapPeers, clusterOf, type InitialMembers, nextPledge } from './founding.ts';
+import {
+  type Contents,
+  type Handshake,
+  type PeerHandshakes,
+  runsWithoutIdentity,
+} from './greeting.ts';
 import { membershipOf } from './positions.ts';
 import { bindingOf, type ClusterRecord } from './record.ts';
 import type { GuardState } from './state-file.ts';
-import { lossOfEmpty } from './verdicts.ts';
+import { emptyDirectoryLossReason } from './verdicts.ts';
 
-export interface CandidacyOptions {
+export interface ClusterJoinerOptions {
   readonly node: string;
   readonly directory: string;
   readonly contents: Contents;
@@ -23,10 +28,10 @@ export interface CandidacyOptions {
   readonly createId: () => string;
 }
 
-export interface Situation {
-  readonly heard: Heard;
+export interface PeerView {
+  readonly handshakes: PeerHandshakes;
   /** The subset of `handshakes` that was received on outbound connections. */
-  readonly called: Heard;
+  readonly dialed: PeerHandshakes;
   readonly core: RaftView | null;
   /** Whether each peer has answered, or could not be reached. */
   readonly hasTriedAll: boolean;
@@ -35,21 +40,21 @@ export interface Situation {
 }
 
 /** Bounds memory use, because anyone who can reach the port can connect under arbitrary names. */
-const maxRemembered = 64;
+const maxRememberedPeers = 64;
 
-const clustersIn = (heard: Heard): ClusterRecord[] =>
-  [...heard.values()].flatMap((greeting) => greeting?.cluster ?? []);
+const clustersIn = (handshakes: PeerHandshakes): ClusterRecord[] =>
+  [...handshakes.values()].flatMap((handshake) => handshake?.cluster ?? []);
 
-export class Candidacy {
-  readonly #options: CandidacyOptions;
+export class ClusterJoiner {
+  readonly #options: ClusterJoinerOptions;
   /** The latest cluster record of each peer. It is kept even after the peer has rejected this node. */
   readonly #clusters = new Map<string, ClusterRecord>();
   contents: Contents;
   proposal: string | null = null;
   /** Whether the dialed peers belong to a cluster, and no connected peer belongs to a different one. */
-  isSure = false;
+  isClusterUnambiguous = false;
 
-  constructor(options: CandidacyOptions) {
+  constructor(options: ClusterJoinerOptions) {
     this.#options = options;
     this.contents = options.contents;
   }
@@ -61,49 +66,52 @@ export class Candidacy {
 
   get loss(): string | null {
     const self = { ...this.#options, contents: this.contents, cluster: null };
-    return this.contents === 'empty' ? lossOfEmpty(self, [...this.#clusters.values()]) : null;
+    return this.contents === 'empty'
+      ? emptyDirectoryLossReason(self, [...this.#clusters.values()])
+      : null;
   }
 
   /** Records the handshake of a peer that is not from another cluster. */
-  hear(peer: string, greeting: Greeting | null): void {
-    if (!greeting?.cluster) this.#clusters.delete(peer);
-    else if (this.#clusters.has(peer) || this.#clusters.size < maxRemembered) {
-      this.#clusters.set(peer, greeting.cluster);
+  recordHandshake(peer: string, handshake: Handshake | null): void {
+    if (!handshake?.cluster) this.#clusters.delete(peer);
+    else if (this.#clusters.has(peer) || this.#clusters.size < maxRememberedPeers) {
+      this.#clusters.set(peer, handshake.cluster);
     }
   }
 
   /** Returns the next state, which may add a pledge or the record of a cluster that has admitted this node. */
-  next(state: GuardState, situation: Situation): GuardState {
+  next(state: GuardState, view: PeerView): GuardState {
     const { node, directory, createId } = this.#options;
-    if (!this.hasFoundCluster && [...situation.called.values()].some(runsWithoutIdentity)) {
+    if (!this.hasFoundCluster && [...view.dialed.values()].some(runsWithoutIdentity)) {
       this.contents = 'unidentified';
     }
-    const called = clustersIn(situation.called);
-    const [one] = called;
-    this.isSure = one !== undefined && clustersIn(situation.heard).every(({ id }) => id === one.id);
-    const admitting = called.find((cluster) => {
+    const dialed = clustersIn(view.dialed);
+    const [one] = dialed;
+    this.isClusterUnambiguous =
+      one !== undefined && clustersIn(view.handshakes).every(({ id }) => id === one.id);
+    const admitting = dialed.find((cluster) => {
       const binding = bindingOf(cluster, node);
       return binding?.isAdmitted === true && binding.directory === directory;
     });
-    const founders = this.#founders(situation.core);
-    if (this.hasFoundCluster || !founders.nodes.includes(node)) {
+    const initialMembers = this.#initialMembers(view.core);
+    if (this.hasFoundCluster || !initialMembers.nodes.includes(node)) {
       this.proposal = null;
       return admitting === undefined ? state : { ...state, cluster: admitting, pledge: null };
     }
-    const others = othersAmong(founders, situation.called);
-    const pledge = nextPledge(node, state.pledge, founders, others);
+    const others = bootstrapPeers(initialMembers, view.dialed);
+    const pledge = nextPledge(node, state.pledge, initialMembers, others);
     // Each new proposal has a new id, because pledges to a withdrawn one no longer hold.
     this.proposal = pledge === null ? (this.proposal ?? createId()) : null;
     const { proposal } = this;
     const cluster =
-      proposal === null ? null : clusterOf({ node, directory, proposal }, founders, others);
-    const { length } = founders.nodes;
+      proposal === null ? null : clusterOf({ node, directory, proposal }, initialMembers, others);
+    const { length } = initialMembers.nodes;
     const isUnanimous = length > 1 && cluster?.bindings.length === length;
-    const isTime = situation.hasTriedAll && (situation.hasWaited || isUnanimous);
-    return { ...state, pledge, cluster: isTime ? cluster : null };
+    const mayBootstrap = view.hasTriedAll && (view.hasWaited || isUnanimous);
+    return { ...state, pledge, cluster: mayBootstrap ? cluster : null };
   }
 
-  #founders(core: RaftView | null): Founders {
+  #initialMembers(core: RaftView | null): InitialMembers {
     if (this.contents !== 'unidentified') return { nodes: this.#options.first, isUpgrade: false };
     return { nodes: core === null ? [] : membersOf(membershipOf(core)), isUpgrade: true };
   }

@@ -1,78 +1,80 @@
 /** Tracks the identity check (`Checkpoint`) of each peer connection, including the peer's latest handshake. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
-import { type Greeting, type Heard, parseGreeting } from './greeting.ts';
+import { type Handshake, type PeerHandshakes, parseHandshake } from './greeting.ts';
 
 /** A serialized handshake of this node. */
-export interface Told {
+export interface SentHandshake {
   readonly version: number;
   readonly text: string;
 }
 
-interface Watched {
+interface ConnectionState {
   readonly peer: string;
   readonly connection: GatedConnection;
   /** Undefined until the peer has replied; null if the peer sends no identity handshake. */
-  peerGreeting: Greeting | null | undefined;
+  peerHandshake: Handshake | null | undefined;
   /** When the connection was opened for Raft messages, in milliseconds; null while they are blocked. */
   openSinceMs: number | null;
   /** The handshake that was last sent to the peer. */
-  told: Told | null;
+  lastSent: SentHandshake | null;
 }
 
 /** The guard's mutable view of a checkpoint. */
-export type OwnCheckpoint = Watched & { -readonly [K in keyof Checkpoint]: Checkpoint[K] };
+export type GuardCheckpoint = ConnectionState & {
+  -readonly [K in keyof Checkpoint]: Checkpoint[K];
+};
 
 /** The callbacks through which a gate produces and validates handshakes. */
 interface Handlers {
-  greeting(checkpoint: OwnCheckpoint): string;
+  greeting(checkpoint: GuardCheckpoint): string;
   /** @throws Error saying why the peer is refused */
-  hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void;
+  hear(checkpoint: GuardCheckpoint, greeting: Handshake | null): void;
   /** Called when a connection closes, if the peer had answered on it. */
   onClosed?(): void;
 }
 
 /** Ranks processes with the same name. Having lost no data matters most, then being at the configured address. */
-const rankOf = ({ connection, peerGreeting }: Watched): number =>
-  (peerGreeting?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
+const rankOf = ({ connection, peerHandshake }: ConnectionState): number =>
+  (peerHandshake?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
 
-export class Checkpoints implements Iterable<OwnCheckpoint> {
-  readonly #all = new Set<OwnCheckpoint>();
+export class Checkpoints implements Iterable<GuardCheckpoint> {
+  readonly #all = new Set<GuardCheckpoint>();
   /** For each peer that this node has dialed, whether at least one connection attempt has ended. */
-  readonly #hasEnded = new Map<string, boolean>();
+  readonly #hasDialEnded = new Map<string, boolean>();
 
-  [Symbol.iterator](): Iterator<OwnCheckpoint> {
+  [Symbol.iterator](): Iterator<GuardCheckpoint> {
     return this.#all.values();
   }
 
   /** Creates the checkpoint of a new connection. Raft messages are initially blocked. */
-  add(peer: string, connection: GatedConnection, handlers: Handlers): OwnCheckpoint {
-    const checkpoint: OwnCheckpoint = {
+  add(peer: string, connection: GatedConnection, handlers: Handlers): GuardCheckpoint {
+    const checkpoint: GuardCheckpoint = {
       peer,
       connection,
-      peerGreeting: undefined,
+      peerHandshake: undefined,
       openSinceMs: null,
-      told: null,
+      lastSent: null,
       isOpen: false,
       greeting: () => handlers.greeting(checkpoint),
-      hear: (text) => handlers.hear(checkpoint, text === null ? null : parseGreeting(text)),
+      hear: (text) => handlers.hear(checkpoint, text === null ? null : parseHandshake(text)),
       close: () => {
         if (this.delete(checkpoint)) handlers.onClosed?.();
       },
     };
     this.#all.add(checkpoint);
-    if (connection.isOutgoing && !this.#hasEnded.has(peer)) this.#hasEnded.set(peer, false);
+    if (connection.isOutgoing && !this.#hasDialEnded.has(peer)) this.#hasDialEnded.set(peer, false);
     return checkpoint;
   }
 
   /** Returns whether the peer had answered. */
-  delete(checkpoint: OwnCheckpoint): boolean {
+  delete(checkpoint: GuardCheckpoint): boolean {
     checkpoint.isOpen = false;
-    if (checkpoint.connection.isOutgoing) this.#hasEnded.set(checkpoint.peer, true);
-    return this.#all.delete(checkpoint) && checkpoint.peerGreeting !== undefined;
+    if (checkpoint.connection.isOutgoing) this.#hasDialEnded.set(checkpoint.peer, true);
+    return this.#all.delete(checkpoint) && checkpoint.peerHandshake !== undefined;
   }
 
-  has(checkpoint: OwnCheckpoint): boolean {
+  has(checkpoint: GuardCheckpoint): boolean {
     return this.#all.has(checkpoint);
   }
 
@@ -81,34 +83,36 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
    *
    * @param isDialedOnly whether to ignore inbound connections
    */
-  heard(isCalledOnly = false): Heard {
-    const heard = new Map<string, Greeting | null>();
-    for (const { peer, peerGreeting, connection } of this.#all) {
-      if (peerGreeting === undefined || (isCalledOnly && !connection.isOutgoing)) continue;
-      const known = heard.get(peer)?.version ?? -1;
-      if ((peerGreeting?.version ?? -1) >= known) heard.set(peer, peerGreeting);
+  handshakes(isDialedOnly = false): PeerHandshakes {
+    const handshakes = new Map<string, Handshake | null>();
+    for (const { peer, peerHandshake, connection } of this.#all) {
+      if (peerHandshake === undefined || (isDialedOnly && !connection.isOutgoing)) continue;
+      const known = handshakes.get(peer)?.version ?? -1;
+      if ((peerHandshake?.version ?? -1) >= known) handshakes.set(peer, peerHandshake);
     }
-    return heard;
+    return handshakes;
   }
 
   /** Whether each peer has answered, or could not be reached. */
   get hasTriedAll(): boolean {
-    const heard = this.heard();
-    return [...this.#hasEnded].every(([peer, hasEnded]) => hasEnded || heard.has(peer));
+    const handshakes = this.handshakes();
+    return [...this.#hasDialEnded].every(([peer, hasEnded]) => hasEnded || handshakes.has(peer));
   }
 
   /**
    * Keeps the connections of only one process per name: the earlier process, unless the new one ranks higher. Returns
    * the reason for rejecting this checkpoint, or null.
    */
-  settleRivals(checkpoint: OwnCheckpoint): string | null {
-    const { peer, peerGreeting } = checkpoint;
-    const rivals = [...this.#all].filter(
+  resolveDuplicates(checkpoint: GuardCheckpoint): string | null {
+    const { peer, peerHandshake } = checkpoint;
+    const duplicates = [...this.#all].filter(
       (other) =>
-        other.peer === peer && other.peerGreeting && other.peerGreeting.run !== peerGreeting?.run,
+        other.peer === peer &&
+        other.peerHandshake &&
+        other.peerHandshake.run !== peerHandshake?.run,
     );
     const clusters = new Set(
-      [checkpoint, ...rivals].flatMap((it) => it.peerGreeting?.cluster?.id ?? []),
+      [checkpoint, ...duplicates].flatMap((it) => it.peerHandshake?.cluster?.id ?? []),
     );
     const remedy =
       clusters.size > 1
@@ -116,10 +120,10 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
         : 'stop the one that runs on a copy of the data directory';
     // Released versions match the start of this message, so it must not change.
     const reason = `another process goes by the name ${peer}: ${remedy}`;
-    if (rivals.some((rival) => rankOf(rival) >= rankOf(checkpoint))) return reason;
-    for (const rival of rivals) {
-      this.delete(rival);
-      rival.connection.refuse(reason);
+    if (duplicates.some((duplicate) => rankOf(duplicate) >= rankOf(checkpoint))) return reason;
+    for (const duplicate of duplicates) {
+      this.delete(duplicate);
+      duplicate.connection.refuse(reason);
     }
     return null;
   }

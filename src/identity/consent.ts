@@ -10,44 +10,48 @@
  * Such a majority overlaps every majority that has committed an entry, so it has all committed entries.
  */
 
-import type { Greeting, Heard } from './greeting.ts';
+import type { Handshake, PeerHandshakes } from './greeting.ts';
 import type { ClusterRecord } from './record.ts';
 
 /** The cluster's permission for a corrupt node to quarantine its files. */
-export interface Consent {
+export interface RepairApproval {
   /** A description of the corruption. */
   readonly damage: string;
   /** The node's new directory starts with this record, so it can neither bootstrap a cluster nor join another. */
   readonly cluster: ClusterRecord;
 }
 
-export const hasConsented = (heard: Heard, run: string): boolean =>
-  [...heard.values()].some((greeting) => greeting?.consents.includes(run));
+export const isApproved = (handshakes: PeerHandshakes, run: string): boolean =>
+  [...handshakes.values()].some((handshake) => handshake?.consents.includes(run));
 
-const hasData = ({ loss, cluster }: Greeting): boolean => loss === null && cluster !== null;
+const hasData = ({ loss, cluster }: Handshake): boolean => loss === null && cluster !== null;
 
-export const isIntact = (greeting: Greeting): boolean =>
-  greeting.damage === null && !greeting.isUnreadable && greeting.loss === null;
+export const isIntact = (handshake: Handshake): boolean =>
+  handshake.damage === null && !handshake.isUnreadable && handshake.loss === null;
 
 /** Whether a member is still verifying its files for the repair request with this run ID. */
-export const isChecking = (greeting: Greeting | null, run: string): boolean =>
-  greeting?.checked?.includes(run) === false && isIntact(greeting) && hasData(greeting);
+export const isChecking = (handshake: Handshake | null, run: string): boolean =>
+  handshake?.checked?.includes(run) === false && isIntact(handshake) && hasData(handshake);
 
 /**
  * Describes the state of each peer, to explain why a repair request has not been approved yet.
  *
  * @param peers the other members, as far as they are known
  */
-export function obstacleOf(peers: readonly string[], heard: Heard, run: string): string {
-  const states = [...new Set([...peers, ...heard.keys()])].sort().map((peer) => {
-    const greeting = heard.get(peer);
-    if (greeting === undefined) return `${peer} does not answer`;
-    if (greeting === null || greeting.checked === null)
+export function describePendingApproval(
+  peers: readonly string[],
+  handshakes: PeerHandshakes,
+  run: string,
+): string {
+  const states = [...new Set([...peers, ...handshakes.keys()])].sort().map((peer) => {
+    const handshake = handshakes.get(peer);
+    if (handshake === undefined) return `${peer} does not answer`;
+    if (handshake === null || handshake.checked === null)
       return `${peer} runs a version before 0.4.0`;
-    if (greeting.damage !== null) return `${peer} is damaged too`;
-    if (greeting.isUnreadable) return `${peer} cannot read its files`;
-    if (!hasData(greeting)) return `${peer} has no data`;
-    return isChecking(greeting, run) ? `${peer} is checking its files` : `${peer} is intact`;
+    if (handshake.damage !== null) return `${peer} is damaged too`;
+    if (handshake.isUnreadable) return `${peer} cannot read its files`;
+    if (!hasData(handshake)) return `${peer} has no data`;
+    return isChecking(handshake, run) ? `${peer} is checking its files` : `${peer} is intact`;
   });
   return states.join(', ');
 }

@@ -32,7 +32,7 @@ export interface Health {
   readonly consents: readonly string[];
 }
 
-export interface Greeting extends Health {
+export interface Handshake extends Health {
   /** The run ID, which is chosen at random for each process. */
   readonly run: string;
   /** Increases with each change, except of high-water marks. Handshakes use two connections and can be reordered. */
@@ -54,17 +54,17 @@ export interface Greeting extends Health {
 }
 
 /** The latest handshake of each connected peer; null for a peer that sends none, as before 0.3.0. */
-export type Heard = ReadonlyMap<string, Greeting | null>;
+export type PeerHandshakes = ReadonlyMap<string, Handshake | null>;
 
-export const runsWithoutIdentity = (greeting: Greeting | null): boolean =>
-  greeting === null || (greeting.cluster === null && greeting.contents === 'unidentified');
+export const runsWithoutIdentity = (handshake: Handshake | null): boolean =>
+  handshake === null || (handshake.cluster === null && handshake.contents === 'unidentified');
 
 /** Truncates a description that may contain long paths, so that the handshake fits into a hello frame. */
-export const shortened = (damage: string): string =>
+export const truncateDescription = (damage: string): string =>
   damage.length > 600 ? `…${damage.slice(-600)}` : damage;
 
 /** @throws Error if the handshake is malformed */
-export function parseGreeting(json: string): Greeting {
+export function parseHandshake(json: string): Handshake {
   const fields = object(JSON.parse(json), 'handshake');
   const { contents, rejoinsAs } = fields;
   check(
@@ -76,14 +76,14 @@ export function parseGreeting(json: string): Greeting {
     'handshake has an invalid rejoinsAs field',
   );
   return {
-    run: text(fields, 'run'),
+    run: stringField(fields, 'run'),
     version: count(fields, 'version'),
-    directory: text(fields, 'directory'),
+    directory: stringField(fields, 'directory'),
     contents,
     cluster: fields['cluster'] === null ? null : parseRecord(fields['cluster']),
-    proposal: textOrNull(fields, 'proposal'),
-    pledge: textOrNull(fields, 'pledge'),
-    loss: textOrNull(fields, 'loss'),
+    proposal: nullableStringField(fields, 'proposal'),
+    pledge: nullableStringField(fields, 'pledge'),
+    loss: nullableStringField(fields, 'loss'),
     mayRejoin: flag(fields, 'mayRejoin'),
     rejoinsAs,
     ...parseHealth(fields),
@@ -92,7 +92,7 @@ export function parseGreeting(json: string): Greeting {
 
 function parseHealth(fields: Fields): Health {
   const isUnreadable = fields['isUnreadable'] === true;
-  const voters = fields['voters'] === undefined ? [] : texts(fields, 'voters');
+  const voters = fields['voters'] === undefined ? [] : stringArrayField(fields, 'voters');
   if ((fields['checked'] ?? null) === null) {
     return {
       damage: null,
@@ -104,30 +104,30 @@ function parseHealth(fields: Fields): Health {
     };
   }
   return {
-    damage: textOrNull(fields, 'damage'),
+    damage: nullableStringField(fields, 'damage'),
     isUnreadable,
     voters,
     isPetitioning: flag(fields, 'isPetitioning'),
-    checked: texts(fields, 'checked'),
-    consents: texts(fields, 'consents'),
+    checked: stringArrayField(fields, 'checked'),
+    consents: stringArrayField(fields, 'consents'),
   };
 }
 
 function parseRecord(value: unknown): ClusterRecord {
   const fields = object(value, 'a cluster');
   return {
-    id: text(fields, 'id'),
+    id: stringField(fields, 'id'),
     isUpgraded: flag(fields, 'isUpgraded'),
-    bindings: list(fields, 'bindings').map(parseBinding),
-    terms: list(fields, 'terms').map(parseTerm),
+    bindings: objectArrayField(fields, 'bindings').map(parseBinding),
+    terms: objectArrayField(fields, 'terms').map(parseTerm),
   };
 }
 
 function parseBinding(fields: Fields): Binding {
   return {
-    node: text(fields, 'node'),
+    node: stringField(fields, 'node'),
     generation: count(fields, 'generation'),
-    directory: textOrNull(fields, 'directory'),
+    directory: nullableStringField(fields, 'directory'),
     isAdmitted: flag(fields, 'isAdmitted'),
     since: parsePosition(object(fields['since'], 'since')),
     mark: parsePosition(object(fields['mark'], 'mark')),
@@ -142,28 +142,28 @@ function parseTerm(fields: Fields): TermRecord {
   const leader = fields['leader'] === null ? null : object(fields['leader'], 'leader');
   return {
     term: count(fields, 'term'),
-    leader: leader && { run: text(leader, 'run'), firstIndex: count(leader, 'firstIndex') },
+    leader: leader && { run: stringField(leader, 'run'), firstIndex: count(leader, 'firstIndex') },
     commitIndex: count(fields, 'commitIndex'),
   };
 }
 
-function text(fields: Fields, name: string): string {
+function stringField(fields: Fields, name: string): string {
   const value = fields[name];
   check(typeof value === 'string', `${name} must be a string`);
   return value;
 }
 
-const textOrNull = (fields: Fields, name: string): string | null =>
-  fields[name] === null ? null : text(fields, name);
+const nullableStringField = (fields: Fields, name: string): string | null =>
+  fields[name] === null ? null : stringField(fields, name);
 
-function texts(fields: Fields, name: string): readonly string[] {
+function stringArrayField(fields: Fields, name: string): readonly string[] {
   const value = fields[name];
-  const isText = (item: unknown): boolean => typeof item === 'string';
-  check(Array.isArray(value) && value.every(isText), `${name} must be an array of strings`);
+  const isString = (item: unknown): boolean => typeof item === 'string';
+  check(Array.isArray(value) && value.every(isString), `${name} must be an array of strings`);
   return value;
 }
 
-function list(fields: Fields, name: string): readonly Fields[] {
+function objectArrayField(fields: Fields, name: string): readonly Fields[] {
   const value = fields[name];
   check(Array.isArray(value), `${name} must be an array`);
   return value.map((item) => object(item, name));

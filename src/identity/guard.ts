@@ -22,11 +22,11 @@ import type { StoredLog } from '../persistence/log-store.ts';
 import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../raft/index.ts';
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
-import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
-import { type Consent, isIntact, obstacleOf } from './consent.ts';
-import type { Greeting, RejoinRole } from './greeting.ts';
-import { HealthKeeper } from './health-keeper.ts';
-import { Knowledge, type Standing } from './knowledge.ts';
+import { Checkpoints, type GuardCheckpoint, type SentHandshake } from './checkpoints.ts';
+import { describePendingApproval, isIntact, type RepairApproval } from './consent.ts';
+import type { Handshake, RejoinRole } from './greeting.ts';
+import { HealthTracker } from './health-keeper.ts';
+import { IdentityTracker, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';
 import { type GuardState, readState, StateSaver } from './state-file.ts';
@@ -64,18 +64,18 @@ const tickMs = 250;
 const listeningTicks = 2;
 
 /** The leader's poll interval while it notifies a member of its removal, in milliseconds. */
-const departureMs = 20;
+const removalPollMs = 20;
 
 /** The parts of a loaded guard. */
 interface Loaded {
-  readonly knowledge: Knowledge;
+  readonly tracker: IdentityTracker;
   readonly saver: StateSaver;
 }
 
 export class Guard implements Gate {
   readonly #options: GuardOptions;
   readonly #checkpoints = new Checkpoints();
-  readonly #health: HealthKeeper;
+  readonly #health: HealthTracker;
   #loaded: Loaded | null = null;
   #core: RaftView | null = null;
   #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
@@ -87,23 +87,23 @@ export class Guard implements Gate {
   #newest = { version: 0, urgent: '' };
   #reported = '';
   #stopTicks: Cancel = () => {};
-  #cancelLook: Cancel = () => {};
+  #cancelReconcile: Cancel = () => {};
   /** Must be given to the replica. */
   readonly observer: Observer;
 
   constructor(options: GuardOptions) {
     this.#options = options;
     const { checkFiles = async () => {} } = options;
-    this.#health = new HealthKeeper({ checkFiles, onChecked: () => this.#look() });
+    this.#health = new HealthTracker({ checkFiles, onChecked: () => this.#reconcile() });
     let committed: unknown = null;
     this.observer = {
       onLoaded: (core) => {
         this.#core = core;
       },
-      onRoleChange: () => this.#lookAfter(0),
+      onRoleChange: () => this.#reconcileAfter(0),
       onApplied: () => {
         const membership = this.#core && committedMembership(this.#core);
-        if (membership !== committed) this.#lookAfter(0);
+        if (membership !== committed) this.#reconcileAfter(0);
         committed = membership;
       },
     };
@@ -121,9 +121,12 @@ export class Guard implements Gate {
     const saver = new StateSaver(disk, state, (failure) => {
       if (this.#hasSaveFailed !== (failure !== null)) onSaveFailed(failure);
       this.#hasSaveFailed = failure !== null;
-      this.#look();
+      this.#reconcile();
     });
-    this.#loaded = { saver, knowledge: new Knowledge({ ...this.#options, directory, state, log }) };
+    this.#loaded = {
+      saver,
+      tracker: new IdentityTracker({ ...this.#options, directory, state, log }),
+    };
   }
 
   /** Attaches the replica, which the guard uses to change the membership when a peer rejoins. */
@@ -135,9 +138,9 @@ export class Guard implements Gate {
     this.#isRunning = true;
     this.#stopTicks = this.#options.clock.every(tickMs, () => {
       this.#ticks++;
-      this.#look(true);
+      this.#reconcile(true);
     });
-    this.#lookAfter(0);
+    this.#reconcileAfter(0);
   }
 
   /** Persists any pending state. Call this before the store is closed. */
@@ -145,10 +148,10 @@ export class Guard implements Gate {
     if (!this.#isRunning) return;
     this.#isRunning = false;
     this.#stopTicks();
-    this.#cancelLook();
-    const { knowledge, saver } = this.#parts;
-    knowledge.noteProgress(this.#core);
-    await saver.saveLast(knowledge.state);
+    this.#cancelReconcile();
+    const { tracker, saver } = this.#parts;
+    tracker.noteProgress(this.#core);
+    await saver.saveLast(tracker.state);
   }
 
   /** Verifies cluster.json, and rewrites it if it is corrupt. Finish iterating before calling `close`. */
@@ -168,21 +171,21 @@ export class Guard implements Gate {
 
   /** Whether this node is the leader and a quorum by itself, so that blocking its connections would not stop it. */
   get leadsAlone(): boolean {
-    return this.#core?.role.kind === 'leader' && isAlone(this.#core);
+    return this.#core?.role.kind === 'leader' && isSoleVoter(this.#core);
   }
 
   get standing(): Standing {
-    return this.#parts.knowledge.standing(this.#core);
+    return this.#parts.tracker.standing(this.#core);
   }
 
   /** Null until this node is admitted to a cluster with an identity. */
   get cluster(): ClusterRecord | null {
-    return this.#loaded?.knowledge.state.cluster ?? null;
+    return this.#loaded?.tracker.state.cluster ?? null;
   }
 
   /** Whether this node is rejoining with a new directory, and has not regained its role yet. */
   get isRejoining(): boolean {
-    return this.#loaded?.knowledge.state.isRejoining ?? false;
+    return this.#loaded?.tracker.state.isRejoining ?? false;
   }
 
   /** Reports the health of this node's files to its peers. Clearing the corruption cancels any repair request. */
@@ -191,7 +194,7 @@ export class Guard implements Gate {
     this.#health.damage = damage;
     this.#health.isUnreadable = isUnreadable;
     if (damage === null) this.#health.onConsent = null;
-    this.#look();
+    this.#reconcile();
   }
 
   /** Describes the corruption that this node or another member has reported, or returns null. */
@@ -201,32 +204,32 @@ export class Guard implements Gate {
   }
 
   /** Requests approval to quarantine this node's corrupt files. The node keeps voting in the meantime. */
-  petition(onConsent: (consent: Consent) => void): void {
+  petition(onConsent: (consent: RepairApproval) => void): void {
     this.#health.onConsent = onConsent;
-    this.#lookAfter(0);
+    this.#reconcileAfter(0);
   }
 
   /** Explains why the repair request has not been approved yet. */
   get obstacle(): string {
     const members = this.#core === null ? [] : membersOf(membershipOf(this.#core));
     const peers = members.filter((node) => node !== this.#options.node);
-    return obstacleOf(peers, this.#checkpoints.heard(), this.#parts.knowledge.run);
+    return describePendingApproval(peers, this.#checkpoints.handshakes(), this.#parts.tracker.run);
   }
 
   /** The other voters that are connected and report healthy files. */
   get #intactVoters(): NodeId[] {
-    const heard = this.#checkpoints.heard();
+    const handshakes = this.#checkpoints.handshakes();
     const voters = this.#core === null ? [] : membershipOf(this.#core).voters;
     return voters.filter((voter) => {
-      const greeting = heard.get(voter);
-      return this.connectedMs(voter) !== null && (!greeting || isIntact(greeting));
+      const handshake = handshakes.get(voter);
+      return this.connectedMs(voter) !== null && (!handshake || isIntact(handshake));
     });
   }
 
   /** Whether another member has corrupt or unreadable files, and no other voter is intact. */
   get isTroubleShared(): boolean {
-    const greetings = [...this.#checkpoints.heard().values()];
-    const hasOthers = greetings.some((greeting) => greeting?.damage || greeting?.isUnreadable);
+    const handshakes = [...this.#checkpoints.handshakes().values()];
+    const hasOthers = handshakes.some((handshake) => handshake?.damage || handshake?.isUnreadable);
     return hasOthers && this.#intactVoters.length === 0;
   }
 
@@ -243,8 +246,8 @@ export class Guard implements Gate {
 
   /** Whether a connected peer reports that it has lost data. */
   hasLostData(node: string): boolean {
-    const greeting = this.#checkpoints.heard().get(node);
-    return Boolean(greeting?.loss) && greeting?.damage === null;
+    const handshake = this.#checkpoints.handshakes().get(node);
+    return Boolean(handshake?.loss) && handshake?.damage === null;
   }
 
   /** How long the connection to a peer has been open for Raft messages, in milliseconds; null if it is not open. */
@@ -256,11 +259,11 @@ export class Guard implements Gate {
   /** Whether the replica must suspend the ticks of this non-leader, so that it cannot campaign. */
   readonly isHeld = (core: RaftView): boolean => {
     if (!this.#isRunning || core.role.kind === 'leader') return false;
-    const { knowledge, saver } = this.#parts;
-    if (knowledge.isCatchingUp(core)) return true;
+    const { tracker, saver } = this.#parts;
+    if (tracker.isCatchingUp(core)) return true;
     // A node that needs other votes cannot be elected anyway while its connections are blocked.
-    if (!isAlone(core)) return false;
-    return !this.#hasListened(true) || !knowledge.counts(core, saver.saved);
+    if (!isSoleVoter(core)) return false;
+    return !this.#hasListened(true) || !tracker.mayParticipate(core, saver.saved);
   };
 
   #hasListened(isTick: boolean): boolean {
@@ -269,101 +272,103 @@ export class Guard implements Gate {
 
   /** Whether a message from an accepted connection may be delivered to the replica. */
   admits(message: PeerMessage<unknown, unknown>): boolean {
-    return this.#core === null || this.#parts.knowledge.admits(message, this.#core);
+    return this.#core === null || this.#parts.tracker.admits(message, this.#core);
   }
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
     return this.#checkpoints.add(peer, connection, {
       greeting: (checkpoint) => {
-        checkpoint.told = this.#news();
-        return checkpoint.told.text;
+        checkpoint.lastSent = this.#currentHandshake();
+        return checkpoint.lastSent.text;
       },
-      hear: (checkpoint, greeting) => this.#hear(checkpoint, greeting),
-      onClosed: () => this.#lookAfter(0),
+      hear: (checkpoint, handshake) => this.#onHandshake(checkpoint, handshake),
+      onClosed: () => this.#reconcileAfter(0),
     });
   }
 
   /** @throws Error saying why the peer is refused */
-  #hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void {
+  #onHandshake(checkpoint: GuardCheckpoint, handshake: Handshake | null): void {
     if (!this.#isRunning || !this.#checkpoints.has(checkpoint)) return;
-    const { knowledge } = this.#parts;
-    const hasOnlyMarks = greeting !== null && checkpoint.peerGreeting?.version === greeting.version;
-    checkpoint.peerGreeting = greeting;
-    if (!hasOnlyMarks) knowledge.noteProgress(this.#core);
+    const { tracker } = this.#parts;
+    const hasOnlyMarks =
+      handshake !== null && checkpoint.peerHandshake?.version === handshake.version;
+    checkpoint.peerHandshake = handshake;
+    if (!hasOnlyMarks) tracker.noteProgress(this.#core);
     const refusal =
-      knowledge.strangeness(checkpoint.peer, greeting) ??
-      this.#checkpoints.settleRivals(checkpoint) ??
-      knowledge.hear(checkpoint.peer, greeting, this.#core);
+      tracker.clusterMismatch(checkpoint.peer, handshake) ??
+      this.#checkpoints.resolveDuplicates(checkpoint) ??
+      tracker.recordHandshake(checkpoint.peer, handshake, this.#core);
     if (refusal === null) {
-      if (!hasOnlyMarks || this.standing.kind === 'lost') this.#look();
+      if (!hasOnlyMarks || this.standing.kind === 'lost') this.#reconcile();
       return;
     }
     // Send this node's handshake first, so that the peer can work out why it is rejected.
-    if (greeting !== null) checkpoint.connection.tell(checkpoint.greeting());
+    if (handshake !== null) checkpoint.connection.tell(checkpoint.greeting());
     this.#checkpoints.delete(checkpoint);
-    this.#look();
+    this.#reconcile();
     throw new Error(refusal);
   }
 
-  #lookAfter(ms: number): void {
-    this.#cancelLook();
-    if (this.#isRunning) this.#cancelLook = this.#options.clock.after(ms, () => this.#look());
+  #reconcileAfter(ms: number): void {
+    this.#cancelReconcile();
+    if (this.#isRunning)
+      this.#cancelReconcile = this.#options.clock.after(ms, () => this.#reconcile());
   }
 
   /** Updates the state from the latest handshakes. High-water marks are saved and sent only on a tick. */
-  #look(isTick = false): void {
+  #reconcile(isTick = false): void {
     if (!this.#isRunning) return;
-    const { knowledge, saver } = this.#parts;
-    const heard = this.#checkpoints.heard();
-    const called = this.#checkpoints.heard(true);
+    const { tracker, saver } = this.#parts;
+    const handshakes = this.#checkpoints.handshakes();
+    const dialed = this.#checkpoints.handshakes(true);
     const { hasTriedAll } = this.#checkpoints;
     const hasWaited = this.#hasListened(isTick);
     const core = this.#core;
-    knowledge.advance({ heard, called, core, hasTriedAll, hasWaited }, saver.saved);
-    if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);
-    const isUrgent = !isTick && urgentPart(knowledge.state) !== urgentPart(saver.saved);
-    if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
-    this.#health.follow(heard, knowledge, core);
+    tracker.advance({ handshakes, dialed, core, hasTriedAll, hasWaited }, saver.saved);
+    if (tracker.awaitsDeparture) this.#reconcileAfter(removalPollMs);
+    const isUrgent = !isTick && urgentPart(tracker.state) !== urgentPart(saver.saved);
+    if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(tracker.state);
+    this.#health.update(handshakes, tracker, core);
     this.#updateCheckpoints(isTick);
-    for (const [peer, greeting] of heard) if (greeting) this.#helpToRejoin(peer, greeting);
+    for (const [peer, handshake] of handshakes) if (handshake) this.#helpToRejoin(peer, handshake);
     this.#report();
   }
 
   #updateCheckpoints(isTick: boolean): void {
-    const { knowledge, saver } = this.#parts;
-    const news = this.#news();
-    const counts = knowledge.counts(this.#core, saver.saved);
+    const { tracker, saver } = this.#parts;
+    const current = this.#currentHandshake();
+    const mayParticipate = tracker.mayParticipate(this.#core, saver.saved);
     for (const checkpoint of this.#checkpoints) {
-      const { peer, connection, peerGreeting, told, isOpen: wasOpen } = checkpoint;
-      if (peerGreeting === undefined) continue;
+      const { peer, connection, peerHandshake, lastSent, isOpen: wasOpen } = checkpoint;
+      if (peerHandshake === undefined) continue;
       // High-water marks need to be sent on only one of the two connections to a peer.
-      const hasMarks = isTick && connection.isOutgoing && told?.text !== news.text;
-      if (peerGreeting !== null && (hasMarks || told?.version !== news.version)) {
-        checkpoint.told = news;
-        connection.tell(news.text);
+      const hasMarks = isTick && connection.isOutgoing && lastSent?.text !== current.text;
+      if (peerHandshake !== null && (hasMarks || lastSent?.version !== current.version)) {
+        checkpoint.lastSent = current;
+        connection.tell(current.text);
       }
-      checkpoint.isOpen = counts && knowledge.trusts(peer, peerGreeting);
+      checkpoint.isOpen = mayParticipate && tracker.trusts(peer, peerHandshake);
       if (checkpoint.isOpen === wasOpen) continue;
       checkpoint.openSinceMs = wasOpen ? null : this.#options.clock.now();
       if (!wasOpen) connection.onOpen();
     }
   }
 
-  #news(): Told {
-    const { knowledge, saver } = this.#parts;
-    knowledge.noteProgress(this.#core);
-    const health = this.#health.health(this.#checkpoints.heard(), knowledge, this.#core);
-    const greeting = { ...knowledge.greeting(this.#core, saver.saved), ...health };
-    const urgent = urgentPart(greeting);
+  #currentHandshake(): SentHandshake {
+    const { tracker, saver } = this.#parts;
+    tracker.noteProgress(this.#core);
+    const health = this.#health.health(this.#checkpoints.handshakes(), tracker, this.#core);
+    const handshake = { ...tracker.handshake(this.#core, saver.saved), ...health };
+    const urgent = urgentPart(handshake);
     if (urgent !== this.#newest.urgent)
       this.#newest = { version: this.#newest.version + 1, urgent };
     const { version } = this.#newest;
-    return { version, text: JSON.stringify({ version, ...greeting }) };
+    return { version, text: JSON.stringify({ version, ...handshake }) };
   }
 
-  #helpToRejoin(peer: string, greeting: Greeting): void {
+  #helpToRejoin(peer: string, handshake: Handshake): void {
     if (this.#isChanging || this.#replica === null || this.#core === null) return;
-    const change = this.#parts.knowledge.rejoiningStep(asNodeId(peer), greeting, this.#core);
+    const change = this.#parts.tracker.rejoiningStep(asNodeId(peer), handshake, this.#core);
     if (change === null) return;
     this.#isChanging = true;
     // If it is refused, the next tick tries again.
@@ -382,7 +387,7 @@ export class Guard implements Gate {
   }
 }
 
-const isAlone = (core: RaftView): boolean =>
+const isSoleVoter = (core: RaftView): boolean =>
   hasQuorum(membershipOf(core), (voter) => voter === core.id);
 
 /**

@@ -1,20 +1,20 @@
 /** Tracks file corruption on a running node and its peers, and handles repair requests: see repair-approval.ts. */
 
 import { hasQuorum, type RaftView } from '../raft/index.ts';
-import { type Consent, hasConsented } from './consent.ts';
-import { type Health, type Heard, shortened } from './greeting.ts';
-import type { Knowledge } from './knowledge.ts';
+import { isApproved, type RepairApproval } from './consent.ts';
+import { type Health, type PeerHandshakes, truncateDescription } from './greeting.ts';
+import type { IdentityTracker } from './knowledge.ts';
 import { hasMember, membershipOf } from './positions.ts';
 import { bindingOf } from './record.ts';
 
-export interface HealthKeeperOptions {
+export interface HealthTrackerOptions {
   /** Verifies all files, and reports any corruption before it resolves. */
   readonly checkFiles: () => Promise<void>;
   readonly onChecked: () => void;
 }
 
-export class HealthKeeper {
-  readonly #options: HealthKeeperOptions;
+export class HealthTracker {
+  readonly #options: HealthTrackerOptions;
   /** The state of the file check for each repair request, by the requester's run ID. */
   readonly #checks = new Map<string, { isOver: boolean }>();
   /** The corruption that each member last reported. The member may have stopped since. */
@@ -22,27 +22,26 @@ export class HealthKeeper {
   damage: string | null = null;
   isUnreadable = false;
   /** Set while this node has a repair request pending. */
-  onConsent: ((consent: Consent) => void) | null = null;
+  onConsent: ((consent: RepairApproval) => void) | null = null;
 
-  constructor(options: HealthKeeperOptions) {
+  constructor(options: HealthTrackerOptions) {
     this.#options = options;
   }
 
   /** Processes the peers' handshakes: their corruption reports, repair requests and approvals. */
-  follow(heard: Heard, knowledge: Knowledge, core: RaftView | null): void {
-    const { cluster } = knowledge.state;
-    for (const [peer, greeting] of heard) {
-      if (greeting?.damage) this.damageOfPeers.set(peer, greeting.damage);
+  update(handshakes: PeerHandshakes, tracker: IdentityTracker, core: RaftView | null): void {
+    const { cluster } = tracker.state;
+    for (const [peer, handshake] of handshakes) {
+      if (handshake?.damage) this.damageOfPeers.set(peer, handshake.damage);
       else this.damageOfPeers.delete(peer);
     }
     for (const peer of this.damageOfPeers.keys()) {
       if (!bindingOf(cluster, peer)?.directory) this.damageOfPeers.delete(peer);
     }
     const { damage, onConsent } = this;
-    const isIntact =
-      core !== null && damage === null && knowledge.standing(core).kind === 'admitted';
-    this.#checkFor(isIntact ? petitionsIn(heard, core) : []);
-    if (damage === null || cluster === null || !hasConsented(heard, knowledge.run)) return;
+    const isIntact = core !== null && damage === null && tracker.standing(core).kind === 'admitted';
+    this.#checkFor(isIntact ? repairRequestsIn(handshakes, core) : []);
+    if (damage === null || cluster === null || !isApproved(handshakes, tracker.run)) return;
     this.onConsent = null;
     onConsent?.({ damage, cluster });
   }
@@ -67,18 +66,18 @@ export class HealthKeeper {
   }
 
   /** The health report for this node's handshake. */
-  health(heard: Heard, knowledge: Knowledge, core: RaftView | null): Health {
+  health(handshakes: PeerHandshakes, tracker: IdentityTracker, core: RaftView | null): Health {
     const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
     // The requester is never counted, because a corrupt node reports no completed checks.
     const hasChecked = (voter: string, run: string): boolean => {
-      const greeting = heard.get(voter);
-      return greeting?.checked?.includes(run) === true && knowledge.trusts(voter, greeting);
+      const handshake = handshakes.get(voter);
+      return handshake?.checked?.includes(run) === true && tracker.trusts(voter, handshake);
     };
     const isAgreed = (run: string): boolean =>
       core?.role.kind === 'leader' &&
       hasQuorum(membershipOf(core), (voter) => voter === core.id || hasChecked(voter, run));
     return {
-      damage: this.damage && shortened(this.damage),
+      damage: this.damage && truncateDescription(this.damage),
       isUnreadable: this.isUnreadable,
       voters: core !== null && this.damageOfPeers.size > 0 ? membershipOf(core).voters : [],
       isPetitioning: this.onConsent !== null,
@@ -89,7 +88,7 @@ export class HealthKeeper {
 }
 
 /** The run IDs of members that request repair. Non-members are ignored, so a removed node cannot return this way. */
-const petitionsIn = (heard: Heard, core: RaftView): string[] =>
-  [...heard].flatMap(([node, greeting]) =>
-    greeting?.isPetitioning && hasMember(node)(membershipOf(core)) ? [greeting.run] : [],
+const repairRequestsIn = (handshakes: PeerHandshakes, core: RaftView): string[] =>
+  [...handshakes].flatMap(([node, handshake]) =>
+    handshake?.isPetitioning && hasMember(node)(membershipOf(core)) ? [handshake.run] : [],
   );

@@ -3,21 +3,28 @@
 import type { StoredLog } from '../persistence/log-store.ts';
 import type { NodeId, RaftView } from '../raft/index.ts';
 import type { PeerMessage, PeerMessageKind } from '../replica/index.ts';
-import { admissions, type Change, claims, hasRole, rejoiningStep, vacancies } from './admission.ts';
-import { Candidacy, type Situation } from './candidacy.ts';
+import {
+  admissions,
+  claims,
+  hasRole,
+  type MembershipChange,
+  rejoiningStep,
+  vacancies,
+} from './admission.ts';
+import { ClusterJoiner, type PeerView } from './candidacy.ts';
 import {
   type Contents,
-  type Greeting,
+  type Handshake,
   type Health,
-  type Heard,
+  type PeerHandshakes,
   type RejoinRole,
   runsWithoutIdentity,
 } from './greeting.ts';
 import {
   committedMembership,
-  holdings,
+  durablePosition,
   lastPosition,
-  promiseOf,
+  localPosition,
   withProgress,
 } from './positions.ts';
 import {
@@ -34,7 +41,7 @@ import {
   withMark,
 } from './record.ts';
 import type { GuardState } from './state-file.ts';
-import { lossOf, type Self, strangeness } from './verdicts.ts';
+import { clusterMismatch, dataLossReason, type NodeIdentity } from './verdicts.ts';
 
 /** A node's admission status: whether it may participate in its cluster. */
 export type Standing =
@@ -49,7 +56,7 @@ export type Standing =
   /** The node has lost its data, or a part of it. */
   | { readonly kind: 'lost'; readonly reason: string };
 
-export interface KnowledgeOptions {
+export interface IdentityTrackerOptions {
   readonly node: string;
   readonly first: readonly string[];
   readonly directory: string;
@@ -61,7 +68,7 @@ export interface KnowledgeOptions {
   readonly rejoinsAs: RejoinRole | null;
 }
 
-const ofElections: ReadonlySet<PeerMessageKind> = new Set([
+const electionMessageKinds: ReadonlySet<PeerMessageKind> = new Set([
   'preVoteRequest',
   'preVoteResponse',
   'voteRequest',
@@ -69,7 +76,7 @@ const ofElections: ReadonlySet<PeerMessageKind> = new Set([
   'timeoutNow',
 ]);
 
-export class Knowledge {
+export class IdentityTracker {
   readonly #node: string;
   readonly #directory: string;
   /** The run ID, which is chosen at random for each process. */
@@ -77,7 +84,7 @@ export class Knowledge {
   readonly #rejoinsAs: RejoinRole | null;
   /** The term and last index on disk, used until the Raft core has started. */
   readonly #stored: Position;
-  readonly #candidacy: Candidacy;
+  readonly #joiner: ClusterJoiner;
   /** The commit position when this directory took over a previously used name; null if the name was new. */
   #takeover: Position | null = null;
   /** The in-memory state, which may be newer than cluster.json. */
@@ -85,7 +92,7 @@ export class Knowledge {
   /** Whether the leader is waiting to release a name until its node has been notified of its removal. */
   awaitsDeparture = false;
 
-  constructor(options: KnowledgeOptions) {
+  constructor(options: IdentityTrackerOptions) {
     const { node, directory, first, createId, log } = options;
     this.#node = node;
     this.#directory = directory;
@@ -94,13 +101,13 @@ export class Knowledge {
     const index = Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot?.index ?? 0);
     this.#stored = { term: log.hardState.currentTerm, index };
     const contents = contentsOf(log, index, options.isRestoreNew);
-    this.#candidacy = new Candidacy({ node, directory, first, createId, contents });
+    this.#joiner = new ClusterJoiner({ node, directory, first, createId, contents });
     this.state = options.state;
     this.#setCluster(options.state.cluster);
   }
 
-  get #self(): Self {
-    const { contents } = this.#candidacy;
+  get #self(): NodeIdentity {
+    const { contents } = this.#joiner;
     return { node: this.#node, directory: this.#directory, contents, cluster: this.state.cluster };
   }
 
@@ -114,38 +121,41 @@ export class Knowledge {
     this.#takeover = own?.isAdmitted && own.generation > 0 ? own.since : null;
   }
 
-  #holdings(core: RaftView | null): Position {
-    return core === null ? this.#stored : holdings(core);
+  #localPosition(core: RaftView | null): Position {
+    return core === null ? this.#stored : localPosition(core);
   }
 
   standing(core: RaftView | null): Standing {
-    const { contents, hasFoundCluster } = this.#candidacy;
-    const isIn = this.state.cluster !== null;
-    const reason = isIn ? lossOf(this.#self, this.#holdings(core)) : this.#candidacy.loss;
+    const { contents, hasFoundCluster } = this.#joiner;
+    const hasCluster = this.state.cluster !== null;
+    const reason = hasCluster
+      ? dataLossReason(this.#self, this.#localPosition(core))
+      : this.#joiner.loss;
     if (reason !== null) return { kind: 'lost', reason };
-    if (isIn) return { kind: this.#own?.isAdmitted ? 'admitted' : 'waiting' };
+    if (hasCluster) return { kind: this.#own?.isAdmitted ? 'admitted' : 'waiting' };
     if (contents === 'unidentified') return { kind: 'unidentified' };
     return { kind: hasFoundCluster ? 'waiting' : 'founding' };
   }
 
   /** Whether this node may participate in Raft. A node that started empty must first persist its cluster record. */
-  counts(core: RaftView | null, saved: GuardState): boolean {
+  mayParticipate(core: RaftView | null, saved: GuardState): boolean {
     const { kind } = this.standing(core);
-    const hasRun = this.#candidacy.contents === 'unidentified';
+    const hasRun = this.#joiner.contents === 'unidentified';
     return kind === 'unidentified' || (kind === 'admitted' && (hasRun || saved.cluster !== null));
   }
 
   /** Whether a peer may participate in Raft. */
-  trusts(peer: string, greeting: Greeting | null): boolean {
+  trusts(peer: string, handshake: Handshake | null): boolean {
     const { cluster } = this.state;
     const binding = bindingOf(cluster, peer);
-    if (greeting === null) return (binding?.directory ?? null) === null;
-    const isUnidentified = runsWithoutIdentity(greeting);
+    if (handshake === null) return (binding?.directory ?? null) === null;
+    const isUnidentified = runsWithoutIdentity(handshake);
     if (cluster === null) return isUnidentified;
-    if (!binding?.isAdmitted || binding.directory !== greeting.directory) return false;
-    const told = bindingOf(greeting.cluster, peer);
+    if (!binding?.isAdmitted || binding.directory !== handshake.directory) return false;
+    const reported = bindingOf(handshake.cluster, peer);
     return (
-      isUnidentified || (greeting.loss === null && isSameClaim(binding, told) && told.isAdmitted)
+      isUnidentified ||
+      (handshake.loss === null && isSameClaim(binding, reported) && reported.isAdmitted)
     );
   }
 
@@ -160,21 +170,21 @@ export class Knowledge {
   /** False for a message that may be meant for the former holder of this node's name. */
   admits(message: PeerMessage<unknown, unknown>, core: RaftView): boolean {
     if (this.#takeover === null || !('term' in message)) return true;
-    if (ofElections.has(message.kind) && this.isCatchingUp(core)) return false;
+    if (electionMessageKinds.has(message.kind) && this.isCatchingUp(core)) return false;
     return message.term >= this.#takeover.term;
   }
 
-  strangeness(peer: string, greeting: Greeting | null): string | null {
-    return strangeness(this.#self, peer, greeting);
+  clusterMismatch(peer: string, handshake: Handshake | null): string | null {
+    return clusterMismatch(this.#self, peer, handshake);
   }
 
   /** Merges the handshake of a peer that has passed `clusterMismatch`. Returns a reason to reject it, or null. */
-  hear(peer: string, greeting: Greeting | null, core: RaftView | null): string | null {
+  recordHandshake(peer: string, handshake: Handshake | null, core: RaftView | null): string | null {
     const { cluster } = this.state;
-    if (cluster === null) this.#candidacy.hear(peer, greeting);
-    else if (greeting?.cluster) this.#setCluster(mergeRecords(cluster, greeting.cluster));
+    if (cluster === null) this.#joiner.recordHandshake(peer, handshake);
+    else if (handshake?.cluster) this.#setCluster(mergeRecords(cluster, handshake.cluster));
     this.#forgetOwnMark(core);
-    return greeting?.mayRejoin === false ? greeting.loss : null;
+    return handshake?.mayRejoin === false ? handshake.loss : null;
   }
 
   noteProgress(core: RaftView | null): void {
@@ -189,15 +199,15 @@ export class Knowledge {
    */
   #forgetOwnMark(core: RaftView | null): void {
     const { cluster } = this.state;
-    if (cluster === null || isBefore(this.#holdings(core), this.#own?.mark ?? origin)) return;
+    if (cluster === null || isBefore(this.#localPosition(core), this.#own?.mark ?? origin)) return;
     this.#setCluster(withMark(cluster, this.#node, origin));
   }
 
   /** Performs any pending step: bootstrap, claiming, admitting or releasing a name, or requesting to rejoin. */
-  advance(situation: Situation, saved: GuardState): void {
-    const { heard, core } = situation;
+  advance(view: PeerView, saved: GuardState): void {
+    const { handshakes, core } = view;
     if (this.state.cluster === null) {
-      this.state = this.#candidacy.next(this.state, situation);
+      this.state = this.#joiner.next(this.state, view);
       this.#setCluster(this.state.cluster);
     }
     this.noteProgress(core);
@@ -208,8 +218,10 @@ export class Knowledge {
     if (kind === 'lost' && role !== null) this.state = { ...this.state, isRejoining: true };
     if (kind !== 'admitted' || cluster === null || saved.cluster === null || core === null) return;
     const decided =
-      core.role.kind === 'leader' ? this.#lead(cluster, saved.cluster, core, heard) : [];
-    this.#setCluster(withBindings(cluster, [...claims(cluster, core, heard), ...decided]));
+      core.role.kind === 'leader'
+        ? this.#leaderDecisions(cluster, saved.cluster, core, handshakes)
+        : [];
+    this.#setCluster(withBindings(cluster, [...claims(cluster, core, handshakes), ...decided]));
     if (!isRejoining || core.commitIndex < (this.#takeover?.index ?? 0)) return;
     // A joint configuration still needs a majority of the voters without this node.
     const committed = committedMembership(core);
@@ -221,31 +233,36 @@ export class Knowledge {
     }
   }
 
-  #lead(cluster: ClusterRecord, saved: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
+  #leaderDecisions(
+    cluster: ClusterRecord,
+    saved: ClusterRecord,
+    core: RaftView,
+    handshakes: PeerHandshakes,
+  ): Binding[] {
     const followers = core.role.kind === 'leader' ? core.role.progress : [];
-    const isBeingTold = ({ node }: Binding): boolean => {
-      const greeting = heard.get(node);
-      const isListening = greeting !== undefined && this.trusts(node, greeting);
+    const isBeingNotified = ({ node }: Binding): boolean => {
+      const handshake = handshakes.get(node);
+      const isListening = handshake !== undefined && this.trusts(node, handshake);
       return isListening && followers.some(({ peer }) => peer === node);
     };
     const vacant = vacancies(cluster, core);
-    this.awaitsDeparture = vacant.some(isBeingTold);
-    return [...admissions(saved, core, heard), ...vacant.filter((it) => !isBeingTold(it))];
+    this.awaitsDeparture = vacant.some(isBeingNotified);
+    return [...admissions(saved, core, handshakes), ...vacant.filter((it) => !isBeingNotified(it))];
   }
 
-  rejoiningStep(peer: NodeId, greeting: Greeting, core: RaftView): Change | null {
+  rejoiningStep(peer: NodeId, handshake: Handshake, core: RaftView): MembershipChange | null {
     const { cluster } = this.state;
-    return cluster === null ? null : rejoiningStep(cluster, core, peer, greeting);
+    return cluster === null ? null : rejoiningStep(cluster, core, peer, handshake);
   }
 
   /**
    * Builds this node's handshake. Peers rely on the pledge and the bindings, so only persisted ones are included.
    * High-water marks and terms come from memory.
    */
-  greeting(core: RaftView | null, saved: GuardState): Omit<Greeting, 'version' | keyof Health> {
+  handshake(core: RaftView | null, saved: GuardState): Omit<Handshake, 'version' | keyof Health> {
     const standing = this.standing(core);
-    const promise = core !== null && standing.kind === 'admitted' ? promiseOf(core) : origin;
-    const isSure = this.state.cluster !== null || this.#candidacy.isSure;
+    const promise = core !== null && standing.kind === 'admitted' ? durablePosition(core) : origin;
+    const isSure = this.state.cluster !== null || this.#joiner.isClusterUnambiguous;
     const newest = (binding: Binding): Binding => {
       const known = bindingOf(this.state.cluster, binding.node);
       if (!isSameClaim(binding, known)) return binding;
@@ -254,13 +271,13 @@ export class Knowledge {
     return {
       run: this.run,
       directory: this.#directory,
-      contents: this.#candidacy.contents,
+      contents: this.#joiner.contents,
       cluster: saved.cluster && {
         ...saved.cluster,
         bindings: saved.cluster.bindings.map(newest),
         terms: this.state.cluster?.terms ?? [],
       },
-      proposal: saved.cluster === null ? this.#candidacy.proposal : null,
+      proposal: saved.cluster === null ? this.#joiner.proposal : null,
       pledge: saved.pledge?.proposal ?? null,
       loss: standing.kind === 'lost' ? standing.reason : null,
       mayRejoin: this.#rejoinsAs !== null,

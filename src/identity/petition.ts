@@ -11,21 +11,21 @@ import { createRandom } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import type { Network } from '../transport/network.ts';
-import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';
-import { type Consent, hasConsented, isChecking, obstacleOf } from './consent.ts';
-import { type Greeting, shortened } from './greeting.ts';
+import { Checkpoints, type GuardCheckpoint } from './checkpoints.ts';
+import { describePendingApproval, isApproved, isChecking, type RepairApproval } from './consent.ts';
+import { type Handshake, truncateDescription } from './greeting.ts';
 import { bindingOf, type ClusterRecord, mergeRecords } from './record.ts';
 import { examineState } from './state-file.ts';
-import { strangeness } from './verdicts.ts';
+import { clusterMismatch } from './verdicts.ts';
 
 /** The identity that can still be read from a corrupt directory. Unrecoverable fields are null. */
-export interface Remains {
+export interface SurvivingIdentity {
   readonly identity: Identity | null;
   readonly cluster: ClusterRecord | null;
 }
 
 /** @throws ReadFailure */
-export async function readRemains(disk: Disk): Promise<Remains> {
+export async function readSurvivingIdentity(disk: Disk): Promise<SurvivingIdentity> {
   const lost = (error: unknown) => (readFailureOf(error) === null ? null : Promise.reject(error));
   const readIdentity = async () => (await examineIdentity(disk, await disk.list())).identity;
   const identity = await readIdentity().catch(lost);
@@ -33,11 +33,11 @@ export async function readRemains(disk: Disk): Promise<Remains> {
   return { identity, cluster: state === null || 'problem' in state ? null : state.cluster };
 }
 
-export interface PetitionOptions {
+export interface RepairRequestOptions {
   readonly node: string;
   /** The cluster's name on the network. */
   readonly name: string;
-  readonly remains: Remains;
+  readonly remains: SurvivingIdentity;
   /** A description of the corruption. */
   readonly damage: string;
   /** If false, the node does not request repair, and only notifies its peers so that they report the corruption. */
@@ -57,30 +57,30 @@ const tickMs = 250;
  * A request times out when no member has been verifying its files for this many milliseconds. The node should then try
  * to start again, because the disk failure may have been transient and may have affected all members.
  */
-const patienceMs = 30_000;
+const idleTimeoutMs = 30_000;
 
 /** How long a node that only reports its corruption waits for its peers to connect. */
-const tellingMs = 1000;
+const reportTimeoutMs = 1000;
 
-export class Petition implements Gate {
+export class RepairRequest implements Gate {
   /** The voters, as last reported by a member. Null before the first report. */
   voters: readonly string[] | null = null;
-  readonly #options: PetitionOptions;
+  readonly #options: RepairRequestOptions;
   readonly #checkpoints = new Checkpoints();
-  readonly #greeting: Greeting;
+  readonly #handshake: Handshake;
   #peers: readonly string[] = [];
   #idleMs = 0;
-  #end: (consent: Consent | null) => void = () => {};
-  readonly #ended = new Promise<Consent | null>((resolve) => {
+  #end: (approval: RepairApproval | null) => void = () => {};
+  readonly #ended = new Promise<RepairApproval | null>((resolve) => {
     this.#end = resolve;
   });
 
-  constructor(options: PetitionOptions) {
+  constructor(options: RepairRequestOptions) {
     this.#options = options;
     const { node, remains, run, isPetitioning } = options;
     const { identity, cluster } = remains;
-    const damage = shortened(options.damage);
-    this.#greeting = {
+    const damage = truncateDescription(options.damage);
+    this.#handshake = {
       run,
       version: 1,
       directory: identity?.store ?? bindingOf(cluster, node)?.directory ?? run,
@@ -106,7 +106,7 @@ export class Petition implements Gate {
    *
    * @throws Error when the node's address is in use
    */
-  async run(): Promise<Consent | null> {
+  async run(): Promise<RepairApproval | null> {
     const { node: id, name: cluster, network, clock, run } = this.#options;
     const ignore = (): void => {};
     const links = await network.open({
@@ -122,10 +122,10 @@ export class Petition implements Gate {
     });
     this.#peers = links.peers;
     const stopTicks = clock.every(tickMs, () => this.#tick());
-    const consent = await this.#ended;
+    const approval = await this.#ended;
     stopTicks();
     await links.close();
-    return consent;
+    return approval;
   }
 
   /** Cancels the request. */
@@ -137,52 +137,54 @@ export class Petition implements Gate {
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
     return this.#checkpoints.add(peer, connection, {
-      greeting: () => JSON.stringify(this.#greeting),
-      hear: (checkpoint, greeting) => this.#hear(checkpoint, greeting),
+      greeting: () => JSON.stringify(this.#handshake),
+      hear: (checkpoint, handshake) => this.#onHandshake(checkpoint, handshake),
     });
   }
 
   /** @throws Error saying why the peer is refused */
-  #hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void {
+  #onHandshake(checkpoint: GuardCheckpoint, handshake: Handshake | null): void {
     const { node, damage, run } = this.#options;
     const { peer, connection } = checkpoint;
-    const refusal = strangeness({ node, ...this.#greeting }, peer, greeting);
+    const refusal = clusterMismatch({ node, ...this.#handshake }, peer, handshake);
     if (refusal !== null) throw new Error(refusal);
-    const isFirst = checkpoint.peerGreeting === undefined;
-    checkpoint.peerGreeting = greeting;
-    if (isFirst && greeting !== null && !connection.isOutgoing)
+    const isFirst = checkpoint.peerHandshake === undefined;
+    checkpoint.peerHandshake = handshake;
+    if (isFirst && handshake !== null && !connection.isOutgoing)
       connection.tell(checkpoint.greeting());
-    const cluster = this.#ownCluster(greeting?.cluster ?? null);
-    if (cluster !== null && greeting?.voters.length) this.voters = greeting.voters;
-    if (cluster !== null && hasConsented(new Map([[peer, greeting]]), run))
+    const cluster = this.#ownCluster(handshake?.cluster ?? null);
+    if (cluster !== null && handshake?.voters.length) this.voters = handshake.voters;
+    if (cluster !== null && isApproved(new Map([[peer, handshake]]), run))
       this.#end({ damage, cluster });
   }
 
   /** Returns a peer's record if the surviving IDs prove that it describes this node's cluster; otherwise null. */
-  #ownCluster(told: ClusterRecord | null): ClusterRecord | null {
-    const { cluster, directory } = this.#greeting;
-    if (told === null) return null;
-    if (cluster !== null) return mergeRecords(cluster, told);
-    return bindingOf(told, this.#options.node)?.directory === directory ? told : null;
+  #ownCluster(reported: ClusterRecord | null): ClusterRecord | null {
+    const { cluster, directory } = this.#handshake;
+    if (reported === null) return null;
+    if (cluster !== null) return mergeRecords(cluster, reported);
+    return bindingOf(reported, this.#options.node)?.directory === directory ? reported : null;
   }
 
   #tick(): void {
     const { node, run, isPetitioning, onWaiting } = this.#options;
-    const heard = this.#checkpoints.heard();
+    const handshakes = this.#checkpoints.handshakes();
     this.#idleMs += tickMs;
     if (!isPetitioning) {
-      if (this.#checkpoints.hasTriedAll || this.#idleMs >= tellingMs) this.stop();
+      if (this.#checkpoints.hasTriedAll || this.#idleMs >= reportTimeoutMs) this.stop();
       return;
     }
-    const strangers = [...heard].filter(([, it]) => it?.cluster && !this.#ownCluster(it.cluster));
-    const busy = [...heard.values()].filter((greeting) => isChecking(greeting, run));
+    const foreignPeers = [...handshakes].filter(
+      ([, it]) => it?.cluster && !this.#ownCluster(it.cluster),
+    );
+    const busy = [...handshakes.values()].filter((handshake) => isChecking(handshake, run));
     // Peers do not verify their files for a requester whose name is vacant.
     const isChecked = busy.some((it) => bindingOf(it?.cluster ?? null, node)?.directory !== null);
-    if (strangers.length > 0)
+    if (foreignPeers.length > 0)
       onWaiting('its files do not prove that it belongs to the same cluster as its peers');
     else if (busy.length > 0 && !isChecked) onWaiting('its peers do not list it as a member');
-    else onWaiting(obstacleOf(this.#peers, heard, run));
+    else onWaiting(describePendingApproval(this.#peers, handshakes, run));
     if (isChecked) this.#idleMs = 0;
-    if (this.#idleMs >= patienceMs) this.stop();
+    if (this.#idleMs >= idleTimeoutMs) this.stop();
   }
 }

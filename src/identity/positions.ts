@@ -32,7 +32,7 @@ export function commitPosition(core: RaftView): Position {
 }
 
 /** The node's current term and last index. If this is before its high-water mark, it has lost data. */
-export function holdings(core: RaftView): Position {
+export function localPosition(core: RaftView): Position {
   return { term: core.currentTerm, index: lastIndex(logOf(core)) };
 }
 
@@ -40,7 +40,12 @@ export function holdings(core: RaftView): Position {
  * The position that a node must never lose: its durable term, and the last durable entry that cannot be truncated in
  * that term.
  */
-export function promiseOf({ durability, role, currentTerm, verifiedIndex }: RaftView): Position {
+export function durablePosition({
+  durability,
+  role,
+  currentTerm,
+  verifiedIndex,
+}: RaftView): Position {
   const { durableHardState, durableIndex } = durability;
   const term = durableHardState.currentTerm;
   if (term < currentTerm) return { term, index: 0 };

@@ -78,9 +78,9 @@ export function mergeBinding(own: Binding, other: Binding): Binding {
   return { ...further, since: latest(own.since, other.since), mark: latest(own.mark, other.mark) };
 }
 
-export function withBindings(record: ClusterRecord, news: readonly Binding[]): ClusterRecord {
+export function withBindings(record: ClusterRecord, updates: readonly Binding[]): ClusterRecord {
   const merged = new Map(record.bindings.map((binding) => [binding.node, binding]));
-  for (const binding of news) {
+  for (const binding of updates) {
     const own = merged.get(binding.node);
     merged.set(binding.node, own === undefined ? binding : mergeBinding(own, binding));
   }

@@ -4,7 +4,7 @@ import { crc32c } from '../persistence/crc32c.ts';
 import type { Disk } from '../persistence/disk.ts';
 import type { ScrubStep } from '../persistence/file-damage.ts';
 import type { Damage } from '../persistence/log-reading.ts';
-import { readOrRefuse, StoreRefusal } from '../persistence/refusal.ts';
+import { readRequiredFile, StoreRefusal } from '../persistence/refusal.ts';
 import { differenceOf, replaceSmallFile } from '../persistence/small-file.ts';
 import type { Pledge } from './founding.ts';
 import type { ClusterRecord } from './record.ts';
@@ -18,7 +18,7 @@ export interface GuardState {
 
 export const stateFile = 'cluster.json';
 
-const draft = `${stateFile}.tmp`;
+const tempFile = `${stateFile}.tmp`;
 const format = 1;
 
 const blankState: GuardState = { cluster: null, pledge: null, isRejoining: false };
@@ -28,7 +28,7 @@ const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify
 /** Reads cluster.json. Returns the state, or a description of the problem if the file is invalid. */
 export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   if (!(await disk.list()).includes(stateFile)) return blankState;
-  const text = Buffer.from(await readOrRefuse(disk, stateFile)).toString();
+  const text = Buffer.from(await readRequiredFile(disk, stateFile)).toString();
   const damage = { problem: 'damaged', file: stateFile, offset: null } as const;
   let file: { readonly format?: number; readonly state?: GuardState; readonly checksum?: number };
   try {
@@ -37,10 +37,10 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
     return { ...damage, what: 'it is not JSON' };
   }
   const { format: stated = 0, state, checksum } = file;
-  const isWhole = state !== undefined && checksum === checksumOf(state);
-  if (isWhole && stated === format) return state;
+  const hasValidChecksum = state !== undefined && checksum === checksumOf(state);
+  if (hasValidChecksum && stated === format) return state;
   // A later format must include its number in the checksum. Otherwise it looks like a corrupted digit.
-  if (isWhole) return { ...damage, what: 'its format version is corrupt' };
+  if (hasValidChecksum) return { ...damage, what: 'its format version is corrupt' };
   if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
   const what = `it has format ${stated}, but this version only supports formats up to ${format}`;
   return { ...damage, problem: 'newerFormat', what };
@@ -53,11 +53,11 @@ export async function readState(disk: Disk): Promise<GuardState> {
   throw new StoreRefusal(found.problem, `${disk.path}/${stateFile}`, found.what, disk.path);
 }
 
-const written = (state: GuardState): Buffer =>
+const encodeState = (state: GuardState): Buffer =>
   Buffer.from(`${JSON.stringify({ format, state, checksum: checksumOf(state) })}\n`);
 
 export function writeState(disk: Disk, state: GuardState): Promise<void> {
-  return replaceSmallFile(disk, stateFile, written(state), draft);
+  return replaceSmallFile(disk, stateFile, encodeState(state), tempFile);
 }
 
 /** Persists the guard's state, with at most one write in flight. */
@@ -94,7 +94,7 @@ export class StateSaver {
   async scrub(): Promise<ScrubStep> {
     const { saved } = this;
     if (saved === blankState) return { bytes: 0 };
-    const expected = written(saved);
+    const expected = encodeState(saved);
     const bytes = expected.length;
     const repaired = await differenceOf(this.#disk, stateFile, expected);
     // A save replaces the file anyway.

@@ -8,7 +8,7 @@
  * that src/store/server/net/fault-codes.ts matches.
  */
 
-import type { Contents, Greeting } from './greeting.ts';
+import type { Contents, Handshake } from './greeting.ts';
 import { forkBetween } from './history.ts';
 import {
   type Binding,
@@ -20,7 +20,7 @@ import {
 } from './record.ts';
 
 /** The properties of a node that these checks use. */
-export interface Self {
+export interface NodeIdentity {
   readonly node: string;
   readonly directory: string;
   readonly contents: Contents;
@@ -28,7 +28,11 @@ export interface Self {
 }
 
 /** Returns why a peer is not part of this node's cluster, or null. The handshake of such a peer is discarded. */
-export function strangeness(self: Self, peer: string, other: Greeting | null): string | null {
+export function clusterMismatch(
+  self: NodeIdentity,
+  peer: string,
+  other: Handshake | null,
+): string | null {
   const { node, cluster } = self;
   if (other === null) {
     if ((bindingOf(cluster, peer)?.directory ?? null) === null) return null;
@@ -38,7 +42,9 @@ export function strangeness(self: Self, peer: string, other: Greeting | null): s
     );
   }
   if (cluster === null || other.cluster === null) {
-    return unrelated(self, other.cluster) ?? unrelated({ ...other, node: peer }, cluster);
+    return (
+      directoryMismatch(self, other.cluster) ?? directoryMismatch({ ...other, node: peer }, cluster)
+    );
   }
   if (cluster.id !== other.cluster.id) {
     return (
@@ -55,8 +61,8 @@ export function strangeness(self: Self, peer: string, other: Greeting | null): s
 }
 
 /** Rejects a non-empty directory whose name is bound to a different directory: it cannot be a wiped member. */
-function unrelated(
-  { node, directory, contents }: Self,
+function directoryMismatch(
+  { node, directory, contents }: NodeIdentity,
   cluster: ClusterRecord | null,
 ): string | null {
   const binding = bindingOf(cluster, node);
@@ -70,9 +76,9 @@ function unrelated(
  *
  * @param localPosition the node's term and last log index
  */
-export function lossOf(
-  { node, directory, contents, cluster }: Self,
-  holdings: Position,
+export function dataLossReason(
+  { node, directory, contents, cluster }: NodeIdentity,
+  localPosition: Position,
 ): string | null {
   const binding = bindingOf(cluster, node);
   if (binding === undefined || binding.directory === null) return null;
@@ -82,10 +88,10 @@ export function lossOf(
     return `another directory has taken the place of ${node}`;
   }
   const { mark } = binding;
-  if (!isBefore(holdings, mark)) return null;
+  if (!isBefore(localPosition, mark)) return null;
   return (
     `${node} runs on an older copy of its directory: it has acknowledged entry ${mark.index} in term ` +
-    `${mark.term}, and this copy ends with entry ${holdings.index} in term ${holdings.term}`
+    `${mark.term}, and this copy ends with entry ${localPosition.index} in term ${localPosition.term}`
   );
 }
 
@@ -94,7 +100,10 @@ export function lossOf(
  *
  * @param clusters the cluster records received from peers
  */
-export function lossOfEmpty(self: Self, clusters: readonly ClusterRecord[]): string | null {
+export function emptyDirectoryLossReason(
+  self: NodeIdentity,
+  clusters: readonly ClusterRecord[],
+): string | null {
   const isTaken = ({ id }: ClusterRecord): boolean => {
     const known = clusters
       .filter((cluster) => cluster.id === id)

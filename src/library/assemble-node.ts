@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { asNodeId, createRandom } from '../raft/index.ts';
-import { drawLife } from '../raft/life.ts';
+import { randomIncarnation } from '../raft/life.ts';
 import { type Clock, defaultClock } from '../replica/clock.ts';
 import { Backups } from './backups.ts';
 import { Controls } from './controls.ts';
@@ -13,7 +13,7 @@ import { InitialState } from './initial-state.ts';
 import { createInstruments } from './instruments.ts';
 import { newMachine } from './new-machine.ts';
 import { NodeDirectory } from './node-directory.ts';
-import { NodeLife } from './node-life.ts';
+import { NodeSupervisor } from './node-life.ts';
 import {
   type CommonOptions,
   clusterOf,
@@ -46,18 +46,18 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     format: formats.snapshot,
     warnings,
   });
-  const onApplied = commandEvents(observer, formats, () => appliedIndexOf(life));
+  const onApplied = commandEvents(observer, formats, () => appliedIndexOf(supervisor));
   const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
   const reports = new DamageReports(path ?? '', (event) => observer.onDamage?.(event));
   const instruments = createInstruments(options.metrics, clock, {
     hasDirectory: path !== null,
     isDamaged: () => reports.current !== null && reports.current.kind !== 'unreadable',
-    readiness: () => life.readiness,
+    readiness: () => supervisor.readiness,
   });
   const directory =
     path === null ? null : new NodeDirectory(host, host.disk(path, instruments.wal), machine.files);
   let tools: OperatorTools<Query> | null = null;
-  const life: NodeLife<Query> = new NodeLife({
+  const supervisor: NodeSupervisor<Query> = new NodeSupervisor({
     host,
     node: options,
     machine,
@@ -70,24 +70,24 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     clock,
     seed,
     resetMachine: () => machine.restore(Uint8Array.from(created.firstSnapshot)),
-    onTold: (from, bytes) => tools?.controls.receive(from, bytes),
+    onControlMessage: (from, bytes) => tools?.controls.receive(from, bytes),
     onEnding() {
       tools?.controls.stop();
       return tools?.backups.stop();
     },
   });
-  await life.start();
+  await supervisor.start();
   instruments.attach({
-    status: () => life.replica.status(),
-    measures: (node) => life.replica.measures(node),
+    status: () => supervisor.replica.status(),
+    measures: (node) => supervisor.replica.measures(node),
     get hasCaughtUp() {
-      return life.hasCaughtUp;
+      return supervisor.hasCaughtUp;
     },
   });
-  tools = createTools(host, options, life, clock, seed);
+  tools = createTools(host, options, supervisor, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
     ...tools,
-    life,
+    life: supervisor,
     formats,
     answer: (query) => machine.answer(query),
     warnings: () => warnings.messages,
@@ -119,20 +119,20 @@ interface OperatorTools<Query> {
 function createTools<Query>(
   host: Host,
   options: CommonOptions,
-  life: NodeLife<Query>,
+  supervisor: NodeSupervisor<Query>,
   clock: Clock,
   seed: number,
 ): OperatorTools<Query> {
   const { id, timeoutMs, machineVersion = 0 } = options;
-  const { replica, ending } = life;
-  const connection = () => life.incarnation?.connection;
+  const { replica, ending } = supervisor;
+  const connection = () => supervisor.incarnation?.connection;
   return {
     controls: new Controls({
       id,
       replica,
       clock,
       timeoutMs,
-      life: drawLife(createRandom(seed)),
+      life: randomIncarnation(createRandom(seed)),
       isStopped: () => ending.hasBegun,
       haltReason: () => ending.reason,
       knows: (node) => connection()?.knows(node) ?? false,
@@ -144,14 +144,14 @@ function createTools<Query>(
       replica,
       machineVersion,
       cluster: clusterOf(options),
-      appliedIndex: () => appliedIndexOf(life),
+      appliedIndex: () => appliedIndexOf(supervisor),
     }),
   };
 }
 
 /** The index of the command that was applied last, or is being applied. */
-const appliedIndexOf = <Query>(life: NodeLife<Query>): number =>
-  life.incarnation?.ledger.appliedIndex ?? 0;
+const appliedIndexOf = <Query>(supervisor: NodeSupervisor<Query>): number =>
+  supervisor.incarnation?.registry.appliedIndex ?? 0;
 
 /**
  * Returns the callback to run after each command, or null if the observer has no `onCommand`.
@@ -172,14 +172,14 @@ function commandEvents<Command, Result>(
     // Both are decoded again, because the machine may keep the command and a part of its result.
     observer.onCommand?.(
       formats.command.decode(bytesOf(command)),
-      resultIn(result, formats),
+      decodeResult(result, formats),
       lastIndex,
     );
   };
 }
 
 /** Decodes a result. Returns undefined if encoding or decoding failed, which must not stop the node. */
-function resultIn<Result>(
+function decodeResult<Result>(
   text: Text,
   { result }: Pick<Formats<unknown, Result, unknown>, 'result'>,
 ): Result {

@@ -21,28 +21,28 @@ export interface BackupHeader {
   readonly cluster: string;
 }
 
-const mark = 'raftwright backup ';
+const magic = 'raftwright backup ';
 const version = 1;
 
 export const hashBytes = 32;
 
 /** The size of the trailer: the snapshot length and the hash. */
-export const endBytes: number = 8 + hashBytes;
+export const trailerBytes: number = 8 + hashBytes;
 
 /** The maximum size of the header lines. They contain the cluster name, whose length is limited. */
 export const maxHeadBytes: number = 64 * 1024;
 
 /** How much to read or write at once. */
-export const pieceBytes: number = 1024 * 1024;
+export const chunkBytes: number = 1024 * 1024;
 
 export function encodeHead(header: BackupHeader): Buffer {
-  return Buffer.from(`${mark}${version}\n${JSON.stringify(header)}\n`);
+  return Buffer.from(`${magic}${version}\n${JSON.stringify(header)}\n`);
 }
 
 /** An invalid backup file. The message continues a sentence that begins with the file's path. */
-export class BackupFault extends Error {}
+export class BackupError extends Error {}
 
-export const cutOff = 'is truncated. Use another backup';
+export const truncatedMessage = 'is truncated. Use another backup';
 
 /**
  * Parses the header lines of a backup. `bytes` is their total length. Returns null if they are corrupt.
@@ -50,23 +50,23 @@ export const cutOff = 'is truncated. Use another backup';
  * @throws BackupError if the file is not a backup, is truncated, or has a newer format
  */
 export function parseHead(
-  beginning: Buffer,
+  prefix: Buffer,
 ): { readonly header: BackupHeader; readonly bytes: number } | null {
-  const text = beginning.toString('latin1', 0, mark.length);
-  if (!mark.startsWith(text)) throw new BackupFault('is not a node backup');
-  const lineEnd = beginning.indexOf('\n');
-  const found = Number(beginning.toString('latin1', mark.length, lineEnd));
+  const text = prefix.toString('latin1', 0, magic.length);
+  if (!magic.startsWith(text)) throw new BackupError('is not a node backup');
+  const lineEnd = prefix.indexOf('\n');
+  const found = Number(prefix.toString('latin1', magic.length, lineEnd));
   if (lineEnd !== -1 && found > version) {
-    throw new BackupFault(
+    throw new BackupError(
       `has format ${found}, but this version only supports formats up to ${version}: ` +
         'upgrade raftwright',
     );
   }
-  const end = beginning.indexOf('\n', lineEnd + 1);
-  if (lineEnd === -1 || end === -1) throw new BackupFault(cutOff);
+  const end = prefix.indexOf('\n', lineEnd + 1);
+  if (lineEnd === -1 || end === -1) throw new BackupError(truncatedMessage);
   if (found !== version) return null;
   try {
-    const fields = object(JSON.parse(beginning.toString('utf8', lineEnd + 1, end)), 'a header');
+    const fields = object(JSON.parse(prefix.toString('utf8', lineEnd + 1, end)), 'a header');
     const { cluster } = fields;
     const header = {
       machineVersion: count(fields, 'machineVersion'),

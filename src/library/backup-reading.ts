@@ -3,15 +3,15 @@
 import { createHash } from 'node:crypto';
 import { messageOf } from '../common/message-of.ts';
 import {
-  BackupFault,
+  BackupError,
   type BackupHeader,
-  cutOff,
-  endBytes,
+  chunkBytes,
   hashBytes,
   maxHeadBytes,
   parseHead,
   parseLength,
-  pieceBytes,
+  trailerBytes,
+  truncatedMessage,
 } from './backup-format.ts';
 import type { Host, InputFile } from './host.ts';
 
@@ -22,7 +22,7 @@ export interface OpenBackup {
   /** The length of the snapshot. */
   readonly bytes: number;
   /** Reads the snapshot in chunks. */
-  readonly pieces: () => AsyncIterable<Uint8Array>;
+  readonly chunks: () => AsyncIterable<Uint8Array>;
 }
 
 /**
@@ -37,45 +37,45 @@ export async function readBackup<Result>(
 ): Promise<Result> {
   let file: InputFile | null = null;
   try {
-    file = await host.openFile(path).catch(explained);
-    return await use(await checked(file));
+    file = await host.openFile(path).catch(throwReadError);
+    return await use(await verifyBackup(file));
   } catch (error) {
-    if (!(error instanceof BackupFault)) throw error;
+    if (!(error instanceof BackupError)) throw error;
     throw new Error(`the backup ${path} ${error.message}`, { cause: error.cause });
   } finally {
     await file?.close();
   }
 }
 
-function explained(error: unknown): never {
-  throw new BackupFault(`cannot be read: ${messageOf(error)}`, { cause: error });
+function throwReadError(error: unknown): never {
+  throw new BackupError(`cannot be read: ${messageOf(error)}`, { cause: error });
 }
 
-async function checked(file: InputFile): Promise<OpenBackup> {
+async function verifyBackup(file: InputFile): Promise<OpenBackup> {
   const { size } = await file.stat();
   const head = parseHead(await read(file, 0, Math.min(size, maxHeadBytes)));
-  const end = size - endBytes;
+  const end = size - trailerBytes;
   const length = end < 0 ? -1 : parseLength(await read(file, end, 8));
   if (end < 0 || (head !== null && head.bytes + length !== end)) {
-    throw new BackupFault(cutOff);
+    throw new BackupError(truncatedMessage);
   }
   const hash = createHash('sha256');
-  for await (const piece of piecesOf(file, 0, size - hashBytes)) hash.update(piece);
+  for await (const chunk of readChunks(file, 0, size - hashBytes)) hash.update(chunk);
   const stored = await read(file, size - hashBytes, hashBytes);
   if (head === null || !hash.digest().equals(stored)) {
-    throw new BackupFault('is damaged: SHA-256 checksum mismatch. Use another backup');
+    throw new BackupError('is damaged: SHA-256 checksum mismatch. Use another backup');
   }
   return {
     header: head.header,
     hash: stored,
     bytes: length,
-    pieces: () => piecesOf(file, head.bytes, end),
+    chunks: () => readChunks(file, head.bytes, end),
   };
 }
 
-async function* piecesOf(file: InputFile, from: number, to: number): AsyncIterable<Uint8Array> {
-  for (let at = from; at < to; at += pieceBytes) {
-    yield await read(file, at, Math.min(pieceBytes, to - at));
+async function* readChunks(file: InputFile, from: number, to: number): AsyncIterable<Uint8Array> {
+  for (let at = from; at < to; at += chunkBytes) {
+    yield await read(file, at, Math.min(chunkBytes, to - at));
   }
 }
 
@@ -84,8 +84,8 @@ async function read(file: InputFile, position: number, bytes: number): Promise<B
   for (let done = 0; done < bytes; ) {
     const { bytesRead } = await file
       .read(data, done, bytes - done, position + done)
-      .catch(explained);
-    if (bytesRead === 0) throw new BackupFault('was truncated while it was being read');
+      .catch(throwReadError);
+    if (bytesRead === 0) throw new BackupError('was truncated while it was being read');
     done += bytesRead;
   }
   return data;

@@ -17,7 +17,7 @@ export async function writeBackup(
   host: Host,
   path: string,
   header: BackupHeader,
-  pieces: Iterable<Uint8Array>,
+  chunks: Iterable<Uint8Array>,
 ): Promise<void> {
   const disk = host.disk(dirname(path));
   const name = basename(path);
@@ -35,7 +35,7 @@ export async function writeBackup(
     try {
       const head = encodeHead(header);
       await write(head);
-      for (const piece of pieces) await write(piece);
+      for (const chunk of chunks) await write(chunk);
       await write(encodeLength(position - head.length));
       await file.write(hash.digest(), position);
       await file.sync();
@@ -45,13 +45,13 @@ export async function writeBackup(
     await disk.rename(partial, name);
   } catch (error) {
     await disk.remove(partial).catch(() => {});
-    throw isOfFiles(error)
+    throw isFileSystemError(error)
       ? new Error(`the backup ${path} cannot be written: ${messageOf(error)}`, { cause: error })
       : error;
   }
   await disk.syncNames();
 }
 
-function isOfFiles(error: unknown): boolean {
+function isFileSystemError(error: unknown): boolean {
   return isError(error) && 'syscall' in error;
 }

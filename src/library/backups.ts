@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import type { Outcome } from '../replica/index.ts';
-import { pieceBytes } from './backup-format.ts';
+import { chunkBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
 import type { CurrentReplica } from './current-replica.ts';
 import type { Host } from './host.ts';
@@ -55,9 +55,9 @@ export class Backups<Query> {
         parts = taken;
         index = appliedIndex();
       };
-      const question = { take, failure: null as { readonly error: unknown } | null };
-      const outcome = await replica.submit({ kind: 'query', query: question }, timeoutMs, limitMs);
-      if (question.failure !== null) throw question.failure.error;
+      const request = { take, failure: null as { readonly error: unknown } | null };
+      const outcome = await replica.submit({ kind: 'query', query: request }, timeoutMs, limitMs);
+      if (request.failure !== null) throw request.failure.error;
       if (outcome.kind !== 'done') return outcome;
       const header = { machineVersion, index: Math.max(index, outcome.index), cluster };
       try {
@@ -71,9 +71,9 @@ export class Backups<Query> {
   }
 
   *#whileRunning(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
-    for (const piece of inPieces(parts)) {
+    for (const chunk of rechunk(parts)) {
       if (this.#isStopped) throw new Stopped();
-      yield piece;
+      yield chunk;
     }
   }
 
@@ -85,19 +85,19 @@ export class Backups<Query> {
 }
 
 /** Splits large parts and merges small ones, to get chunks of roughly `chunkBytes`. */
-function* inPieces(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
-  let short: Uint8Array[] = [];
+function* rechunk(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  let pending: Uint8Array[] = [];
   let bytes = 0;
   for (const part of parts) {
-    for (let at = 0; at < part.length; at += pieceBytes) {
-      const piece = part.subarray(at, at + pieceBytes);
-      short.push(piece);
-      bytes += piece.length;
-      if (bytes < pieceBytes) continue;
-      yield Buffer.concat(short);
-      short = [];
+    for (let at = 0; at < part.length; at += chunkBytes) {
+      const chunk = part.subarray(at, at + chunkBytes);
+      pending.push(chunk);
+      bytes += chunk.length;
+      if (bytes < chunkBytes) continue;
+      yield Buffer.concat(pending);
+      pending = [];
       bytes = 0;
     }
   }
-  yield Buffer.concat(short);
+  yield Buffer.concat(pending);
 }

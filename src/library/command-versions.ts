@@ -8,7 +8,7 @@
  */
 
 import { type Entry, hasQuorum, type Membership, membersOf, type RaftView } from '../raft/index.ts';
-import { type Ledger, withCommand } from './ledger.ts';
+import { type MachineRegistry, withCommand } from './ledger.ts';
 import type { LoggedCommand } from './logged-command.ts';
 import { type Text, withVersionAtLeast } from './text.ts';
 
@@ -16,7 +16,7 @@ export interface CommandVersionsOptions {
   /** The version of this node's machine; 0 for none. */
   readonly version: number;
   /** Holds the machine registry as of the last applied entry. */
-  readonly machine: { readonly ledger: Ledger };
+  readonly machine: { readonly registry: MachineRegistry };
   /** Returns null until the log is loaded. */
   readonly core: () => RaftView | null;
   /** See `Maintenance`. */
@@ -26,7 +26,7 @@ export interface CommandVersionsOptions {
 export class CommandVersions {
   readonly #options: CommandVersionsOptions;
   /** The registry at an index of the leader's log. It stays valid for the term, because a leader only appends. */
-  #scanned: { readonly term: number; index: number; ledger: Ledger } | null = null;
+  #scanned: { readonly term: number; index: number; registry: MachineRegistry } | null = null;
 
   constructor(options: CommandVersionsOptions) {
     this.#options = options;
@@ -34,7 +34,7 @@ export class CommandVersions {
 
   /** The lowest version that a new command can get. */
   get current(): number {
-    return this.#proposedVersion() ?? this.#options.machine.ledger.usedVersion;
+    return this.#proposedVersion() ?? this.#options.machine.registry.usedVersion;
   }
 
   /** Returns the command to send to the leader, or null while its version is unknown. */
@@ -47,44 +47,44 @@ export class CommandVersions {
   beforeAppend(command: Text): Text | null {
     const core = this.#options.core();
     if (core?.role.kind !== 'leader') return command;
-    const ledger = this.#ledgerAtEndOfLog(core);
+    const registry = this.#registryAtEndOfLog(core);
     // A leader with an outdated machine stops as soon as it applies the newer commands.
-    if (ledger === null || ledger.usedVersion > this.#options.version) return null;
-    const version = this.#nextVersion(ledger);
+    if (registry === null || registry.usedVersion > this.#options.version) return null;
+    const version = this.#nextVersion(registry);
     return version === null ? null : withVersionAtLeast(version, command);
   }
 
   #proposedVersion(): number | null {
     const { version, machine, registration } = this.#options;
     // In a new cluster, the registration also records the initial state, which must precede all commands.
-    if (machine.ledger.usedVersion === version && !machine.ledger.isNew) return version;
-    return registration.isRegistered ? this.#nextVersion(machine.ledger) : null;
+    if (machine.registry.usedVersion === version && !machine.registry.isNew) return version;
+    return registration.isRegistered ? this.#nextVersion(machine.registry) : null;
   }
 
-  #nextVersion(ledger: Ledger): number | null {
+  #nextVersion(registry: MachineRegistry): number | null {
     const { version, core, registration } = this.#options;
-    if (ledger.usedVersion === version) return version;
+    if (registry.usedVersion === version) return version;
     const membership = core()?.memberships.at(-1)?.membership;
     if (membership === undefined) return null;
-    const common = commonVersion(ledger, membership, registration.isGracePeriodOver);
+    const common = commonVersion(registry, membership, registration.isGracePeriodOver);
     return common === null ? null : Math.min(version, common);
   }
 
   /** Null while the machine restores a snapshot, whose registry is not known yet. */
-  #ledgerAtEndOfLog({ log, currentTerm, appliedIndex }: RaftView): Ledger | null {
+  #registryAtEndOfLog({ log, currentTerm, appliedIndex }: RaftView): MachineRegistry | null {
     if (appliedIndex < log.baseIndex) return null;
     if (this.#scanned?.term !== currentTerm || this.#scanned.index < log.baseIndex) {
-      const { ledger } = this.#options.machine;
-      this.#scanned = { term: currentTerm, index: appliedIndex, ledger };
+      const { registry } = this.#options.machine;
+      this.#scanned = { term: currentTerm, index: appliedIndex, registry };
     }
     const scanned = this.#scanned;
     const entries = log.entries.slice(scanned.index - log.baseIndex) as Entry<LoggedCommand>[];
     for (const entry of entries) {
       scanned.index = entry.index;
       if (entry.kind !== 'command' || entry.command.kind !== 'command') continue;
-      scanned.ledger = withCommand(scanned.ledger, entry.command.command, entry.index);
+      scanned.registry = withCommand(scanned.registry, entry.command.command, entry.index);
     }
-    return scanned.ledger;
+    return scanned.registry;
   }
 }
 
@@ -94,7 +94,7 @@ export class CommandVersions {
  * @param mayIgnoreAbsent whether a quorum may decide without the members that have never reported
  */
 function commonVersion(
-  { versions, usedVersion, isNew }: Ledger,
+  { versions, usedVersion, isNew }: MachineRegistry,
   membership: Membership,
   mayIgnoreAbsent: boolean,
 ): number | null {

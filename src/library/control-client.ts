@@ -9,10 +9,16 @@
 import type { RaftStatus } from '../raft/index.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
 import type { Attempt, ControlMessage, ControlRequest } from './control-request.ts';
-import { doubts, type Failure, type failed, refusals, whyRefused } from './errors.ts';
+import {
+  explainRejection,
+  type Failure,
+  type failed,
+  rejectionMessages,
+  unknownOutcomeMessages,
+} from './errors.ts';
 
 /** How often to check for a leader, and for requests to retry. */
-const lookMs = 100;
+const pollMs = 100;
 
 export interface ControlClientOptions {
   readonly id: string;
@@ -22,7 +28,7 @@ export interface ControlClientOptions {
   /** The timeout for finding a leader, and for each response from it. */
   readonly timeoutMs: () => number;
   /** The retransmission timeout of the link to a node, in milliseconds. */
-  readonly linkPatienceMs: (node: string) => number;
+  readonly retransmitTimeoutMs: (node: string) => number;
   readonly status: () => RaftStatus;
   readonly reaches: (node: string) => boolean;
   readonly tell: (to: string, message: ControlMessage) => void;
@@ -33,28 +39,28 @@ export interface ControlClientOptions {
 }
 
 /** An attempt to execute a request on a remote leader. */
-interface Asked {
+interface RemoteAttempt {
   readonly number: number;
   readonly leader: string;
   readonly term: number;
   /** The time of the leader's last response, or of the first transmission if it has not responded. */
-  heardMs: number;
+  lastContactMs: number;
   /** When to repeat the request. */
-  againMs: number;
+  resendAtMs: number;
 }
 
-interface OpenRequest {
+interface PendingRequest {
   readonly request: ControlRequest;
-  readonly askedMs: number;
+  readonly startedMs: number;
   /** Where the request is being executed; null while it waits for a leader. */
-  at: Asked | 'here' | null;
+  at: RemoteAttempt | 'here' | null;
   readonly cancel: Cancel;
   readonly settle: (failure: Failure | null) => void;
 }
 
 export class ControlClient {
   readonly #options: ControlClientOptions;
-  readonly #open = new Set<OpenRequest>();
+  readonly #open = new Set<PendingRequest>();
   #nextNumber = 1;
 
   constructor(options: ControlClientOptions) {
@@ -65,11 +71,11 @@ export class ControlClient {
   ask(request: ControlRequest): Promise<Failure | null> {
     const { clock } = this.#options;
     return new Promise((settle) => {
-      const open: OpenRequest = {
+      const open: PendingRequest = {
         request,
-        askedMs: clock.now(),
+        startedMs: clock.now(),
         at: null,
-        cancel: clock.every(lookMs, () => this.#advance(open)),
+        cancel: clock.every(pollMs, () => this.#advance(open)),
         settle,
       };
       this.#open.add(open);
@@ -79,27 +85,29 @@ export class ControlClient {
 
   /** Handles a response from a leader. */
   receive(from: string, message: Exclude<ControlMessage, { kind: 'ask' }>): void {
-    const open = [...this.#open].find(({ at }) => isAnswered(at, from, message, this.#options));
+    const open = [...this.#open].find(({ at }) => matchesAttempt(at, from, message, this.#options));
     if (open === undefined || open.at === null || open.at === 'here') return;
     if (message.kind === 'ended') this.#ended(open, message.failure);
-    else open.at.heardMs = this.#options.clock.now();
+    else open.at.lastContactMs = this.#options.clock.now();
   }
 
   /** Fails pending requests when the node stops. Requests that execute locally are ended by the replica. */
   stop(): void {
     const { failed } = this.#options;
     for (const open of this.#open) {
-      if (open.at === null) this.#end(open, failed('stopped', false, refusals.stopped));
-      else if (open.at !== 'here') this.#end(open, failed('stopped', true, doubts.stopped));
+      if (open.at === null) this.#end(open, failed('stopped', false, rejectionMessages.stopped));
+      else if (open.at !== 'here')
+        this.#end(open, failed('stopped', true, unknownOutcomeMessages.stopped));
     }
   }
 
-  #advance(open: OpenRequest): void {
+  #advance(open: PendingRequest): void {
     const { id, clock, timeoutMs, status, reaches, carryOut, failed } = this.#options;
     if (open.at === 'here') return;
     const nowMs = clock.now();
     if (open.at !== null) {
-      if (nowMs - open.at.heardMs < timeoutMs()) return this.#sendIfDue(open.request, open.at);
+      if (nowMs - open.at.lastContactMs < timeoutMs())
+        return this.#sendIfDue(open.request, open.at);
       const what = `the request was sent to leader ${open.at.leader}, which has stopped responding`;
       return this.#end(open, failed('leadershipLost', true, what));
     }
@@ -107,19 +115,25 @@ export class ControlClient {
     if (leader === id) {
       open.at = 'here';
       void carryOut(open.request).then((failure) => this.#ended(open, failure));
-    } else if (nowMs - open.askedMs >= timeoutMs()) {
-      this.#end(open, failed('noLeader', false, whyRefused('noLeader', status())));
+    } else if (nowMs - open.startedMs >= timeoutMs()) {
+      this.#end(open, failed('noLeader', false, explainRejection('noLeader', status())));
     } else if (leader !== null && reaches(leader)) {
-      open.at = { number: this.#nextNumber++, leader, term, heardMs: nowMs, againMs: nowMs };
+      open.at = {
+        number: this.#nextNumber++,
+        leader,
+        term,
+        lastContactMs: nowMs,
+        resendAtMs: nowMs,
+      };
       this.#sendIfDue(open.request, open.at);
     }
   }
 
-  #sendIfDue(request: ControlRequest, asked: Asked): void {
-    const { clock, life, linkPatienceMs, tell } = this.#options;
-    const { number, leader, term, againMs } = asked;
-    if (clock.now() < againMs) return;
-    asked.againMs = clock.now() + linkPatienceMs(leader);
+  #sendIfDue(request: ControlRequest, attempt: RemoteAttempt): void {
+    const { clock, life, retransmitTimeoutMs, tell } = this.#options;
+    const { number, leader, term, resendAtMs } = attempt;
+    if (clock.now() < resendAtMs) return;
+    attempt.resendAtMs = clock.now() + retransmitTimeoutMs(leader);
     const numbers = [...this.#open].flatMap(({ at }) =>
       at === null || at === 'here' ? [] : [at.number],
     );
@@ -127,22 +141,22 @@ export class ControlClient {
     tell(leader, { kind: 'ask', life, number, oldest, term, request });
   }
 
-  #ended(open: OpenRequest, failure: Failure | null): void {
+  #ended(open: PendingRequest, failure: Failure | null): void {
     // The target was no longer leader, or has not committed an entry in its term yet. Nothing happened, so retry.
-    const isPassing = failure?.reason === 'notLeader' || failure?.reason === 'termNotCommitted';
-    if (isPassing && !failure.mayHaveHappened) open.at = null;
+    const isTransient = failure?.reason === 'notLeader' || failure?.reason === 'termNotCommitted';
+    if (isTransient && !failure.mayHaveHappened) open.at = null;
     else this.#end(open, failure);
   }
 
-  #end(open: OpenRequest, failure: Failure | null): void {
+  #end(open: PendingRequest, failure: Failure | null): void {
     open.cancel();
     this.#open.delete(open);
     open.settle(failure);
   }
 }
 
-function isAnswered(
-  at: OpenRequest['at'],
+function matchesAttempt(
+  at: PendingRequest['at'],
   from: string,
   { life, number }: Attempt,
   own: Pick<Attempt, 'life'>,

@@ -5,7 +5,7 @@
 
 import type { RaftStatus } from '../raft/index.ts';
 import type { ControlMessage, ControlRequest } from './control-request.ts';
-import { type Failure, type failed, refusals } from './errors.ts';
+import { type Failure, type failed, rejectionMessages } from './errors.ts';
 
 export interface ControlServerOptions {
   readonly status: () => RaftStatus;
@@ -15,10 +15,10 @@ export interface ControlServerOptions {
   readonly failed: typeof failed;
 }
 
-type Ask = Extract<ControlMessage, { kind: 'ask' }>;
+type RequestMessage = Extract<ControlMessage, { kind: 'ask' }>;
 
 /** Deduplication state for one incarnation of a requesting node. There are few, so they are never evicted. */
-interface Asker {
+interface Requester {
   oldest: number;
   /** The outcome of each attempt, by sequence number. */
   readonly outcomes: Map<number, Failure | null | 'working'>;
@@ -26,7 +26,7 @@ interface Asker {
 
 export class ControlServer {
   readonly #options: ControlServerOptions;
-  readonly #askers = new Map<string, Asker>();
+  readonly #requesters = new Map<string, Requester>();
   /** The term at this node's start. Earlier incarnations cannot have led in a later term. */
   readonly #firstTerm: number;
 
@@ -35,30 +35,30 @@ export class ControlServer {
     this.#firstTerm = options.status().currentTerm;
   }
 
-  receive(from: string, ask: Ask): void {
-    const { number } = ask;
-    const asker = this.#askerOf(`${ask.life} ${from}`);
-    asker.oldest = Math.max(asker.oldest, ask.oldest);
-    for (const known of asker.outcomes.keys()) {
-      if (known < asker.oldest) asker.outcomes.delete(known);
+  receive(from: string, message: RequestMessage): void {
+    const { number } = message;
+    const requester = this.#requesterOf(`${message.life} ${from}`);
+    requester.oldest = Math.max(requester.oldest, message.oldest);
+    for (const known of requester.outcomes.keys()) {
+      if (known < requester.oldest) requester.outcomes.delete(known);
     }
-    if (number < asker.oldest) return; // A delayed duplicate.
-    const outcome = asker.outcomes.get(number);
-    if (outcome !== undefined) return this.#answer(from, ask, outcome);
-    const refusal = this.#refusalIn(ask.term);
-    if (refusal !== null) return this.#answer(from, ask, refusal);
-    asker.outcomes.set(number, 'working');
-    this.#answer(from, ask, 'working');
-    void this.#options.carryOut(ask.request).then((failure) => {
-      if (asker.outcomes.has(number)) asker.outcomes.set(number, failure);
-      this.#answer(from, ask, failure);
+    if (number < requester.oldest) return; // A delayed duplicate.
+    const outcome = requester.outcomes.get(number);
+    if (outcome !== undefined) return this.#reply(from, message, outcome);
+    const refusal = this.#refusalIn(message.term);
+    if (refusal !== null) return this.#reply(from, message, refusal);
+    requester.outcomes.set(number, 'working');
+    this.#reply(from, message, 'working');
+    void this.#options.carryOut(message.request).then((failure) => {
+      if (requester.outcomes.has(number)) requester.outcomes.set(number, failure);
+      this.#reply(from, message, failure);
     });
   }
 
-  #askerOf(name: string): Asker {
-    const asker = this.#askers.get(name) ?? { oldest: 0, outcomes: new Map() };
-    this.#askers.set(name, asker);
-    return asker;
+  #requesterOf(name: string): Requester {
+    const requester = this.#requesters.get(name) ?? { oldest: 0, outcomes: new Map() };
+    this.#requesters.set(name, requester);
+    return requester;
   }
 
   /** Returns the reason to reject a new attempt that is addressed to this term, or null to execute it. */
@@ -66,12 +66,12 @@ export class ControlServer {
     const { status, failed } = this.#options;
     const { role, currentTerm } = status();
     if (role === 'leader' && currentTerm === term) return null;
-    if (term > this.#firstTerm) return failed('notLeader', false, refusals.notLeader);
+    if (term > this.#firstTerm) return failed('notLeader', false, rejectionMessages.notLeader);
     const what = 'the leader has restarted, so the outcome of the request is unknown';
     return failed('leadershipLost', true, what);
   }
 
-  #answer(to: string, { life, number }: Ask, outcome: Failure | null | 'working'): void {
+  #reply(to: string, { life, number }: RequestMessage, outcome: Failure | null | 'working'): void {
     const attempt = { life, number };
     this.#options.tell(
       to,

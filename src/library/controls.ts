@@ -40,7 +40,7 @@ export class Controls {
       status: () => replica.status(),
       tell: (to: string, message: ControlMessage) => options.tell(to, encodeControl(message)),
       carryOut: async (request: ControlRequest) => {
-        const failure = await leader.carryOut(request);
+        const failure = await leader.execute(request);
         return failure && named(failure);
       },
       failed: (...about: Parameters<typeof failed>) => named(failed(...about)),
@@ -49,7 +49,7 @@ export class Controls {
       ...options,
       ...shared,
       timeoutMs: () => timeLimits(options.timeoutMs, replica).timeoutMs,
-      linkPatienceMs: (node) => replica.measures(asNodeId(node))?.patienceMs ?? 0,
+      retransmitTimeoutMs: (node) => replica.measures(asNodeId(node))?.patienceMs ?? 0,
     });
     this.#server = new ControlServer(shared);
   }

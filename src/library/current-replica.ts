@@ -3,7 +3,7 @@
  * while. Operations wait for the new replica until they time out.
  */
 
-import { statusAfter } from '../raft/explaining/status.ts';
+import { statusWithHalt } from '../raft/explaining/status.ts';
 import type { NodeId, RaftStatus } from '../raft/index.ts';
 import type {
   Clock,
@@ -15,9 +15,9 @@ import type {
   Replica,
 } from '../replica/index.ts';
 import type { Text } from './text.ts';
-import type { Question } from './text-machine.ts';
+import type { QueryRequest } from './text-machine.ts';
 
-export type TextReplica<Query> = Replica<Text, Question<Query>, Text>;
+export type TextReplica<Query> = Replica<Text, QueryRequest<Query>, Text>;
 
 const unavailable: Outcome<never> = { kind: 'refused', reason: 'noLeader' };
 
@@ -66,7 +66,7 @@ export class CurrentReplica<Query> {
   }
 
   stop(reason = 'it was asked to'): void {
-    this.#lastStatus = statusAfter(reason, this.#lastStatus);
+    this.#lastStatus = statusWithHalt(reason, this.#lastStatus);
     this.#replica?.stop(reason);
     this.#wake();
   }
@@ -77,7 +77,7 @@ export class CurrentReplica<Query> {
 
   /** See `Replica.submit`. */
   async submit(
-    operation: Operation<Text, Question<Query>>,
+    operation: Operation<Text, QueryRequest<Query>>,
     timeoutMs: number,
     limitMs: number,
   ): Promise<Outcome<Text>> {
@@ -99,19 +99,19 @@ export class CurrentReplica<Query> {
         );
         // A query may have waited for the entries that prove the state wrong.
         if (operation.kind === 'query' && outcome.kind === 'done' && isWrong()) return unavailable;
-        if (replica === this.#replica || !isOfStop(outcome)) return outcome;
+        if (replica === this.#replica || !isStoppedOutcome(outcome)) return outcome;
         // The node has not stopped, but the answer will never come.
         if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });
       } else if (this.#lastStatus.haltReason !== null)
         return end({ kind: 'refused', reason: 'stopped' });
-      else if (!(await this.#nextWithin(timeoutMs - usedMs))) {
+      else if (!(await this.#waitForReplica(timeoutMs - usedMs))) {
         return end(unavailable);
       }
     }
   }
 
   /** Resolves with false if the node neither gets a replica nor stops within this time. */
-  #nextWithin(ms: number): Promise<boolean> {
+  #waitForReplica(ms: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isInTime: boolean): void => {
         cancel();
@@ -155,5 +155,5 @@ export class CurrentReplica<Query> {
 }
 
 /** Whether an operation has ended because its replica has stopped. */
-export const isOfStop = (outcome: Outcome<unknown>): boolean =>
+export const isStoppedOutcome = (outcome: Outcome<unknown>): boolean =>
   outcome.kind !== 'done' && outcome.reason === 'stopped';

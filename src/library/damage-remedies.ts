@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { stateFile } from '../identity/index.ts';
 import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
-import type { Prospect } from '../startup/prospect.ts';
+import type { Repairability } from '../startup/prospect.ts';
 
-export function remedyOf(prospect: Prospect, directory: string): string {
+export function remedyOf(prospect: Repairability, directory: string): string {
   switch (prospect) {
     case 'heals':
       return 'This node heals itself as soon as an intact majority approves. Check its disk';

@@ -2,7 +2,7 @@
 
 import { damageText, type FileDamage } from '../persistence/file-damage.ts';
 import type { ReadFailure } from '../persistence/read-failure.ts';
-import type { Damaged } from '../startup/prospect.ts';
+import type { DamageStatus } from '../startup/prospect.ts';
 import type { DamageEvent } from './damage-event.ts';
 import { remedyOf } from './damage-remedies.ts';
 
@@ -24,7 +24,7 @@ export class DamageReports {
   }
 
   /** Reports corruption. Returns a message that names the file and the remedy. */
-  damaged({ damage, prospect, petition }: Damaged): string {
+  damaged({ damage, prospect, petition }: DamageStatus): string {
     const { where } = damage;
     const found = `${damageText(damage)}. ${remedyOf(prospect, this.#directory)}`;
     if (found !== this.#found) this.#report({ kind: 'found', where, message: found });

@@ -41,12 +41,12 @@ export function divergenceOf(
   own: ({ readonly node: string } & StateHash) | null,
   isOver: boolean,
 ): Divergence | null {
-  const { index, voters, states: told } = comparison;
+  const { index, voters, states: reported } = comparison;
   const majority = majorityState(comparison, 'hash');
-  const all = [...(own === null ? told : new Map(told).set(own.node, own))];
+  const all = [...(own === null ? reported : new Map(reported).set(own.node, own))];
   const outvoted = all.filter(([, state]) => isOutvoted(comparison, state));
   const isConclusive = outvoted.length > 0;
-  if (!isConclusive && majority === null && !isOver && told.size < voters.length) return null;
+  if (!isConclusive && majority === null && !isOver && reported.size < voters.length) return null;
   const references = majority === null ? all.map(([, state]) => state) : [majority];
   const differs = ({ version, hash }: StateHash): boolean =>
     references.some((other) => other.version === version && other.hash !== hash);

@@ -23,7 +23,7 @@ export class OperationError extends Error {
   readonly reason: OperationReason;
 
   constructor(reason: OperationReason, mayHaveHappened: boolean, what: string) {
-    super(`${what}. ${mayHaveHappened ? maybe : promiseOf(reason)}`);
+    super(`${what}. ${mayHaveHappened ? unknownEffectMessage : noEffectMessage(reason)}`);
     this.reason = reason;
     this.mayHaveHappened = mayHaveHappened;
   }
@@ -72,20 +72,23 @@ export const recoveryPage = 'docs/library/recovery.md';
 export const quorumLossAdvice: string = `If a majority of the voters is permanently lost, see ${recoveryPage}`;
 
 /** Builds the message for a rejected operation, with advice based on this node's view of the cluster. */
-export function whyRefused(reason: RefusedReason, { id, membership, leader }: RaftStatus): string {
+export function explainRejection(
+  reason: RefusedReason,
+  { id, membership, leader }: RaftStatus,
+): string {
   const { voters, learners }: Record<'voters' | 'learners', readonly string[]> = membership;
-  if (reason !== 'noLeader' && reason !== 'timedOut') return refusals[reason];
+  if (reason !== 'noLeader' && reason !== 'timedOut') return rejectionMessages[reason];
   if (![...voters, ...learners].includes(id)) {
     return (
       `no leader has answered in time: as far as this node knows, it is not a member of ` +
       `[${voters.join(', ')}]; call changeMembership on a member to add it`
     );
   }
-  if (leader !== null || voters.length === 1) return refusals[reason];
-  return `${refusals[reason]}, or this node was removed while it was offline. ${quorumLossAdvice}`;
+  if (leader !== null || voters.length === 1) return rejectionMessages[reason];
+  return `${rejectionMessages[reason]}, or this node was removed while it was offline. ${quorumLossAdvice}`;
 }
 
-export const refusals: { readonly [R in RefusedReason]: string } = {
+export const rejectionMessages: { readonly [R in RefusedReason]: string } = {
   notLeader: 'this node is not the leader',
   noLeader: 'no leader was found in time: fewer than a majority of the nodes reach each other',
   overloaded: 'too many operations are pending',
@@ -93,16 +96,16 @@ export const refusals: { readonly [R in RefusedReason]: string } = {
   stopped: 'this node has stopped',
 };
 
-export const doubts: { readonly [R in UnknownReason]: string } = {
+export const unknownOutcomeMessages: { readonly [R in UnknownReason]: string } = {
   timedOut: 'the command was sent to a leader, which has not answered in time',
   stopped: 'this node has stopped while the command was in flight',
   compacted: 'the log entries that would show the outcome of the command have been compacted',
   forgotten: 'the cluster no longer stores the outcome of the command',
 };
 
-const maybe = 'The operation may have taken effect, or may still.';
+const unknownEffectMessage = 'The operation may have taken effect, or may still.';
 
-function promiseOf(reason: OperationReason): string {
+function noEffectMessage(reason: OperationReason): string {
   return reason === 'learnerTooSlow'
     ? 'The voters are the same as before.'
     : 'The operation has had no effect, and will have none.';

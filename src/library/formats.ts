@@ -19,9 +19,9 @@ export function withDefaults<Command, Result, Snapshot>(
   given: Partial<Formats<Command, Result, Snapshot>> = {},
 ): Formats<Command, Result, Snapshot> {
   return {
-    command: explained('command', given.command, anyJson<Command>()),
-    result: explained('result', given.result, orUndefined(anyJson<Result>())),
-    snapshot: explained('snapshot', given.snapshot, anyJson<Snapshot>()),
+    command: withErrorContext('command', given.command, anyJson<Command>()),
+    result: withErrorContext('result', given.result, orUndefined(anyJson<Result>())),
+    snapshot: withErrorContext('snapshot', given.snapshot, anyJson<Snapshot>()),
   };
 }
 
@@ -39,7 +39,7 @@ function orUndefined<T>(format: Format<T>): Format<T> {
 }
 
 /** Wraps a format so that its errors name the kind of value, and suggest a custom format if none was given. */
-function explained<T>(
+function withErrorContext<T>(
   option: keyof Formats<T, T, T>,
   given: Format<T> | undefined,
   standard: Format<T>,

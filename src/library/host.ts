@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
 import { type Disk, type DiskObserver, nodeDisk } from '../persistence/index.ts';
-import { userOf } from '../persistence/node-disk.ts';
+import { lockHolderOf } from '../persistence/node-disk.ts';
 import { defaultSettings } from '../raft/index.ts';
 import { type Folders, realFolders } from '../startup/folders.ts';
 import type { SnapshotInterval } from './snapshot-failures.ts';
@@ -43,7 +43,7 @@ export const realHost: Host = {
       (stats) => stats.isDirectory(),
       () => false,
     ),
-  holderOf: userOf,
+  holderOf: lockHolderOf,
   createId: () => randomBytes(16).toString('hex'),
   warn: (code, message) => process.emitWarning(message, { code }),
   minSnapshotInterval: defaultSettings,

@@ -3,12 +3,12 @@
  * node has one incarnation, and one more each time that it heals.
  */
 
-import { Ending } from '../common/ending.ts';
-import type { Consent, Guard } from '../identity/index.ts';
+import { Shutdown } from '../common/ending.ts';
+import type { Guard, RepairApproval } from '../identity/index.ts';
 import { FileStore } from '../persistence/index.ts';
 import type { RaftView } from '../raft/index.ts';
 import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
-import { FileWatch } from '../startup/file-watch.ts';
+import { FileMonitor } from '../startup/file-watch.ts';
 import { startReplica } from '../startup/start-replica.ts';
 import type { Connection } from '../transport/index.ts';
 import { CommandVersions } from './command-versions.ts';
@@ -18,29 +18,29 @@ import type { Formats } from './formats.ts';
 import type { Host } from './host.ts';
 import type { InitialState } from './initial-state.ts';
 import type { Instruments } from './instruments.ts';
-import { LedgerMachine } from './ledger-machine.ts';
-import { type ClosableLogStore, checkedWhenLoaded, createLogStore } from './log-store.ts';
+import { RegistryMachine } from './ledger-machine.ts';
+import { type ClosableLogStore, createLogStore, withLoadCheck } from './log-store.ts';
 import {
-  inSessions,
   type LoggedCommand,
   type LoggedResult,
   loggedFormat,
+  withSessions,
 } from './logged-command.ts';
 import { settingsWithin } from './message-sizes.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
-import { isNote } from './notes.ts';
+import { isInternalCommand } from './notes.ts';
 import { reportSnapshotFailure } from './snapshot-failures.ts';
 import { type StartingState, withStartingState } from './starting-state.ts';
 import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
-import type { AnyTextMachine, Question } from './text-machine.ts';
-import { Upkeep } from './upkeep.ts';
+import type { AnyTextMachine, QueryRequest } from './text-machine.ts';
+import { Maintenance } from './upkeep.ts';
 import type { Warnings } from './warnings.ts';
 
 /** The components that all incarnations of a node share. */
-export interface Lasting<Query> {
+export interface SharedNodeParts<Query> {
   readonly host: Host;
   readonly node: CommonOptions;
   readonly machine: AnyTextMachine<Query>;
@@ -53,10 +53,10 @@ export interface Lasting<Query> {
   readonly instruments: Instruments;
   readonly clock: Clock;
   /** Handles a control message from another node. */
-  readonly onTold: (from: string, bytes: Uint8Array) => void;
+  readonly onControlMessage: (from: string, bytes: Uint8Array) => void;
 }
 
-export interface IncarnationOptions<Query> extends Lasting<Query> {
+export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   /** Determines the replica's session ID, so it must differ between incarnations. */
   readonly seed: number;
   /** The path of the backup to restore if the log is empty, or null. */
@@ -64,19 +64,19 @@ export interface IncarnationOptions<Query> extends Lasting<Query> {
   readonly observer: Observer;
   /** Called when the replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
-  readonly onConsent: (consent: Consent) => void;
+  readonly onApproval: (consent: RepairApproval) => void;
   /** Called after `watch` has examined the files. */
-  readonly onLook: () => void;
+  readonly onFilesChecked: () => void;
 }
 
 export class Incarnation<Query> {
-  readonly ledger: LedgerMachine<Query>;
+  readonly registry: RegistryMachine<Query>;
   readonly check: StateCheck;
-  readonly upkeep: Upkeep<Query>;
+  readonly maintenance: Maintenance<Query>;
   readonly versions: CommandVersions;
   /** `guard` and `watch` are null for a node without a directory. */
   readonly guard: Guard | null = null;
-  readonly watch: FileWatch | null = null;
+  readonly watch: FileMonitor | null = null;
   connection: Connection<LoggedCommand, LoggedResult> | null = null;
   /** Resolves when the replica has stopped. */
   readonly stopped: Promise<void>;
@@ -92,7 +92,7 @@ export class Incarnation<Query> {
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
-    const machine = inSessions(options.machine);
+    const machine = withSessions(options.machine);
     const check = new StateCheck({
       id,
       machine,
@@ -106,15 +106,22 @@ export class Incarnation<Query> {
         observer?.onDiverged?.(divergence);
       },
     });
-    const onNote = (): void => this.upkeep.checkSoon();
+    const onInternalCommand = (): void => this.maintenance.checkSoon();
     this.check = check;
-    this.ledger = new LedgerMachine({ id, machine, version, initialState, check, onNote });
-    this.upkeep = new Upkeep({ id, machine: this.ledger, version, check, clock });
+    this.registry = new RegistryMachine({
+      id,
+      machine,
+      version,
+      initialState,
+      check,
+      onInternalCommand,
+    });
+    this.maintenance = new Maintenance({ id, machine: this.registry, version, check, clock });
     this.versions = new CommandVersions({
       version,
-      machine: this.ledger,
+      machine: this.registry,
       core: () => this.#core,
-      registration: this.upkeep,
+      registration: this.maintenance,
     });
     if (directory === null) return;
     this.guard = createGuard(node, {
@@ -124,13 +131,13 @@ export class Incarnation<Query> {
       halt: options.onHalted,
       checkFiles: async () => this.watch?.scrub.checkNow(),
     });
-    this.watch = new FileWatch({
+    this.watch = new FileMonitor({
       clock,
       diskOf: host.disk,
       files: directory.damagedFiles,
       isSupported: directory.isHealable,
       mayRejoin: Boolean(node.rejoinAs),
-      onConsent: options.onConsent,
+      onApproval: options.onApproval,
       onRepaired: (damage) => options.reports.repaired(damage),
       // The next scrub tries again.
       onFailure: () => {},
@@ -150,7 +157,7 @@ export class Incarnation<Query> {
       compareStates = true,
       maxOpenRequests,
     } = node;
-    const { ledger, upkeep, guard, watch } = this;
+    const { registry, maintenance, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(host, node, directory?.disk, instruments.wal, (damage) =>
       watch?.noteDamage(damage),
@@ -162,21 +169,21 @@ export class Incarnation<Query> {
       nodes,
       machineVersion,
       compareStates,
-      ledger,
+      registry,
     };
-    const replica = await startReplica<Text, Question<Query>, Text>({
+    const replica = await startReplica<Text, QueryRequest<Query>, Text>({
       node: id,
       first: nodes,
       guard,
       seed,
       clock,
       settings: { ...settingsWithin(network, node.settings), leaseReads },
-      machine: ledger,
+      machine: registry,
       sizeOf: textBytes,
       shedsLoad: true,
       ...this.#hooks(),
-      store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
-        ledger.checkStored(stored),
+      store: withLoadCheck(withStartingState(store, starting), storage, (stored) =>
+        registry.checkStored(stored),
       ),
       links: this.#links(),
       onConnected: (connection) => {
@@ -187,11 +194,11 @@ export class Incarnation<Query> {
       readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
       ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
     });
-    upkeep.begin(replica);
+    maintenance.begin(replica);
     if (store instanceof FileStore && guard !== null) {
       const owners = [store, guard, ...(directory?.ofMachine ? [directory.ofMachine] : [])];
       const checks = owners.map((owner) => (bytes: number) => owner.scrub(bytes));
-      watch?.begin({ guard, replica, checks, onLook: this.#options.onLook });
+      watch?.begin({ guard, replica, checks, onPoll: this.#options.onFilesChecked });
     }
     return replica;
   }
@@ -200,10 +207,10 @@ export class Incarnation<Query> {
     const { host, warnings } = this.#options;
     const { versions, check } = this;
     return {
-      isInternal: isNote,
-      beforeSend: (text: Text) => (isNote(text) ? text : versions.beforeSend(text)),
+      isInternal: isInternalCommand,
+      beforeSend: (text: Text) => (isInternalCommand(text) ? text : versions.beforeSend(text)),
       beforeAppend(text: Text) {
-        if (isNote(text)) return text;
+        if (isInternalCommand(text)) return text;
         return check.wrongState === null ? versions.beforeAppend(text) : null;
       },
       mayLead: () => check.wrongState === null,
@@ -219,8 +226,8 @@ export class Incarnation<Query> {
       onLoaded: (core) => {
         this.#core = core;
       },
-      onDrain: (effects) => this.ledger.expect(effects),
-      onRoleChange: () => this.upkeep.checkSoon(),
+      onDrain: (effects) => this.registry.expect(effects),
+      onRoleChange: () => this.maintenance.checkSoon(),
       onSnapshotTaken: (bytes) => {
         this.#options.warnings.clear('RAFTWRIGHT_SNAPSHOT_FAILED');
         this.check.hasher.noteSize(bytes);
@@ -230,7 +237,7 @@ export class Incarnation<Query> {
   }
 
   #links() {
-    const { node, formats, instruments, onTold } = this.#options;
+    const { node, formats, instruments, onControlMessage: onTold } = this.#options;
     const { network, storage, relaying = true, observer } = node;
     return {
       ...(network && { network }),
@@ -239,7 +246,8 @@ export class Incarnation<Query> {
       cluster: clusterOnNetwork(node),
       relaying,
       checkCommand: (command: LoggedCommand) => {
-        if (command.kind === 'command') this.ledger.checkCommand(command.command, formats.command);
+        if (command.kind === 'command')
+          this.registry.checkCommand(command.command, formats.command);
       },
       onTold,
       onMalformed(from: string, fault: string) {
@@ -251,8 +259,8 @@ export class Incarnation<Query> {
 
   /** Closes all open parts. Returns the first failure, or null. */
   close(): Promise<string | null> {
-    return new Ending().end([
-      async () => this.upkeep.stop(),
+    return new Shutdown().end([
+      async () => this.maintenance.stop(),
       async () => this.connection?.close(),
       () => this.watch?.stop(),
       () => this.guard?.close(),

@@ -29,12 +29,12 @@ export interface Instruments {
 }
 
 /** The registration of one node's metrics in a registry. */
-interface Shown {
+interface Registration {
   readonly remove: () => void;
   hasEnded: boolean;
 }
 
-const shownIn = new WeakMap<Registry, Shown>();
+const registrations = new WeakMap<Registry, Registration>();
 
 const none: Instruments = {
   observer: {},
@@ -63,7 +63,7 @@ export function createInstruments(
 ): Instruments {
   if (metrics === undefined) return none;
   const { registry } = metrics;
-  const earlier = shownIn.get(registry);
+  const earlier = registrations.get(registry);
   if (earlier?.hasEnded === false) {
     throw new Error(
       'metrics.registry is in use by a running node: give each node its own registry',
@@ -74,12 +74,12 @@ export function createInstruments(
   const remove = registry.registerRemovable(() => {
     instruments = register(metrics, clock, health);
   });
-  const shown: Shown = { remove, hasEnded: false };
-  shownIn.set(registry, shown);
+  const registration: Registration = { remove, hasEnded: false };
+  registrations.set(registry, registration);
   return {
     ...instruments,
     end() {
-      shown.hasEnded = true;
+      registration.hasEnded = true;
     },
   };
 }

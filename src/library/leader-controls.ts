@@ -3,13 +3,13 @@
 import { asNodeId, type RaftStatus } from '../raft/index.ts';
 import type { Clock, ControlOutcome, Replica } from '../replica/index.ts';
 import type { ControlRequest } from './control-request.ts';
-import { doubts, type Failure, failed, refusals } from './errors.ts';
+import { type Failure, failed, rejectionMessages, unknownOutcomeMessages } from './errors.ts';
 import { timeLimits } from './time-limits.ts';
 
 /** How often to check whether a membership change is complete, in milliseconds. */
 const pollMs = 10;
 
-const lostOnTheWay = 'leadership was lost before the change completed';
+const leadershipLostMessage = 'leadership was lost before the change completed';
 
 export interface LeaderControlsOptions {
   readonly id: string;
@@ -33,7 +33,7 @@ export class LeaderControls {
   }
 
   /** Returns null when the request is done, and the failure otherwise. */
-  async carryOut(request: ControlRequest): Promise<Failure | null> {
+  async execute(request: ControlRequest): Promise<Failure | null> {
     const { replica } = this.#options;
     if (request.kind === 'transferLeadership') {
       const { target } = request;
@@ -41,11 +41,11 @@ export class LeaderControls {
       return this.#failureIn(await transfer);
     }
     const { voters, learners } = request;
-    const unknown = this.#unknownOf([...voters, ...learners]);
+    const unknown = this.#rejectUnknownNodes([...voters, ...learners]);
     if (unknown !== null) return unknown;
     const change = replica.changeMembership(voters.map(asNodeId), learners.map(asNodeId));
     const outcome = await this.#untilDeposed(change);
-    if (outcome === null) return failed('leadershipLost', true, lostOnTheWay);
+    if (outcome === null) return failed('leadershipLost', true, leadershipLostMessage);
     return this.#failureIn(outcome) ?? (await this.#untilCommitted(this.#status.lastIndex));
   }
 
@@ -55,8 +55,9 @@ export class LeaderControls {
         return null;
       case 'stopped':
         // The replica also stops when the node heals, and the node then keeps running.
-        if (!this.#options.isStopped()) return failed('leadershipLost', true, lostOnTheWay);
-        return failed('stopped', true, doubts.stopped);
+        if (!this.#options.isStopped())
+          return failed('leadershipLost', true, leadershipLostMessage);
+        return failed('stopped', true, unknownOutcomeMessages.stopped);
       case 'refused': {
         const { refusal } = outcome;
         return failed(refusal.kind, !refusal.definite, describe(refusal));
@@ -73,7 +74,7 @@ export class LeaderControls {
   }
 
   /** Rejects nodes without a known address. They could never catch up, and would remain learners. */
-  #unknownOf(names: readonly string[]): Failure | null {
+  #rejectUnknownNodes(names: readonly string[]): Failure | null {
     const { id, knows } = this.#options;
     if (!this.#leads) return null;
     const { voters, outgoing, learners } = this.#status.membership;
@@ -116,8 +117,8 @@ export class LeaderControls {
   async #untilCommitted(index: number): Promise<Failure | null> {
     const { clock, isStopped } = this.#options;
     while (this.#status.commitIndex < index) {
-      if (isStopped()) return failed('stopped', true, doubts.stopped);
-      if (!this.#leads) return failed('leadershipLost', true, lostOnTheWay);
+      if (isStopped()) return failed('stopped', true, unknownOutcomeMessages.stopped);
+      if (!this.#leads) return failed('leadershipLost', true, leadershipLostMessage);
       await new Promise<void>((resolve) => {
         clock.after(pollMs, resolve);
       });
@@ -129,7 +130,7 @@ export class LeaderControls {
 function describe(refusal: Extract<ControlOutcome, { kind: 'refused' }>['refusal']): string {
   switch (refusal.kind) {
     case 'notLeader':
-      return refusals.notLeader;
+      return rejectionMessages.notLeader;
     case 'invalid':
       return refusal.problem;
     case 'membershipChangeInProgress':

@@ -4,46 +4,50 @@
  */
 
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
-import { afterBeginning, restoringOf, snapshotPartsAfter } from '../machine/snapshot-parts.ts';
+import {
+  headerAssembler,
+  restoreAssembler,
+  snapshotPartsAfter,
+} from '../machine/snapshot-parts.ts';
 import type { StoredState } from '../persistence/index.ts';
 import type { Effect } from '../raft/index.ts';
 import { plainError } from './errors.ts';
 import type { Format } from './formats.ts';
 import type { InitialRecord, InitialState } from './initial-state.ts';
-import { emptyLedger, type Ledger, withCommand, withNote } from './ledger.ts';
-import { decodeLedger, encodeLedger, hasLedger } from './ledger-snapshot.ts';
+import { emptyRegistry, type MachineRegistry, withCommand, withInternalCommand } from './ledger.ts';
+import { decodeRegistry, encodeRegistry, hasCompleteRegistry } from './ledger-snapshot.ts';
 import { LogPosition } from './log-position.ts';
-import { type LoggedCommand, type LoggedResult, noteIn } from './logged-command.ts';
-import { isNote, type Note, parseNote } from './notes.ts';
+import { internalCommandIn, type LoggedCommand, type LoggedResult } from './logged-command.ts';
+import { type InternalCommand, isInternalCommand, parseInternalCommand } from './notes.ts';
 import type { StateCheck } from './state-check.ts';
 import { bytesOf, type Text, versionOf } from './text.ts';
-import type { Question } from './text-machine.ts';
+import type { QueryRequest } from './text-machine.ts';
 
-export interface LedgerMachineOptions<Query> {
+export interface RegistryMachineOptions<Query> {
   readonly id: string;
-  readonly machine: StateMachine<LoggedCommand, Question<Query>, LoggedResult, Uint8Array>;
+  readonly machine: StateMachine<LoggedCommand, QueryRequest<Query>, LoggedResult, Uint8Array>;
   /** The version of the machine; 0 for none. */
   readonly version: number;
   readonly initialState: InitialState;
   readonly check: StateCheck;
   /** Called after an internal command is applied, because this node may have to respond to it. */
-  readonly onNote?: () => void;
+  readonly onInternalCommand?: () => void;
 }
 
-export class LedgerMachine<Query>
-  implements StateMachine<LoggedCommand, Question<Query>, LoggedResult, Uint8Array>
+export class RegistryMachine<Query>
+  implements StateMachine<LoggedCommand, QueryRequest<Query>, LoggedResult, Uint8Array>
 {
-  readonly #options: LedgerMachineOptions<Query>;
-  #ledger: Ledger = emptyLedger;
+  readonly #options: RegistryMachineOptions<Query>;
+  #registry: MachineRegistry = emptyRegistry;
   readonly #position = new LogPosition();
   /** Whether a snapshot or the record of the initial state has determined the machine's state. */
   #isInitialized = false;
   readonly #initialRecords = new Map<string, InitialRecord>();
   readonly prepare?: (commands: readonly LoggedCommand[]) => Promise<void> | null;
-  readonly prepareQuery?: (query: Question<Query>) => Promise<void> | null;
+  readonly prepareQuery?: (query: QueryRequest<Query>) => Promise<void> | null;
   readonly files?: MachineFiles;
 
-  constructor(options: LedgerMachineOptions<Query>) {
+  constructor(options: RegistryMachineOptions<Query>) {
     this.#options = options;
     const { prepare, prepareQuery, files } = options.machine;
     if (prepare !== undefined) this.prepare = prepare.bind(options.machine);
@@ -51,13 +55,13 @@ export class LedgerMachine<Query>
     if (files !== undefined) this.files = files;
   }
 
-  get ledger(): Ledger {
-    return this.#ledger;
+  get registry(): MachineRegistry {
+    return this.#registry;
   }
 
   /** Starts a new cluster from a backup of this machine version. No command gets a lower one. */
   beginAtVersion(usedVersion: number): void {
-    this.#ledger = { ...emptyLedger, usedVersion };
+    this.#registry = { ...emptyRegistry, usedVersion };
   }
 
   /** This node's initial state, if the log still lacks it; otherwise null. */
@@ -78,7 +82,7 @@ export class LedgerMachine<Query>
   }
 
   get #isUntouched(): boolean {
-    return this.#ledger.isNew && !this.#isInitialized;
+    return this.#registry.isNew && !this.#isInitialized;
   }
 
   /**
@@ -87,7 +91,7 @@ export class LedgerMachine<Query>
    * @throws Error when a newer machine version has written them
    */
   checkStored({ snapshot, entries }: StoredState<LoggedCommand>): void {
-    if (snapshot !== null) this.#checkVersion(decodeLedger(snapshot.data).version, 'a snapshot');
+    if (snapshot !== null) this.#checkVersion(decodeRegistry(snapshot.data).version, 'a snapshot');
     for (const entry of entries) {
       if (entry.kind === 'command') this.#checkVersion(versionIn(entry.command), 'commands');
     }
@@ -100,7 +104,7 @@ export class LedgerMachine<Query>
    * @throws Error if the command must not be appended, because it would stop every node that applies it
    */
   checkCommand(text: Text, format: Format<unknown>): void {
-    if (isNote(text)) return void parseNote(text);
+    if (isInternalCommand(text)) return void parseInternalCommand(text);
     this.#checkVersion(versionOf(text), 'commands');
     format.decode(bytesOf(text));
   }
@@ -120,21 +124,21 @@ export class LedgerMachine<Query>
     const index = this.#position.advance();
     this.#checkVersion(versionIn(command), 'commands');
     const { id, machine, check } = this.#options;
-    const note = noteIn(command);
-    if (this.#isUntouched && command.kind === 'command' && note === null) {
+    const internal = internalCommandIn(command);
+    if (this.#isUntouched && command.kind === 'command' && internal === null) {
       // No majority has agreed before the first command.
       this.#initialize(this.#initialRecords.get(id) ?? [...this.#initialRecords.values()][0]);
     }
     const result = machine.apply(command);
-    if (note !== null) this.#take(note, index);
+    if (internal !== null) this.#applyInternal(internal, index);
     else if (command.kind === 'command') {
-      this.#ledger = withCommand(this.#ledger, command.command, index);
+      this.#registry = withCommand(this.#registry, command.command, index);
       if (result.kind === 'applied') check.noteResult(result.result);
-    } else if (!this.#ledger.isNew) check.noteRestart();
+    } else if (!this.#registry.isNew) check.noteRestart();
     return result;
   }
 
-  query(query: Question<Query>): LoggedResult {
+  query(query: QueryRequest<Query>): LoggedResult {
     return this.#options.machine.query(query);
   }
 
@@ -146,44 +150,47 @@ export class LedgerMachine<Query>
     const { version, machine, check } = this.#options;
     // A snapshot would make a wrong state permanent, and could be sent to other nodes.
     if (check.wrongState) throw new Error("this node's state is wrong");
-    return snapshotPartsAfter(encodeLedger({ version, ledger: this.#ledger }), machine);
+    return snapshotPartsAfter(encodeRegistry({ version, registry: this.#registry }), machine);
   }
 
   /** @throws Error when a newer machine version has written the snapshot */
   restore(snapshot: Uint8Array): void {
-    const { version, ledger, machine } = decodeLedger(snapshot);
+    const { version, registry, machine } = decodeRegistry(snapshot);
     this.#checkVersion(version, 'a snapshot');
     this.#options.machine.restore(machine);
-    this.#begin(ledger, snapshot.length);
+    this.#onRestored(registry, snapshot.length);
   }
 
   /** @throws Error when a newer machine version has written the snapshot */
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
-    return afterBeginning(bytes, (known, isAll) => {
-      if (!isAll && !hasLedger(known)) return null;
-      const { version, ledger, machine } = decodeLedger(known);
+    return headerAssembler(bytes, (known, isAll) => {
+      if (!isAll && !hasCompleteRegistry(known)) return null;
+      const { version, registry, machine } = decodeRegistry(known);
       this.#checkVersion(version, 'a snapshot');
-      this.#begin(ledger, bytes);
+      this.#onRestored(registry, bytes);
       const machineBytes = bytes - known.length + machine.length;
-      return { rest: machine, taker: restoringOf(this.#options.machine, machineBytes) };
+      return { rest: machine, assembler: restoreAssembler(this.#options.machine, machineBytes) };
     });
   }
 
-  #begin(ledger: Ledger, snapshotBytes: number): void {
-    this.#ledger = ledger;
+  #onRestored(registry: MachineRegistry, snapshotBytes: number): void {
+    this.#registry = registry;
     this.#isInitialized = true;
     this.#options.check.noteRestored(snapshotBytes);
   }
 
-  #take(note: Note, index: number): void {
-    const { initialState, check, onNote } = this.#options;
-    const before = this.#ledger.comparison;
-    this.#ledger = withNote(this.#ledger, note, index);
-    const { comparison } = this.#ledger;
-    switch (note.kind) {
+  #applyInternal(internal: InternalCommand, index: number): void {
+    const { initialState, check, onInternalCommand } = this.#options;
+    const before = this.#registry.comparison;
+    this.#registry = withInternalCommand(this.#registry, internal, index);
+    const { comparison } = this.#registry;
+    switch (internal.kind) {
       case 'version':
-        if (note.initialState === null || !this.#isUntouched) break;
-        this.#initialRecords.set(note.node, { state: note.initialState, version: note.version });
+        if (internal.initialState === null || !this.#isUntouched) break;
+        this.#initialRecords.set(internal.node, {
+          state: internal.initialState,
+          version: internal.version,
+        });
         this.#initialize(initialState.majorityOf([...this.#initialRecords.values()]));
         break;
       case 'compare':
@@ -193,7 +200,7 @@ export class LedgerMachine<Query>
       case 'state':
         if (comparison !== null) check.evaluate(comparison, index, false);
     }
-    onNote?.();
+    onInternalCommand?.();
   }
 
   #checkVersion(version: number, what: string): void {

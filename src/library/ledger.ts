@@ -3,7 +3,12 @@
  * only from the log, so it is the same on every node. Snapshots include it.
  */
 
-import { isNote, type Note, parseNote, type StateHash } from './notes.ts';
+import {
+  type InternalCommand,
+  isInternalCommand,
+  parseInternalCommand,
+  type StateHash,
+} from './notes.ts';
 import { type Text, versionOf } from './text.ts';
 
 /** The voters' states at one index of the log. */
@@ -14,7 +19,7 @@ export interface Comparison {
   readonly states: ReadonlyMap<string, StateHash>;
 }
 
-export interface Ledger {
+export interface MachineRegistry {
   /** The latest version that each node has reported. */
   readonly versions: ReadonlyMap<string, number>;
   /** The highest version that any command was written for, or that of the restored backup. */
@@ -24,7 +29,7 @@ export interface Ledger {
   readonly comparison: Comparison | null;
 }
 
-export const emptyLedger: Ledger = {
+export const emptyRegistry: MachineRegistry = {
   versions: new Map(),
   usedVersion: 0,
   isNew: true,
@@ -32,24 +37,37 @@ export const emptyLedger: Ledger = {
 };
 
 /** Returns the registry after applying the client command or internal command at `index`. */
-export function withCommand(ledger: Ledger, command: Text, index: number): Ledger {
-  if (isNote(command)) return withNote(ledger, parseNote(command), index);
-  const usedVersion = Math.max(ledger.usedVersion, versionOf(command));
-  const isUnchanged = usedVersion === ledger.usedVersion && !ledger.isNew;
-  return isUnchanged ? ledger : { ...ledger, usedVersion, isNew: false };
+export function withCommand(
+  registry: MachineRegistry,
+  command: Text,
+  index: number,
+): MachineRegistry {
+  if (isInternalCommand(command))
+    return withInternalCommand(registry, parseInternalCommand(command), index);
+  const usedVersion = Math.max(registry.usedVersion, versionOf(command));
+  const isUnchanged = usedVersion === registry.usedVersion && !registry.isNew;
+  return isUnchanged ? registry : { ...registry, usedVersion, isNew: false };
 }
 
 /** @param index the log index of the internal command */
-export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
-  switch (note.kind) {
+export function withInternalCommand(
+  registry: MachineRegistry,
+  internal: InternalCommand,
+  index: number,
+): MachineRegistry {
+  switch (internal.kind) {
     case 'version':
-      return { ...ledger, versions: new Map(ledger.versions).set(note.node, note.version) };
+      return {
+        ...registry,
+        versions: new Map(registry.versions).set(internal.node, internal.version),
+      };
     case 'compare':
-      return { ...ledger, comparison: { index, voters: note.voters, states: new Map() } };
+      return { ...registry, comparison: { index, voters: internal.voters, states: new Map() } };
     case 'state': {
-      const { comparison } = ledger;
-      const { node, version, hash, state, results, isRestored } = note;
-      if (comparison?.index !== note.index || !comparison.voters.includes(node)) return ledger;
+      const { comparison } = registry;
+      const { node, version, hash, state, results, isRestored } = internal;
+      if (comparison?.index !== internal.index || !comparison.voters.includes(node))
+        return registry;
       const states = new Map(comparison.states).set(node, {
         version,
         hash,
@@ -57,7 +75,7 @@ export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
         results,
         isRestored,
       });
-      return { ...ledger, comparison: { ...comparison, states } };
+      return { ...registry, comparison: { ...comparison, states } };
     }
   }
 }

@@ -14,7 +14,7 @@ import { withLoading } from '../persistence/with-loading.ts';
 import type { LogIndex } from '../raft/index.ts';
 import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';
-import { hasLedger } from './ledger-snapshot.ts';
+import { hasCompleteRegistry } from './ledger-snapshot.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import { type CommonOptions, clusterOf, type Storage } from './node-options.ts';
 
@@ -51,26 +51,26 @@ export function createLogStore(
 }
 
 /** Wraps a store, so that its contents are checked when they are loaded. */
-export function checkedWhenLoaded(
+export function withLoadCheck(
   store: LogStore<LoggedCommand>,
   storage: Storage,
   check: (stored: StoredState<LoggedCommand>) => void,
 ): LogStore<LoggedCommand> {
   const { loadLog } = store;
-  const explained = (error: unknown): never => {
+  const rethrowWithContext = (error: unknown): never => {
     throw withDirectory(error, storage);
   };
   return withLoading(store, {
     async load() {
-      const stored = await store.load().catch(explained);
+      const stored = await store.load().catch(rethrowWithContext);
       check(stored);
       return stored;
     },
     ...(loadLog && {
       async loadLog() {
-        const log = await loadLog.call(store).catch(explained);
+        const log = await loadLog.call(store).catch(rethrowWithContext);
         const { snapshot: meta } = log;
-        const snapshot = meta && { meta, data: await beginningOf(store, meta.index) };
+        const snapshot = meta && { meta, data: await readSnapshotPrefix(store, meta.index) };
         check({ ...log, snapshot });
         return log;
       },
@@ -79,13 +79,16 @@ export function checkedWhenLoaded(
 }
 
 /** Reads the beginning of a snapshot, up to the end of its machine registry. */
-async function beginningOf(store: LogStore<LoggedCommand>, index: LogIndex): Promise<Uint8Array> {
+async function readSnapshotPrefix(
+  store: LogStore<LoggedCommand>,
+  index: LogIndex,
+): Promise<Uint8Array> {
   const snapshot = await store.openSnapshot?.(index);
   if (!snapshot) throw new Error(`the store has lost the snapshot at ${index}`);
   try {
     for (let maxBytes = 64 * 1024; ; maxBytes *= 2) {
       const data = await snapshot.read(0, maxBytes);
-      if (data.length === snapshot.bytes || hasLedger(data)) return data;
+      if (data.length === snapshot.bytes || hasCompleteRegistry(data)) return data;
     }
   } finally {
     snapshot.close();
@@ -94,8 +97,8 @@ async function beginningOf(store: LogStore<LoggedCommand>, index: LogIndex): Pro
 
 /** Adds the option's name to an error of the file system, which names only a file and a call. */
 function withDirectory(error: unknown, storage: Storage): unknown {
-  const isOfFiles = isError(error) && 'syscall' in error;
-  if (!isOfFiles || storage === 'memory' || !('directory' in storage)) return error;
+  const isFileSystemError = isError(error) && 'syscall' in error;
+  if (!isFileSystemError || storage === 'memory' || !('directory' in storage)) return error;
   const what = `storage.directory ${storage.directory} cannot be used: ${messageOf(error)}`;
   return new Error(what, { cause: error });
 }

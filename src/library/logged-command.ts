@@ -8,9 +8,9 @@ import type { SessionMachine } from '../machine/sessions.ts';
 import type { CommandFormat } from '../persistence/index.ts';
 import { isBinaryCommand, sessionFormat } from '../transport/index.ts';
 import type { BinaryFormat } from '../transport/packets.ts';
-import { isNote, type Note, parseNote } from './notes.ts';
+import { type InternalCommand, isInternalCommand, parseInternalCommand } from './notes.ts';
 import { parseText, type Text, textBytes, textBytesFormat, textFormat } from './text.ts';
-import type { AnyTextMachine, Question } from './text-machine.ts';
+import type { AnyTextMachine, QueryRequest } from './text-machine.ts';
 
 /** A command in a node's log: a session command with the encoded client command as text. */
 export type LoggedCommand = SessionCommand<Text>;
@@ -34,9 +34,9 @@ export const loggedCommandFormat: CommandFormat<LoggedCommand> = {
 };
 
 /** Wraps the machine with sessions, so that a retried command takes effect only once. */
-export function inSessions<Query>(
+export function withSessions<Query>(
   machine: AnyTextMachine<Query>,
-): SessionMachine<Text, Question<Query>, Text> {
+): SessionMachine<Text, QueryRequest<Query>, Text> {
   return exactlyOnce(machine, {
     sizeOf: textBytes,
     results: textFormat,
@@ -45,6 +45,8 @@ export function inSessions<Query>(
 }
 
 /** Returns the internal command in a logged command, or null if it contains none. */
-export function noteIn(command: LoggedCommand): Note | null {
-  return command.kind === 'command' && isNote(command.command) ? parseNote(command.command) : null;
+export function internalCommandIn(command: LoggedCommand): InternalCommand | null {
+  return command.kind === 'command' && isInternalCommand(command.command)
+    ? parseInternalCommand(command.command)
+    : null;
 }

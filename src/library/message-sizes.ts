@@ -6,12 +6,13 @@ import { checkSettings, defaultSettings, type Settings } from '../raft/index.ts'
 type Limit = { readonly maxMessageBytes: number } | undefined;
 
 /** Encoding an entry or snapshot chunk into a message increases its size by at most this factor. */
-const growth = 2;
+const maxEncodingFactor = 2;
 
 /** @throws TypeError when a command of that length could be too long for a message */
 export function checkCommandBytes(network: Limit, maxCommandBytes: number): void {
   const isCount = Number.isSafeInteger(maxCommandBytes) && maxCommandBytes > 0;
-  if (isCount && growth * maxCommandBytes <= (network?.maxMessageBytes ?? Infinity)) return;
+  if (isCount && maxEncodingFactor * maxCommandBytes <= (network?.maxMessageBytes ?? Infinity))
+    return;
   throw new TypeError(
     `maxCommandBytes must be a positive integer, and at most half of the network's ` +
       `maxMessageBytes ${network?.maxMessageBytes}: ${maxCommandBytes}`,
@@ -35,14 +36,14 @@ export function settingsWithin(network: Limit, given: Partial<Settings> = {}): S
   }
   const fitting: { maxAppendBytes?: number; maxSnapshotChunkBytes?: number } = {};
   for (const name of ['maxAppendBytes', 'maxSnapshotChunkBytes'] as const) {
-    const most = Math.floor((network?.maxMessageBytes ?? Infinity) / growth);
-    if (given[name] !== undefined && given[name] > most) {
+    const maxBytes = Math.floor((network?.maxMessageBytes ?? Infinity) / maxEncodingFactor);
+    if (given[name] !== undefined && given[name] > maxBytes) {
       throw new TypeError(
-        `settings.${name} must be at most 1/${growth} of the network's maxMessageBytes ` +
+        `settings.${name} must be at most 1/${maxEncodingFactor} of the network's maxMessageBytes ` +
           `${network?.maxMessageBytes}: ${given[name]}`,
       );
     }
-    fitting[name] = Math.min(settings[name], most);
+    fitting[name] = Math.min(settings[name], maxBytes);
   }
   return { ...settings, ...fitting };
 }

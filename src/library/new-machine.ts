@@ -1,14 +1,14 @@
 /** Creates the machine of a node, and tests it before its first command. */
 
 import { isAsyncFunction } from 'node:util/types';
-import { memberNames, nearest, shown } from '../common/options.ts';
+import { describeValue, memberNames, nearest } from '../common/options.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import { fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Formats } from './formats.ts';
 
 /** The machines in use. They have state, so no other node may use them. */
-const taken = new WeakSet<object>();
+const usedMachines = new WeakSet<object>();
 
 /**
  * @param create returns a machine in its initial state
@@ -34,7 +34,7 @@ export function newMachine<Command, Query, Result, Snapshot>(
   const machine = create();
   checkMethods(machine);
   const other = create();
-  if (taken.has(machine) || other === machine) {
+  if (usedMachines.has(machine) || other === machine) {
     throw new TypeError(
       'machine must return a new instance on each call: this one has already been used, ' +
         'so it is no longer in its initial state',
@@ -58,7 +58,7 @@ export function newMachine<Command, Query, Result, Snapshot>(
   const encoded = new EncodedSnapshots(other, formats.snapshot);
   const hasStableBytes = isSame(first, encoded.snapshot());
   if (hasStableBytes) checkParts(encoded, first);
-  taken.add(machine);
+  usedMachines.add(machine);
   return { machine, firstSnapshot: Uint8Array.from(first) };
 }
 
@@ -67,14 +67,16 @@ const methods = ['apply', 'query', 'snapshot', 'restore'] as const;
 /** @throws TypeError when a method is missing or returns a promise */
 function checkMethods(machine: object): void {
   const isObject = typeof machine === 'object' && machine !== null;
-  if (!isObject) throw new TypeError(`machine must return a state machine, got ${shown(machine)}`);
+  if (!isObject)
+    throw new TypeError(`machine must return a state machine, got ${describeValue(machine)}`);
   const names = memberNames(machine);
   for (const method of methods) {
     const member: unknown = Reflect.get(machine, method);
     if (typeof member !== 'function') {
       const others = names.filter((name) => !methods.some((known) => known === name));
-      const meant = others.find((name) => nearest(name, [method]) !== null);
-      const hint = meant === undefined ? 'see StateMachine' : `did you misspell it as ${meant}?`;
+      const suggestion = others.find((name) => nearest(name, [method]) !== null);
+      const hint =
+        suggestion === undefined ? 'see StateMachine' : `did you misspell it as ${suggestion}?`;
       throw new TypeError(`the machine has no method ${method}: ${hint}`);
     }
     if (isAsyncFunction(member)) {

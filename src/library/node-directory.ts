@@ -2,7 +2,7 @@
 
 import { join, resolve } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
-import { type Consent, examineState } from '../identity/index.ts';
+import { examineState, type RepairApproval } from '../identity/index.ts';
 import type { HealableFiles, MachineFiles } from '../machine/machine.ts';
 import { identityFile } from '../persistence/identity.ts';
 import type { Disk } from '../persistence/index.ts';
@@ -53,7 +53,7 @@ export class NodeDirectory {
    *
    * @throws Error when the disk fails, or another process has locked a directory
    */
-  async setAside(consent: Consent): Promise<string> {
+  async setAside(consent: RepairApproval): Promise<string> {
     const disks = [this.#home, ...this.#others].map((path) => this.#folders.disk(path));
     try {
       for (const disk of disks) await disk.acquire();

@@ -1,6 +1,6 @@
 /** Keeps one node object usable across incarnations: see startup/life-cycle.ts. */
 
-import { Ending } from '../common/ending.ts';
+import { Shutdown } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
 import { nodeHealth } from '../observe/instruments/health.ts';
@@ -8,16 +8,16 @@ import { damageOf } from '../persistence/file-damage.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
 import { joinObservers, type Observer } from '../replica/index.ts';
 import { LifeCycle, type Step } from '../startup/life-cycle.ts';
-import { CurrentReplica, isOfStop } from './current-replica.ts';
-import { Incarnation, type Lasting } from './incarnation.ts';
+import { CurrentReplica, isStoppedOutcome } from './current-replica.ts';
+import { Incarnation, type SharedNodeParts } from './incarnation.ts';
 import type { Readiness } from './instruments.ts';
 import { exclusionOf } from './node-guard.ts';
-import { petitionerOf } from './petitioner.ts';
+import { repairRequesterOf } from './petitioner.ts';
 import { Recovery } from './recovery.ts';
 import { checkRecoveryOptions } from './survivor.ts';
-import { noted } from './text-machine.ts';
+import { internalResult } from './text-machine.ts';
 
-export interface NodeLifeOptions<Query> extends Lasting<Query> {
+export interface NodeSupervisorOptions<Query> extends SharedNodeParts<Query> {
   readonly seed: number;
   /** Returns the machine to its initial state. */
   readonly resetMachine: () => void;
@@ -25,15 +25,15 @@ export interface NodeLifeOptions<Query> extends Lasting<Query> {
   readonly onEnding: () => Promise<void> | undefined;
 }
 
-const readyLookMs = 20;
+const readyPollMs = 20;
 
-export class NodeLife<Query> {
+export class NodeSupervisor<Query> {
   readonly replica: CurrentReplica<Query>;
-  readonly ending: Ending = new Ending();
+  readonly ending: Shutdown = new Shutdown();
   readonly recovery: Recovery;
   /** The current incarnation, or the last one. */
   incarnation: Incarnation<Query> | null = null;
-  readonly #options: NodeLifeOptions<Query>;
+  readonly #options: NodeSupervisorOptions<Query>;
   readonly #cycle: LifeCycle;
   /** The step after this incarnation, if the node keeps running. */
   #next: Step | null = null;
@@ -44,7 +44,7 @@ export class NodeLife<Query> {
   #hasStarted = false;
   #onStarted = (): void => {};
 
-  constructor(options: NodeLifeOptions<Query>) {
+  constructor(options: NodeSupervisorOptions<Query>) {
     const { host, node, clock, seed, reports, directory } = options;
     const membership = membershipOf(node.nodes.map(asNodeId));
     const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
@@ -59,8 +59,8 @@ export class NodeLife<Query> {
     this.#cycle = new LifeCycle({
       clock,
       diskOf: host.disk,
-      incarnate: (onStarted) => this.#incarnate(onStarted),
-      petitioner: async () => directory && petitionerOf(node, directory, host.createId()),
+      incarnate: (onStarted) => this.#runIncarnation(onStarted),
+      repairRequester: async () => directory && repairRequesterOf(node, directory, host.createId()),
       async setAside(consent) {
         if (directory !== null) reports.setAside(await directory.setAside(consent));
       },
@@ -124,10 +124,10 @@ export class NodeLife<Query> {
   /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */
   get readiness(): Readiness {
     const guard = this.incarnation?.guard;
-    const isNoWorse = this.recovery.hasState && guard?.isTroubleShared;
+    const hasNoHealthierPeer = this.recovery.hasState && guard?.isTroubleShared;
     return {
       consistent: this.wrongState,
-      undamaged: isNoWorse ? null : (this.#options.reports.current?.message ?? null),
+      undamaged: hasNoHealthierPeer ? null : (this.#options.reports.current?.message ?? null),
       rejoined: guard?.isRejoining
         ? 'this node is rejoining, and has not regained its role yet'
         : null,
@@ -136,7 +136,7 @@ export class NodeLife<Query> {
 
   /** Also requires this node's version to be in the log, so an upgrade is in effect once the last node is ready. */
   get hasCaughtUp(): boolean {
-    return this.incarnation?.upkeep.isRegistered ?? false;
+    return this.incarnation?.maintenance.isRegistered ?? false;
   }
 
   /** See `RaftNode.ready`. */
@@ -150,7 +150,7 @@ export class NodeLife<Query> {
         cancel();
         resolve(isReady);
       };
-      const cancel = this.#options.clock.every(readyLookMs, () => {
+      const cancel = this.#options.clock.every(readyPollMs, () => {
         const hasReason = Object.values(this.readiness).some(Boolean);
         if (!hasReason && readyz.every(({ check }) => check().ok)) end(true);
       });
@@ -174,7 +174,7 @@ export class NodeLife<Query> {
     await this.#cycle.run();
   }
 
-  async #incarnate(onStarted: () => void): Promise<Step> {
+  async #runIncarnation(onStarted: () => void): Promise<Step> {
     const { node, directory, seed, resetMachine } = this.#options;
     const count = this.#incarnations++;
     if (count > 0) resetMachine();
@@ -185,8 +185,8 @@ export class NodeLife<Query> {
       backup: this.recovery.hasState ? (node.backup ?? null) : null,
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
-      onConsent: (consent) => this.#retire({ kind: 'setAside', consent }),
-      onLook: () => incarnation.watch && this.recovery.report(incarnation.watch),
+      onApproval: (consent) => this.#retire({ kind: 'setAside', consent }),
+      onFilesChecked: () => incarnation.watch && this.recovery.report(incarnation.watch),
     });
     this.incarnation = incarnation;
     this.#next = null;
@@ -227,9 +227,9 @@ export class NodeLife<Query> {
       ...rest,
       onAnswered: (kind, outcome, durationMs) => {
         // Internal commands are not reported as operations of the application.
-        const isNote = outcome.kind === 'done' && outcome.result === noted;
-        const goesOn = this.#next !== null && isOfStop(outcome);
-        if (!isNote && !goesOn) onAnswered(kind, outcome, durationMs);
+        const isInternal = outcome.kind === 'done' && outcome.result === internalResult;
+        const keepsRunning = this.#next !== null && isStoppedOutcome(outcome);
+        if (!isInternal && !keepsRunning) onAnswered(kind, outcome, durationMs);
       },
     };
   }
@@ -241,11 +241,11 @@ export class NodeLife<Query> {
     const { damaged } = watch;
     const next = watch.stepAfter(cause);
     // A machine may use further files, which the node cannot open again.
-    const goesOn =
+    const keepsRunning =
       next.kind === 'reread'
         ? directory.isHealable && directory.has(next.failure.path)
         : damaged?.prospect === 'heals' || (next.kind === 'start' && directory.isHealable);
-    if (goesOn) return this.#retire(next);
+    if (keepsRunning) return this.#retire(next);
     const description = damaged && reports.damaged(damaged);
     this.#halt((damageOf(cause) && description) ?? reason);
   }

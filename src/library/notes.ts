@@ -9,7 +9,7 @@ import { check, count, object } from '../raft/parsing/fields.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import type { Text } from './text.ts';
 
-export type Note =
+export type InternalCommand =
   /** The version of a node's current machine. */
   | {
       readonly kind: 'version';
@@ -36,16 +36,16 @@ export interface StateHash {
   readonly isRestored: boolean;
 }
 
-export function noteText(note: Note): Text {
-  return `n${JSON.stringify(note)}` as Text;
+export function encodeInternalCommand(command: InternalCommand): Text {
+  return `n${JSON.stringify(command)}` as Text;
 }
 
-export function isNote(text: Text): boolean {
+export function isInternalCommand(text: Text): boolean {
   return text.startsWith('n');
 }
 
 /** @throws Error when the command is not valid */
-export function parseNote(text: Text): Note {
+export function parseInternalCommand(text: Text): InternalCommand {
   const fields = object(JSON.parse(text.slice(1)), 'an internal command');
   const { kind, node, voters, hash, initialState = null, state = null, results = null } = fields;
   if (kind === 'compare') {

@@ -1,6 +1,6 @@
 /** Validates the names, types and values of a node's options, including nested ones. */
 
-import { checkOptionsOf, kindsLike, type OptionKinds, shown } from '../common/options.ts';
+import { checkOptionsOf, describeValue, kindsLike, type OptionKinds } from '../common/options.ts';
 import { defaultSettings } from '../raft/index.ts';
 import type { Formats } from './formats.ts';
 import type { NodeMetrics } from './instruments.ts';
@@ -140,7 +140,7 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
 function checkRejoining<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, S>): void {
   if ((rejoinAs ?? null) === null) return;
   if (rejoinAs !== 'voter' && rejoinAs !== 'learner') {
-    throw new TypeError(`rejoinAs must be 'voter' or 'learner', got ${shown(rejoinAs)}`);
+    throw new TypeError(`rejoinAs must be 'voter' or 'learner', got ${describeValue(rejoinAs)}`);
   }
   if (storage === 'memory' || !('directory' in storage)) {
     throw new TypeError(
@@ -176,7 +176,7 @@ function checkNamesOfOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
 function checkMethod(what: string, value: unknown, method: string, kind: string): void {
   const isObject = typeof value === 'object' && value !== null;
   if (isObject && typeof Reflect.get(value, method) === 'function') return;
-  throw new TypeError(`${what} must be ${kind}, got ${shown(value)}`);
+  throw new TypeError(`${what} must be ${kind}, got ${describeValue(value)}`);
 }
 
 /** @throws TypeError when a name is not valid or appears twice */

@@ -1,19 +1,19 @@
 /** Collects the inputs of a repair request for a node that is too corrupt to start. */
 
-import { readRemains } from '../identity/index.ts';
-import type { Petitioner } from '../startup/life-cycle.ts';
+import { readSurvivingIdentity } from '../identity/index.ts';
+import type { RepairRequester } from '../startup/life-cycle.ts';
 import { TcpNetwork } from '../transport/index.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { type CommonOptions, clusterOf, clusterOnNetwork } from './node-options.ts';
 
 /** @param run a random ID for this request */
-export async function petitionerOf(
+export async function repairRequesterOf(
   node: CommonOptions,
   directory: NodeDirectory,
   run: string,
-): Promise<Petitioner> {
+): Promise<RepairRequester> {
   const { id, nodes, network, rejoinAs } = node;
-  const remains = await readRemains(directory.disk);
+  const remains = await readSurvivingIdentity(directory.disk);
   const { identity, cluster } = remains;
   const isTcp = network instanceof TcpNetwork;
   const holders = cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));

@@ -1,8 +1,8 @@
 /** The interface of a running node. */
 
-import type { Ending } from '../common/ending.ts';
+import type { Shutdown } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
-import { checkOptionalsOf, checkOptionsOf, nearest, shown } from '../common/options.ts';
+import { checkOptionalsOf, checkOptionsOf, describeValue, nearest } from '../common/options.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
 import type { ControlRequest } from './control-request.ts';
@@ -11,17 +11,17 @@ import type { CurrentReplica } from './current-replica.ts';
 import type { DamageEvent } from './damage-event.ts';
 import {
   atNode,
-  doubts,
   errorOf,
+  explainRejection,
   failed,
   type OperationError,
-  refusals,
-  whyRefused,
+  rejectionMessages,
+  unknownOutcomeMessages,
 } from './errors.ts';
 import type { Formats } from './formats.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
 import { asText, bytesOf, faultOf, type Text, withVersionAtLeast } from './text.ts';
-import type { Question } from './text-machine.ts';
+import type { QueryRequest } from './text-machine.ts';
 import { type TimeLimits, timeLimits } from './time-limits.ts';
 
 /** The options of one operation. */
@@ -44,7 +44,7 @@ export interface NodeStatus extends RaftStatus {
 /** The subset of `NodeSupervisor` that `RaftNode` uses. It keeps the rest out of the published declarations. */
 interface Life<Query> {
   readonly replica: CurrentReplica<Query>;
-  readonly ending: Ending;
+  readonly ending: Shutdown;
   readonly recovery: { readonly hasState: boolean };
   readonly exclusion: string | null;
   readonly wrongState: string | null;
@@ -96,7 +96,7 @@ export class RaftNode<Command, Query, Result> {
    */
   get ready(): Promise<void> {
     this.#ready ??= this.#parts.life.whenReady().then((isReady) => {
-      if (!isReady) throw this.#error('stopped', false, refusals.stopped);
+      if (!isReady) throw this.#error('stopped', false, rejectionMessages.stopped);
     });
     // Avoid an unhandled rejection if the application never awaits the promise.
     this.#ready.catch(() => {});
@@ -112,7 +112,7 @@ export class RaftNode<Command, Query, Result> {
    * machine's result cannot be encoded, and then the message says that the command took effect
    */
   async command(command: Command, options: OperationOptions = {}): Promise<Result> {
-    return this.#resultOf(await this.#ask({ kind: 'command', command }, options));
+    return this.#resultOf(await this.#submit({ kind: 'command', command }, options));
   }
 
   /**
@@ -123,7 +123,7 @@ export class RaftNode<Command, Query, Result> {
    * @throws whatever the machine throws
    */
   async query(...[query, options]: Asking<Query>): Promise<Result> {
-    return this.#resultOf(await this.#ask({ kind: 'query', query: query as Query }, options));
+    return this.#resultOf(await this.#submit({ kind: 'query', query: query as Query }, options));
   }
 
   /**
@@ -138,7 +138,7 @@ export class RaftNode<Command, Query, Result> {
   queryStale(...[query]: Asking<Query>): Result {
     const { answer, formats, life } = this.#parts;
     if (life.ending.reason !== null || life.wrongState !== null || !life.recovery.hasState) {
-      if (life.ending.hasBegun) throw this.#error('stopped', false, refusals.stopped);
+      if (life.ending.hasBegun) throw this.#error('stopped', false, rejectionMessages.stopped);
       throw this.#error('noLeader', false, life.exclusion ?? 'this node is healing');
     }
     return formats.result.decode(bytesOf(answer(query as Query)));
@@ -156,26 +156,26 @@ export class RaftNode<Command, Query, Result> {
     options: OperationOptions = {},
   ): Promise<Outcome<Result>> {
     checkOperation(operation);
-    return this.#ask(operation, options);
+    return this.#submit(operation, options);
   }
 
-  async #ask(
+  async #submit(
     operation: Operation<Command, Query>,
     options: OperationOptions = {},
   ): Promise<Outcome<Result>> {
     const { timeoutMs, limitMs } = this.#limitsOf(options);
-    let question: Question<Query> | null = null;
-    let asked: Operation<Text, Question<Query>>;
+    let request: QueryRequest<Query> | null = null;
+    let encoded: Operation<Text, QueryRequest<Query>>;
     if (operation.kind === 'command') {
-      asked = { kind: 'command', command: this.#written(operation.command) };
+      encoded = { kind: 'command', command: this.#encodeCommand(operation.command) };
     } else {
-      question = { query: operation.query, failure: null };
-      asked = { kind: 'query', query: question };
+      request = { query: operation.query, failure: null };
+      encoded = { kind: 'query', query: request };
     }
-    const outcome = await this.#parts.life.replica.submit(asked, timeoutMs, limitMs);
-    if (question?.failure) throw question.failure.error;
+    const outcome = await this.#parts.life.replica.submit(encoded, timeoutMs, limitMs);
+    if (request?.failure) throw request.failure.error;
     if (outcome.kind !== 'done') return outcome;
-    return { ...outcome, result: this.#read(outcome.result, operation.kind) };
+    return { ...outcome, result: this.#decodeResult(outcome.result, operation.kind) };
   }
 
   #limitsOf(options: OperationOptions): TimeLimits {
@@ -188,7 +188,7 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /** @throws TypeError which says, for a command, that it has already taken effect */
-  #read(text: Text, kind: Operation<Command, Query>['kind']): Result {
+  #decodeResult(text: Text, kind: Operation<Command, Query>['kind']): Result {
     const fault = faultOf(text);
     if (fault !== null) throw new TypeError(`the command has taken effect, but ${fault}`);
     try {
@@ -202,7 +202,7 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /** @throws TypeError when the command is too long, or its format cannot decode it again */
-  #written(command: Command): Text {
+  #encodeCommand(command: Command): Text {
     const { formats, maxCommandBytes } = this.#parts;
     const encoded = formats.command.encode(command);
     const { length: bytes } = encoded;
@@ -274,7 +274,8 @@ export class RaftNode<Command, Query, Result> {
   }
 
   async #control(request: ControlRequest): Promise<void> {
-    if (this.#parts.life.ending.hasBegun) throw this.#error('stopped', false, refusals.stopped);
+    if (this.#parts.life.ending.hasBegun)
+      throw this.#error('stopped', false, rejectionMessages.stopped);
     const failure = await this.#parts.controls.ask(request);
     if (failure !== null) throw errorOf(failure);
   }
@@ -292,7 +293,7 @@ export class RaftNode<Command, Query, Result> {
    */
   async backup(path: string, options: OperationOptions = {}): Promise<void> {
     if (typeof path !== 'string' || path === '') {
-      throw new TypeError(`a backup needs the path of a file, got ${shown(path)}`);
+      throw new TypeError(`a backup needs the path of a file, got ${describeValue(path)}`);
     }
     this.#resultOf(await this.#parts.backups.write(path, this.#limitsOf(options)));
   }
@@ -314,11 +315,11 @@ export class RaftNode<Command, Query, Result> {
       case 'done':
         return outcome.result;
       case 'refused': {
-        const why = this.#parts.life.exclusion ?? whyRefused(outcome.reason, this.status());
+        const why = this.#parts.life.exclusion ?? explainRejection(outcome.reason, this.status());
         throw this.#error(outcome.reason, false, why);
       }
       case 'unknown':
-        throw this.#error(outcome.reason, true, doubts[outcome.reason]);
+        throw this.#error(outcome.reason, true, unknownOutcomeMessages[outcome.reason]);
     }
   }
 
@@ -342,10 +343,10 @@ function checkOperation(operation: Operation<unknown, unknown>): void {
     checkOptionsOf('a query', operation, { kind: 'any', query: 'any' });
   } else {
     const kind: unknown = (operation as { readonly kind?: unknown } | undefined)?.kind;
-    const meant = typeof kind === 'string' ? nearest(kind, ['command', 'query']) : null;
+    const suggestion = typeof kind === 'string' ? nearest(kind, ['command', 'query']) : null;
     throw new TypeError(
-      `operation kind must be 'command' or 'query', got ${shown(kind)}` +
-        (meant === null ? '' : `: did you mean ${meant}?`),
+      `operation kind must be 'command' or 'query', got ${describeValue(kind)}` +
+        (suggestion === null ? '' : `: did you mean ${suggestion}?`),
     );
   }
 }

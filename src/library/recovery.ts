@@ -2,15 +2,15 @@
 
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
-import type { FileWatch } from '../startup/file-watch.ts';
+import type { FileMonitor } from '../startup/file-watch.ts';
 import type { DamageReports } from './damage-reports.ts';
 
 /** How often to check whether the node has caught up. */
-const lookMs = 100;
+const pollMs = 100;
 
-interface Followed {
+interface IncarnationParts {
   readonly guard: Guard | null;
-  readonly watch: FileWatch | null;
+  readonly watch: FileMonitor | null;
 }
 
 export class Recovery {
@@ -22,7 +22,7 @@ export class Recovery {
   #isOver = true;
   readonly #clock: Clock;
   readonly #reports: DamageReports;
-  #stopLooking: Cancel = () => {};
+  #stopPolling: Cancel = () => {};
   #isStopped = false;
 
   constructor(clock: Clock, reports: DamageReports) {
@@ -32,7 +32,7 @@ export class Recovery {
 
   /** Call this before the machine loses its state. */
   begin(commandVersion: number): void {
-    this.#stopLooking();
+    this.#stopPolling();
     this.hasState = false;
     this.#isOver = false;
     this.commandVersion = commandVersion;
@@ -40,7 +40,7 @@ export class Recovery {
 
   /** Call this when a new replica has started. */
   follow(
-    { guard, watch }: Followed,
+    { guard, watch }: IncarnationParts,
     replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,
   ): void {
     if (this.hasState || this.#isStopped || guard === null || watch === null) return;
@@ -49,19 +49,19 @@ export class Recovery {
     void watch.scrub.checkNow().then(() => {
       isChecked = true;
     });
-    this.#stopLooking = this.#clock.every(lookMs, () => {
+    this.#stopPolling = this.#clock.every(pollMs, () => {
       if (!replica.hasCaughtUp || guard.isRejoining) return;
       this.hasState = true;
       this.commandVersion = 0;
       if (!isChecked) return;
-      this.#stopLooking();
+      this.#stopPolling();
       this.#isOver = true;
       this.report(watch);
     });
   }
 
   /** Reports the present state of the files. */
-  report({ damaged, unreadable }: FileWatch): void {
+  report({ damaged, unreadable }: FileMonitor): void {
     if (damaged !== null) this.#reports.damaged(damaged);
     else if (unreadable !== null) this.#reports.unreadable(unreadable);
     else if (this.#isOver) this.#reports.healed();
@@ -69,6 +69,6 @@ export class Recovery {
 
   stop(): void {
     this.#isStopped = true;
-    this.#stopLooking();
+    this.#stopPolling();
   }
 }

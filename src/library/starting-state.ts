@@ -8,16 +8,16 @@
 
 import { finished } from '../common/finished.ts';
 import { messageOf } from '../common/message-of.ts';
-import { restoringOf } from '../machine/snapshot-parts.ts';
+import { restoreAssembler } from '../machine/snapshot-parts.ts';
 import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
 import { withLoading } from '../persistence/with-loading.ts';
 import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
 import { StoreWithFiles } from '../replica/log-store-with-files.ts';
-import { BackupFault } from './backup-format.ts';
+import { BackupError } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
 import type { Host } from './host.ts';
-import type { LedgerMachine } from './ledger-machine.ts';
-import { inSessions, type LoggedCommand } from './logged-command.ts';
+import type { RegistryMachine } from './ledger-machine.ts';
+import { type LoggedCommand, withSessions } from './logged-command.ts';
 import { type Replayer, replaySurvivor } from './survivor.ts';
 import type { AnyTextMachine } from './text-machine.ts';
 import type { Warnings } from './warnings.ts';
@@ -35,12 +35,12 @@ export interface StartingState extends Omit<Replayer, 'machine' | 'version'> {
   readonly machine: AnyTextMachine<never>;
   readonly warnings: Warnings;
   /** Wraps the machine, and produces the snapshots of this node. */
-  readonly ledger: Pick<LedgerMachine<never>, 'beginAtVersion' | 'snapshotParts'>;
+  readonly registry: Pick<RegistryMachine<never>, 'beginAtVersion' | 'snapshotParts'>;
 }
 
 type Log = StoredLog<LoggedCommand>;
 
-const first = asLogIndex(1);
+const firstIndex = asLogIndex(1);
 
 /** Adds the backup's state to the store when that is loaded, unless it has data already. */
 export function withStartingState(
@@ -52,17 +52,21 @@ export function withStartingState(
     async load(): Promise<StoredState<LoggedCommand>> {
       const stored = await store.load();
       const { snapshot } = stored;
-      const log = await begun(store, { ...stored, snapshot: snapshot?.meta ?? null }, starting);
+      const log = await initializedLog(
+        store,
+        { ...stored, snapshot: snapshot?.meta ?? null },
+        starting,
+      );
       if (log.snapshot === null || snapshot !== null) return { ...log, snapshot };
       return { ...log, snapshot: { meta: log.snapshot, data: await wholeSnapshot(store) } };
     },
     ...(loadLog && {
-      loadLog: async () => begun(store, await loadLog.call(store), starting),
+      loadLog: async () => initializedLog(store, await loadLog.call(store), starting),
     }),
   });
 }
 
-async function begun(
+async function initializedLog(
   store: LogStore<LoggedCommand>,
   log: Log,
   starting: StartingState,
@@ -70,7 +74,7 @@ async function begun(
   const { hardState, snapshot, entries } = log;
   const { host, backup, id } = starting;
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
-  if (snapshot !== null) return inTerm(store, log, snapshot.term);
+  if (snapshot !== null) return persistTerm(store, log, snapshot.term);
   if (backup !== null) {
     if (await host.isFolder(backup)) return beginWithSurvivor(backup, store, log, starting);
     return readBackup(host, backup, (file) => beginWithFile(file, store, log, starting));
@@ -87,16 +91,16 @@ async function beginWithSurvivor(
   log: Log,
   starting: StartingState,
 ): Promise<Log> {
-  const { host, machineVersion: version, machine, ledger, warnings } = starting;
+  const { host, machineVersion: version, machine, registry, warnings } = starting;
   const { files } = machine;
-  const replayer = { ...starting, version, machine: inSessions(machine) };
+  const replayer = { ...starting, version, machine: withSessions(machine) };
   try {
     const { usedVersion, hash, report } = await replaySurvivor(host, path, replayer);
-    ledger.beginAtVersion(usedVersion);
+    registry.beginAtVersion(usedVersion);
     const target = files ? new StoreWithFiles(store, files) : store;
-    const begun = await writeFirstSnapshot(termOf(hash), target, log, starting);
+    const initializedLog = await writeFirstSnapshot(termOf(hash), target, log, starting);
     warnings.raise('RAFTWRIGHT_RECOVERED', report);
-    return begun;
+    return initializedLog;
   } finally {
     // The replica opens them again, at the new snapshot.
     await files?.healable?.close();
@@ -109,25 +113,25 @@ async function beginWithFile(
   log: Log,
   starting: StartingState,
 ): Promise<Log> {
-  const { id, machineVersion, machine, ledger } = starting;
-  const { header, hash, bytes, pieces } = file;
+  const { id, machineVersion, machine, registry } = starting;
+  const { header, hash, bytes, chunks } = file;
   if (header.machineVersion > machineVersion) {
     const own = machineVersion === 0 ? 'a machine without a version' : `version ${machineVersion}`;
-    throw new BackupFault(
+    throw new BackupError(
       `has machine version ${header.machineVersion}, but this node (${id}) runs ${own}: ` +
         'upgrade it',
     );
   }
   try {
-    const restoring = restoringOf(machine, bytes);
-    for await (const piece of pieces()) restoring.add(piece);
+    const restoring = restoreAssembler(machine, bytes);
+    for await (const chunk of chunks()) restoring.add(chunk);
     restoring.finish();
   } catch (error) {
-    if (error instanceof BackupFault) throw error;
+    if (error instanceof BackupError) throw error;
     const what = `is complete, but the machine cannot restore it: ${messageOf(error)}`;
-    throw new BackupFault(what, { cause: error });
+    throw new BackupError(what, { cause: error });
   }
-  ledger.beginAtVersion(header.machineVersion);
+  registry.beginAtVersion(header.machineVersion);
   return writeFirstSnapshot(termOf(hash), store, log, starting);
 }
 
@@ -135,21 +139,21 @@ async function writeFirstSnapshot(
   term: SnapshotMeta['term'],
   store: LogStore<LoggedCommand>,
   log: Log,
-  { nodes, ledger }: StartingState,
+  { nodes, registry }: StartingState,
 ): Promise<Log> {
-  const entry = { kind: 'noop', index: first, term, bytes: 0 } as const;
-  const truncateFrom = log.entries.length === 0 ? null : first;
+  const entry = { kind: 'noop', index: firstIndex, term, bytes: 0 } as const;
+  const truncateFrom = log.entries.length === 0 ? null : firstIndex;
   await finished((done) =>
     store.write({ hardState: null, snapshotChunk: null, truncateFrom, entries: [entry] }, done),
   );
   const membership = { index: asLogIndex(0), membership: membershipOf(nodes.map(asNodeId)) };
-  const snapshot: SnapshotMeta = { index: first, term, membership };
+  const snapshot: SnapshotMeta = { index: firstIndex, term, membership };
   await finished((done) => {
-    const parts = ledger.snapshotParts();
+    const parts = registry.snapshotParts();
     if (store.saveSnapshotParts !== undefined) store.saveSnapshotParts(snapshot, parts, done);
     else store.saveSnapshot(snapshot, Buffer.concat([...parts]), done);
   });
-  return inTerm(store, { ...log, snapshot, entries: [entry] }, term);
+  return persistTerm(store, { ...log, snapshot, entries: [entry] }, term);
 }
 
 /**
@@ -160,7 +164,7 @@ function termOf(hash: Buffer): SnapshotMeta['term'] {
   return asTerm(2 + hash.readUInt16BE());
 }
 
-async function inTerm(
+async function persistTerm(
   store: LogStore<LoggedCommand>,
   log: Log,
   currentTerm: SnapshotMeta['term'],
@@ -174,8 +178,8 @@ async function inTerm(
 
 function wholeSnapshot(store: LogStore<LoggedCommand>): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    store.readSnapshot(first, 0, Number.POSITIVE_INFINITY, (part) => {
-      if (part === null) reject(new Error(`the store has lost the snapshot at ${first}`));
+    store.readSnapshot(firstIndex, 0, Number.POSITIVE_INFINITY, (part) => {
+      if (part === null) reject(new Error(`the store has lost the snapshot at ${firstIndex}`));
       else resolve(part.data);
     });
   });

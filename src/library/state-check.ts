@@ -10,7 +10,7 @@ import type { Entry } from '../raft/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
 import { plainError } from './errors.ts';
 import type { Comparison } from './ledger.ts';
-import { type LoggedCommand, noteIn } from './logged-command.ts';
+import { internalCommandIn, type LoggedCommand } from './logged-command.ts';
 import type { StateHash } from './notes.ts';
 import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
 import type { Text } from './text.ts';
@@ -63,7 +63,7 @@ export class StateCheck {
 
   noteStored(entries: readonly Entry<LoggedCommand>[]): void {
     const comparison = entries.findLast(
-      (entry) => entry.kind === 'command' && noteIn(entry.command)?.kind === 'compare',
+      (entry) => entry.kind === 'command' && internalCommandIn(entry.command)?.kind === 'compare',
     );
     this.#stored = {
       lastIndex: entries.at(-1)?.index ?? 0,

@@ -22,14 +22,14 @@ import { partsOf } from '../replica/files-format.ts';
 import { restoreParts } from '../replica/restoring.ts';
 import { recoveryPage } from './errors.ts';
 import type { Host } from './host.ts';
-import { LedgerMachine, type LedgerMachineOptions } from './ledger-machine.ts';
+import { RegistryMachine, type RegistryMachineOptions } from './ledger-machine.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import { type CommonOptions, clusterOf } from './node-options.ts';
 import { StateCheck, type StateCheckOptions } from './state-check.ts';
 import { Warnings } from './warnings.ts';
 
 /** The machine that replays the log, with sessions of its own. */
-export type Replayer = Pick<LedgerMachineOptions<never>, 'machine' | 'initialState'> &
+export type Replayer = Pick<RegistryMachineOptions<never>, 'machine' | 'initialState'> &
   Pick<StateCheckOptions, 'machine' | 'version' | 'formats' | 'clock' | 'compareStates'>;
 
 export interface Recovered {
@@ -96,14 +96,14 @@ export async function replaySurvivor(
     const { identity, replay } = await readSurvivor(host, disk);
     const old = { ...replayer, id: identity.node };
     const check = new StateCheck({ ...old, warnings: new Warnings(() => {}), onDiverged() {} });
-    const machine = new LedgerMachine({ ...old, check });
+    const machine = new RegistryMachine({ ...old, check });
     check.noteStored(replay.entries);
     const last = await applyLog(disk, replay, machine).finally(() => {
       if (check.wrongState !== null) throw new Error(wrongSurvivor);
     });
     const committed = await committedIndexOf(disk, replay);
     return {
-      usedVersion: machine.ledger.usedVersion,
+      usedVersion: machine.registry.usedVersion,
       hash: createHash('sha256').update(`${identity.store} ${last.term} ${last.index}`).digest(),
       report:
         `recovered from ${path}, the directory of node ${identity.node}, whose log ends at index ${last.index} in ` +
@@ -148,7 +148,7 @@ async function readSurvivor(
 async function applyLog(
   disk: Disk,
   { snapshot, entries, hardState }: Replay<LoggedCommand>,
-  machine: LedgerMachine<never>,
+  machine: RegistryMachine<never>,
 ): Promise<{ readonly index: number; readonly term: number }> {
   const tail = entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0));
   const last = tail.at(-1) ?? snapshot?.meta;

@@ -8,11 +8,11 @@ import { isError } from '../common/realm.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
 import type { Formats } from './formats.ts';
-import { isNote } from './notes.ts';
-import { asText, bytesOf, faultText, shownText, type Text, versionOf } from './text.ts';
+import { isInternalCommand } from './notes.ts';
+import { asText, bytesOf, faultText, previewText, type Text, versionOf } from './text.ts';
 
 /** A query to the local machine. `failure` receives the error if the machine throws. */
-export type Question<Query> = {
+export type QueryRequest<Query> = {
   failure: { readonly error: unknown } | null;
 } & (
   | { readonly query: Query }
@@ -23,16 +23,16 @@ export type Question<Query> = {
 /** Thrown while iterating over snapshot parts if a restore has replaced the state in the meantime. */
 export class StateReplaced extends Error {}
 
-const nothing = asText(new Uint8Array(0));
+const emptyResult = asText(new Uint8Array(0));
 
 /** The result of an internal command. The user's machine never sees such commands. */
-export const noted: Text = 'n' as Text;
+export const internalResult: Text = 'n' as Text;
 
 /** If the machine has a version, `apply` also gets the version that a command was written for. */
 type Apply<Command, Result> = (command: Command, version?: number) => Result;
 
 /** A `TextMachine`, whatever the types of the user's machine are. */
-export type AnyTextMachine<Query> = StateMachine<Text, Question<Query>, Text, Uint8Array>;
+export type AnyTextMachine<Query> = StateMachine<Text, QueryRequest<Query>, Text, Uint8Array>;
 
 export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMachine<Query> {
   readonly #machine: StateMachine<Command, Query, Result, Snapshot>;
@@ -40,10 +40,10 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   readonly #snapshots: EncodedSnapshots<Command, Query, Result, Snapshot>;
   readonly #hasVersion: boolean;
   /** Incremented whenever a snapshot replaces the state. */
-  #life = 0;
+  #generation = 0;
   readonly #onApplied: ((command: Text, result: Text) => void) | null;
   readonly prepare?: (commands: readonly Text[]) => Promise<void> | null;
-  readonly prepareQuery?: (question: Question<Query>) => Promise<void> | null;
+  readonly prepareQuery?: (request: QueryRequest<Query>) => Promise<void> | null;
   readonly files?: MachineFiles;
 
   /** @param onApplied called after each command that has taken effect, except internal commands */
@@ -61,16 +61,16 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     if (machine.prepare !== undefined) {
       const decode = (text: Text): Command => formats.command.decode(bytesOf(text));
       this.prepare = (texts) =>
-        machine.prepare?.(texts.filter((text) => !isNote(text)).map(decode)) ?? null;
+        machine.prepare?.(texts.filter((text) => !isInternalCommand(text)).map(decode)) ?? null;
     }
     if (machine.prepareQuery !== undefined) {
-      this.prepareQuery = (question) => {
-        if (!('query' in question)) return null;
+      this.prepareQuery = (request) => {
+        if (!('query' in request)) return null;
         const fail = (error: unknown): void => {
-          question.failure = { error };
+          request.failure = { error };
         };
         try {
-          return machine.prepareQuery?.(question.query)?.catch(fail) ?? null;
+          return machine.prepareQuery?.(request.query)?.catch(fail) ?? null;
         } catch (error) {
           fail(error);
           return null;
@@ -82,13 +82,13 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
 
   /** @throws Error after which the node must stop, because its state may differ from the others' */
   apply(text: Text): Text {
-    if (isNote(text)) return noted;
+    if (isInternalCommand(text)) return internalResult;
     let result: Result;
     try {
-      result = this.#carryOut(this.#formats.command.decode(bytesOf(text)), versionOf(text));
+      result = this.#execute(this.#formats.command.decode(bytesOf(text)), versionOf(text));
     } catch (error) {
       const failure = new Error(
-        `the machine threw while it applied the command ${shownText(text)}: ${messageOf(error)}. ` +
+        `the machine threw while it applied the command ${previewText(text)}: ${messageOf(error)}. ` +
           'Every node that applies it will stop. The command stays in the log: start the nodes ' +
           'again with a machine that can apply it. (Report a failed command by returning a ' +
           'result, not by throwing.)',
@@ -98,12 +98,12 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
       if (isError(error)) failure.stack = `${failure.message}\n${error.stack}`;
       throw failure;
     }
-    const written = this.#written(result);
-    this.#onApplied?.(text, written);
-    return written;
+    const encoded = this.#encodeResult(result);
+    this.#onApplied?.(text, encoded);
+    return encoded;
   }
 
-  #written(result: Result): Text {
+  #encodeResult(result: Result): Text {
     try {
       return asText(this.#formats.result.encode(result));
     } catch (error) {
@@ -112,34 +112,34 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     }
   }
 
-  #carryOut(command: Command, version: number): Result {
+  #execute(command: Command, version: number): Result {
     const machine: { readonly apply: Apply<Command, Result> } = this.#machine;
     return this.#hasVersion ? machine.apply(command, version) : machine.apply(command);
   }
 
   /** A query that throws has changed nothing, so only its caller gets the error. */
-  query(question: Question<Query>): Text {
-    if (question.failure !== null) return nothing; // `prepareQuery` has failed
+  query(request: QueryRequest<Query>): Text {
+    if (request.failure !== null) return emptyResult; // `prepareQuery` has failed
     try {
-      if ('query' in question) return this.answer(question.query);
+      if ('query' in request) return this.answer(request.query);
       if (this.files !== undefined) {
         throw new Error(
           'a backup cannot include the files of a machine: copy a snapshot of them instead',
         );
       }
-      question.take(this.#untilReplaced(this.snapshotParts(), this.#life));
-      return nothing;
+      request.take(this.#untilReplaced(this.snapshotParts(), this.#generation));
+      return emptyResult;
     } catch (error) {
-      question.failure = { error };
-      return nothing;
+      request.failure = { error };
+      return emptyResult;
     }
   }
 
-  *#untilReplaced(parts: Iterable<Uint8Array>, life: number): Iterable<Uint8Array> {
+  *#untilReplaced(parts: Iterable<Uint8Array>, generation: number): Iterable<Uint8Array> {
     const iterator = parts[Symbol.iterator]();
     for (;;) {
       // A machine may drop its old state when it is restored.
-      if (this.#life !== life) throw new StateReplaced();
+      if (this.#generation !== generation) throw new StateReplaced();
       const next = iterator.next();
       if (next.done === true) return;
       yield next.value;
@@ -160,12 +160,12 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   }
 
   restore(snapshot: Uint8Array): void {
-    this.#life++;
+    this.#generation++;
     this.#snapshots.restore(snapshot);
   }
 
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
-    this.#life++;
+    this.#generation++;
     return this.#snapshots.restoreParts(bytes);
   }
 }

@@ -21,12 +21,12 @@ export function asText(bytes: Uint8Array): Text {
 }
 
 export function bytesOf(text: Text): Uint8Array {
-  const start = letterAt(text);
+  const start = tagOffset(text);
   return Buffer.from(text.slice(start + 1), text[start] === 'u' ? 'utf8' : 'base64');
 }
 
 /** The offset of the type tag, which follows the optional version. */
-function letterAt(text: Text): number {
+function tagOffset(text: Text): number {
   let at = 0;
   while (text.charCodeAt(at) < 58) at++; // digits, and nothing else
   return at;
@@ -35,12 +35,12 @@ function letterAt(text: Text): number {
 /** Raises the machine version of a command, unless it is that high already. */
 export function withVersionAtLeast(version: number, command: Text): Text {
   if (version <= versionOf(command)) return command;
-  return `${version}${command.slice(letterAt(command))}` as Text;
+  return `${version}${command.slice(tagOffset(command))}` as Text;
 }
 
 /** The machine version that a command was written for; 0 for none. */
 export function versionOf(command: Text): number {
-  return Number(command.slice(0, letterAt(command)));
+  return Number(command.slice(0, tagOffset(command)));
 }
 
 /** Creates the error placeholder for a result that cannot be encoded. */
@@ -65,7 +65,7 @@ export const textFormat: SnapshotFormat<Text> = {
  */
 export const textBytesFormat: SnapshotFormat<Text> = {
   encode(text) {
-    const start = letterAt(text) + 1;
+    const start = tagOffset(text) + 1;
     const head = Buffer.from(`${text.slice(0, start)}\0`);
     const hasBytes = text[start - 1] === 'b';
     return Buffer.concat([head, Buffer.from(text.slice(start), hasBytes ? 'base64' : 'utf8')]);
@@ -90,7 +90,7 @@ export function textBytes(text: Text): number {
 }
 
 /** Returns the payload, truncated for use in an error message. */
-export function shownText(text: Text): string {
-  const start = letterAt(text) + 1;
+export function previewText(text: Text): string {
+  const start = tagOffset(text) + 1;
   return text.length <= 200 ? text.slice(start) : `${text.slice(start, 200)}…`;
 }

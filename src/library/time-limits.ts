@@ -10,10 +10,10 @@ export interface TimeLimits {
 }
 
 /** The part of the default time limit that allows for queues and disks. */
-const workMs = 4000;
+const processingAllowanceMs = 4000;
 
 /** While large messages are in transit on slow links, the default timeout is extended up to this limit. */
-const slowMs = 60_000;
+const maxDefaultTimeoutMs = 60_000;
 
 /** An explicit limit is used as given. The default adapts to the network, and leaves time for two elections. */
 export function timeLimits(
@@ -22,7 +22,7 @@ export function timeLimits(
 ): TimeLimits {
   if (givenMs !== undefined) return { timeoutMs: givenMs, limitMs: givenMs };
   return {
-    timeoutMs: Math.max(defaultTimeoutMs, workMs + 2 * replica.patienceMs()),
-    limitMs: slowMs,
+    timeoutMs: Math.max(defaultTimeoutMs, processingAllowanceMs + 2 * replica.patienceMs()),
+    limitMs: maxDefaultTimeoutMs,
   };
 }

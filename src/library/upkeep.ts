@@ -6,11 +6,11 @@
 
 import type { NodeId, RaftStatus } from '../raft/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
-import type { LedgerMachine } from './ledger-machine.ts';
-import { type Note, noteText } from './notes.ts';
+import type { RegistryMachine } from './ledger-machine.ts';
+import { encodeInternalCommand, type InternalCommand } from './notes.ts';
 import type { StateCheck } from './state-check.ts';
 import type { Text } from './text.ts';
-import type { Question } from './text-machine.ts';
+import type { QueryRequest } from './text-machine.ts';
 import { isOutvoted } from './verdict.ts';
 
 /** How often to check for tasks, in milliseconds. */
@@ -23,30 +23,30 @@ const startupIntervalMs = 10;
 const graceTimeouts = 2;
 
 type AnyReplica<Query> = Pick<
-  Replica<Text, Question<Query>, Text>,
+  Replica<Text, QueryRequest<Query>, Text>,
   'status' | 'submit' | 'hasCaughtUp' | 'patienceMs' | 'transferLeadership'
 >;
 
-export interface UpkeepOptions<Query> {
+export interface MaintenanceOptions<Query> {
   readonly id: string;
-  readonly machine: LedgerMachine<Query>;
+  readonly machine: RegistryMachine<Query>;
   /** The version of this node's machine; 0 for none. */
   readonly version: number;
   readonly check: StateCheck;
   readonly clock: Clock;
 }
 
-export class Upkeep<Query> {
-  readonly #options: UpkeepOptions<Query>;
+export class Maintenance<Query> {
+  readonly #options: MaintenanceOptions<Query>;
   #replica: AnyReplica<Query> | null = null;
-  #stopLooking: Cancel = () => {};
+  #stopPolling: Cancel = () => {};
   #hasStopped = false;
   /** The index of this node's last internal command, which may not be applied locally yet. Infinite while in flight. */
-  #notedIndex = 0;
+  #lastSubmittedIndex = 0;
   #comparedAtMs: number;
   #graceEndMs: number | null = null;
 
-  constructor(options: UpkeepOptions<Query>) {
+  constructor(options: MaintenanceOptions<Query>) {
     this.#options = options;
     this.#comparedAtMs = options.clock.now();
   }
@@ -66,17 +66,17 @@ export class Upkeep<Query> {
   #schedule(ms: number): void {
     const replica = this.#replica;
     if (replica === null) return;
-    this.#stopLooking();
-    this.#stopLooking = this.#options.clock.after(ms, () => {
+    this.#stopPolling();
+    this.#stopPolling = this.#options.clock.after(ms, () => {
       this.#schedule(this.isRegistered ? intervalMs : startupIntervalMs);
-      if (replica.hasCaughtUp) this.#look(replica);
+      if (replica.hasCaughtUp) this.#poll(replica);
     });
   }
 
   stop(): void {
     this.#hasStopped = true;
     this.#replica = null;
-    this.#stopLooking();
+    this.#stopPolling();
   }
 
   /** Whether this node has caught up since its start, and the log has its version and the initial state. */
@@ -92,33 +92,33 @@ export class Upkeep<Query> {
 
   #mustReportVersion(): boolean {
     const { id, machine, version } = this.#options;
-    const { versions, isNew } = machine.ledger;
+    const { versions, isNew } = machine.registry;
     if (machine.missingInitialState !== null) return true;
     if (versions.has(id)) return versions.get(id) !== version;
     // In a new cluster, the others cannot tell a node without a version from an absent one.
     return version > 0 || (isNew && [...versions.values()].some((other) => other > 0));
   }
 
-  #look(replica: AnyReplica<Query>): void {
+  #poll(replica: AnyReplica<Query>): void {
     this.#graceEndMs ??= this.#options.clock.now() + graceTimeouts * replica.patienceMs();
     const { leader, membership, appliedIndex } = replica.status();
     // The leader's machine computes the results for the clients of all nodes.
     if (leader === this.#options.id && this.#options.check.wrongState !== null) {
       void replica.transferLeadership(this.#successor(replica.status()));
     }
-    if (appliedIndex < this.#notedIndex) return;
-    const note = leader === null ? null : this.#due(leader, membership.voters);
-    if (note === null) return;
-    this.#notedIndex = Number.POSITIVE_INFINITY;
-    const operation = { kind: 'command', command: noteText(note) } as const;
+    if (appliedIndex < this.#lastSubmittedIndex) return;
+    const internal = leader === null ? null : this.#nextInternalCommand(leader, membership.voters);
+    if (internal === null) return;
+    this.#lastSubmittedIndex = Number.POSITIVE_INFINITY;
+    const operation = { kind: 'command', command: encodeInternalCommand(internal) } as const;
     void replica.submit(operation, Number.POSITIVE_INFINITY).then((outcome) => {
-      this.#notedIndex = outcome.kind === 'done' ? outcome.index : 0;
+      this.#lastSubmittedIndex = outcome.kind === 'done' ? outcome.index : 0;
     });
   }
 
   /** The most up-to-date voter that is not known to be wrong. */
   #successor({ peers, membership }: RaftStatus): NodeId | null {
-    const { comparison } = this.#options.machine.ledger;
+    const { comparison } = this.#options.machine.registry;
     const candidates = peers.filter(({ peer }) => {
       const state = comparison?.states.get(peer);
       return (
@@ -132,9 +132,9 @@ export class Upkeep<Query> {
   }
 
   /** Returns the next internal command that this node must submit, or null. */
-  #due(leader: string, voters: readonly string[]): Note | null {
+  #nextInternalCommand(leader: string, voters: readonly string[]): InternalCommand | null {
     const { id, machine, version, check, clock } = this.#options;
-    const { comparison } = machine.ledger;
+    const { comparison } = machine.registry;
     if (this.#mustReportVersion()) {
       return { kind: 'version', node: id, version, initialState: machine.missingInitialState };
     }

@@ -1,6 +1,6 @@
 /** Validates API arguments. Without these checks, the engine would silently misread a string as bytes. */
 
-import { shown } from '../common/options.ts';
+import { describeValue } from '../common/options.ts';
 import type { Disk } from '../persistence/disk.ts';
 import type { KeyRange } from './cursor.ts';
 import type { Change } from './handles.ts';
@@ -10,13 +10,13 @@ import { checkSize } from './options.ts';
 export function checkBytes(name: string, bytes: Uint8Array): void {
   if (bytes?.BYTES_PER_ELEMENT === 1) return;
   throw new TypeError(
-    `${name} must be a Uint8Array, such as Buffer.from(text), got ${shown(bytes)}`,
+    `${name} must be a Uint8Array, such as Buffer.from(text), got ${describeValue(bytes)}`,
   );
 }
 
 export function checkChange(change: Change): void {
   if (!Array.isArray(change))
-    throw new TypeError(`a change must be [key, value], got ${shown(change)}`);
+    throw new TypeError(`a change must be [key, value], got ${describeValue(change)}`);
   const [key, value] = change;
   checkBytes('a key', key);
   if (value !== undefined) checkBytes('a value', value);
@@ -26,7 +26,7 @@ export function checkChange(change: Change): void {
 export function checkPosition(position: Position): void {
   if (typeof position.index === 'number')
     return checkBytes('the metadata of a position', position.metadata);
-  throw new TypeError(`a position must be { index, metadata }, got ${shown(position)}`);
+  throw new TypeError(`a position must be { index, metadata }, got ${describeValue(position)}`);
 }
 
 export function checkRange({ from, to }: KeyRange): void {
@@ -37,11 +37,11 @@ export function checkRange({ from, to }: KeyRange): void {
 export function checkRead(range: KeyRange, limit: number, isReverse: boolean): void {
   checkRange(range);
   if (typeof limit === 'number' && !Number.isNaN(limit) && typeof isReverse === 'boolean') return;
-  const given = `${shown(limit)} and ${shown(isReverse)}`;
+  const given = `${describeValue(limit)} and ${describeValue(isReverse)}`;
   throw new TypeError(`read(range, limit, isReverse) needs a number and a boolean, got ${given}`);
 }
 
 export function checkDisk(disk: Disk): void {
   if (typeof disk?.acquire === 'function') return;
-  throw new TypeError(`an engine needs a disk, such as nodeDisk(path), got ${shown(disk)}`);
+  throw new TypeError(`an engine needs a disk, such as nodeDisk(path), got ${describeValue(disk)}`);
 }

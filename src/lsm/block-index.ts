@@ -22,16 +22,16 @@ export class BlockIndex {
   }
 
   /** The index of the first entry whose key is >= `key`, or the entry count if there is none. */
-  firstFrom(key: Uint8Array): number {
+  lowerBound(key: Uint8Array): number {
     const head = headOf(key, this.block.prefixLength, key.length);
     const low = this.#firstWith(head);
     const high = this.#heads[low] === head ? this.#firstWith(head + 1) : low;
-    return this.block.firstFrom(key, low, high);
+    return this.block.lowerBound(key, low, high);
   }
 
   /** The index of the last entry whose key is <= `key`, or -1. */
   lastUpTo(key: Uint8Array): number {
-    const at = this.firstFrom(key);
+    const at = this.lowerBound(key);
     return this.block.hasAt(at, key) ? at : at - 1;
   }
 

@@ -17,11 +17,11 @@
  */
 
 import {
-  commonLength,
+  commonPrefixLength,
   compareBytes,
   copyBytes,
+  ensureCapacity,
   readUint32,
-  withRoom,
   writeUint32,
 } from './bytes.ts';
 
@@ -108,7 +108,7 @@ export class Block {
    * @param low a known lower bound of the result
    * @param high a known upper bound of the result
    */
-  firstFrom(key: Uint8Array, low = 0, high: number = this.count): number {
+  lowerBound(key: Uint8Array, low = 0, high: number = this.count): number {
     const { bytes, prefixLength, prefixAt, keysAt } = this;
     const common = Math.min(prefixLength, key.length);
     for (let at = 0; at < common; at++) {
@@ -168,8 +168,8 @@ export class BlockBuilder {
   ): void {
     const keysEnd = this.#keysEnd + keyEnd - keyStart;
     const valuesEnd = this.#valuesEnd + valueEnd - valueStart;
-    if (keysEnd > this.#keys.length) this.#keys = withRoom(this.#keys, keysEnd);
-    if (valuesEnd > this.#values.length) this.#values = withRoom(this.#values, valuesEnd);
+    if (keysEnd > this.#keys.length) this.#keys = ensureCapacity(this.#keys, keysEnd);
+    if (valuesEnd > this.#values.length) this.#values = ensureCapacity(this.#values, valuesEnd);
     copyBytes(key, keyStart, keyEnd, this.#keys, this.#keysEnd);
     copyBytes(value, valueStart, valueEnd, this.#values, this.#valuesEnd);
     this.#keysEnd = keysEnd;
@@ -214,7 +214,7 @@ export class BlockBuilder {
     const firstEnd = this.#ends[0] as number;
     // Keys are sorted, so the common prefix of the first and last key is common to all.
     const lastStart = this.#keyStart(count - 1);
-    const prefixLength = commonLength(keys, 0, firstEnd, keys, lastStart, this.#keysEnd);
+    const prefixLength = commonPrefixLength(keys, 0, firstEnd, keys, lastStart, this.#keysEnd);
     const isWide = this.#keysEnd > 0xffff || 2 * this.#valuesEnd + 1 > 0xffff;
     writeUint32(out, start, count);
     writeUint32(out, start + 4, prefixLength);

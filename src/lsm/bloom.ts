@@ -34,8 +34,8 @@ export function hashKey(key: Uint8Array, start: number, end: number): number {
 
 function mixed(hash: number, word: number): number {
   const scrambled = Math.imul(word, 0xcc9e2d51);
-  const turned = hash ^ Math.imul((scrambled << 15) | (scrambled >>> 17), 0x1b873593);
-  return Math.imul((turned << 13) | (turned >>> 19), 5) + 0xe6546b64;
+  const combined = hash ^ Math.imul((scrambled << 15) | (scrambled >>> 17), 0x1b873593);
+  return Math.imul((combined << 13) | (combined >>> 19), 5) + 0xe6546b64;
 }
 
 /** Creates the filter for this many keys. */
@@ -55,7 +55,7 @@ export function addKey(filter: Uint8Array, hash: number): void {
 }
 
 /** Whether a key with this hash may have been added. */
-export function mayHave(filter: Uint8Array, hash: number): boolean {
+export function mayContain(filter: Uint8Array, hash: number): boolean {
   const line = lineOf(hash, filter.length / lineBytes);
   let bits = Math.imul(hash, 0x9e3779b1);
   for (let probe = 0; probe < probes; probe++) {

@@ -45,7 +45,7 @@ export function copyBytes(
 }
 
 /** The length of the common prefix of two byte strings. */
-export function commonLength(
+export function commonPrefixLength(
   a: Uint8Array,
   aStart: number,
   aEnd: number,
@@ -53,14 +53,14 @@ export function commonLength(
   bStart: number,
   bEnd: number,
 ): number {
-  const most = Math.min(aEnd - aStart, bEnd - bStart);
+  const maxLength = Math.min(aEnd - aStart, bEnd - bStart);
   let length = 0;
-  while (length < most && a[aStart + length] === b[bStart + length]) length++;
+  while (length < maxLength && a[aStart + length] === b[bStart + length]) length++;
   return length;
 }
 
 /** Returns `array` if it can hold `bytes` bytes, and otherwise a larger copy. */
-export function withRoom(array: Uint8Array, bytes: number): Uint8Array {
+export function ensureCapacity(array: Uint8Array, bytes: number): Uint8Array {
   if (bytes <= array.length) return array;
   const larger = new Uint8Array(Math.max(bytes, 2 * array.length));
   larger.set(array);

@@ -13,10 +13,10 @@
 import type { Block } from './block.ts';
 
 /** Uncached blocks up to this size, in bytes, are read into reusable scratch buffers. */
-const spareBytes = 8192;
+const scratchBytes = 8192;
 
 /** The maximum number of idle scratch buffers. */
-const maxSpares = 64;
+const maxScratchBuffers = 64;
 
 /**
  * With n blocks in the cache, the last n / 8 reads are recent. If reads are spread evenly over a larger state, few blocks
@@ -28,7 +28,7 @@ const recentDivisor = 8;
 export interface CachedBlock {
   readonly block: Block;
   /** The owning table's array of cached blocks, in which this block has the index `at`. */
-  readonly home: (CachedBlock | undefined)[];
+  readonly slots: (CachedBlock | undefined)[];
   readonly at: number;
   /** Whether the block has been read since it was last at the head of the queue. */
   isUsed: boolean;
@@ -50,7 +50,7 @@ export class BlockCache {
   #bytes = 0;
   /** Counts the reads from the disk. */
   #reads = 0;
-  readonly #spares: Uint8Array[] = [];
+  readonly #scratchBuffers: Uint8Array[] = [];
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -75,20 +75,21 @@ export class BlockCache {
 
   /** Returns a scratch buffer for a block that will not be cached. Return it with `release`. */
   borrow(length: number): Uint8Array {
-    if (length > spareBytes) return new Uint8Array(length);
-    return this.#spares.pop() ?? new Uint8Array(spareBytes);
+    if (length > scratchBytes) return new Uint8Array(length);
+    return this.#scratchBuffers.pop() ?? new Uint8Array(scratchBytes);
   }
 
-  giveBack(memory: Uint8Array): void {
-    const isSpare = memory.length === spareBytes && this.#spares.length < maxSpares;
-    if (isSpare) this.#spares.push(memory);
+  release(memory: Uint8Array): void {
+    const isReusable =
+      memory.length === scratchBytes && this.#scratchBuffers.length < maxScratchBuffers;
+    if (isReusable) this.#scratchBuffers.push(memory);
   }
 
   /** Adds a block that was read from the disk. */
-  add(block: Block, home: (CachedBlock | undefined)[], at: number): CachedBlock {
+  add(block: Block, slots: (CachedBlock | undefined)[], at: number): CachedBlock {
     const cached: CachedBlock = {
       block,
-      home,
+      slots,
       at,
       isUsed: false,
       pins: 0,
@@ -96,16 +97,16 @@ export class BlockCache {
       next: null,
     };
     this.#bytes += block.bytes.length + overheadBytes;
-    this.#makeRoom();
+    this.#evict();
     this.#append(cached);
-    home[at] = cached;
+    slots[at] = cached;
     return cached;
   }
 
   /** Keeps a block in the cache until `unpin`. Adds it again if it has just been evicted. */
   pin(cached: CachedBlock): CachedBlock {
-    const { block, home, at } = cached;
-    const present = home[at] ?? this.add(block, home, at);
+    const { block, slots, at } = cached;
+    const present = slots[at] ?? this.add(block, slots, at);
     present.pins++;
     return present;
   }
@@ -114,22 +115,22 @@ export class BlockCache {
     cached.pins--;
     if (cached.pins > 0 || cached.isInQueue) return;
     this.#append(cached);
-    this.#makeRoom();
+    this.#evict();
   }
 
   /** Frees the blocks of a table that is closed. */
-  drop(home: (CachedBlock | undefined)[]): void {
-    if (!home.some((cached) => cached !== undefined)) return;
+  drop(slots: (CachedBlock | undefined)[]): void {
+    if (!slots.some((cached) => cached !== undefined)) return;
     for (let left = this.#count; left > 0; left--) {
       const first = this.#takeFirst() as CachedBlock;
-      if (first.home === home && first.pins === 0) this.#remove(first);
+      if (first.slots === slots && first.pins === 0) this.#remove(first);
       else this.#append(first);
     }
   }
 
-  #remove({ block, home, at }: CachedBlock): void {
+  #remove({ block, slots, at }: CachedBlock): void {
     this.#bytes -= block.bytes.length + overheadBytes;
-    home[at] = undefined;
+    slots[at] = undefined;
   }
 
   #append(cached: CachedBlock): void {
@@ -151,7 +152,7 @@ export class BlockCache {
     return first;
   }
 
-  #makeRoom(): void {
+  #evict(): void {
     while (this.#bytes > this.#maxBytes) {
       const first = this.#takeFirst();
       if (first === null) return;

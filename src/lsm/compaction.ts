@@ -9,7 +9,7 @@
 import type { Disk } from '../persistence/disk.ts';
 import { compareBytes } from './bytes.ts';
 import type { Cursor } from './cursor.ts';
-import { leastKeys } from './manifest.ts';
+import { minKeysPerTable } from './manifest.ts';
 import type { GetBlock } from './run.ts';
 import type { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
@@ -61,14 +61,14 @@ export async function writeTables(
     await source.start();
     while (!source.isAtEnd) {
       writer ??= await TableWriter.create(disk, createNumber());
-      if (writer.isEmpty) cut = cuts.find((key) => !isBehind(source, key));
+      if (writer.isEmpty) cut = cuts.find((key) => !isAfter(source, key));
       const { size } = writer;
-      await addSome(source, writer, cut, options);
+      await addSlice(source, writer, cut, options);
       options.onWritten?.(writer.size - size);
       await writer.write();
-      const isCut = !source.isAtEnd && isBehind(source, cut);
+      const isCut = !source.isAtEnd && isAfter(source, cut);
       const keyBytes = source.isAtEnd ? 0 : source.keyEnd - source.keyStart;
-      const isFull = writer.size >= Math.max(tableBytes, leastKeys * keyBytes);
+      const isFull = writer.size >= Math.max(tableBytes, minKeysPerTable * keyBytes);
       if (!writer.isEmpty && (isCut || isFull)) {
         await finish(writer);
         writer = null;
@@ -98,13 +98,13 @@ export async function removeTables(disk: Disk, numbers: readonly number[]): Prom
 }
 
 /** Adds one slice of entries. Stops early, and returns a promise, if the cursor has to read from disk. */
-function addSome(
+function addSlice(
   source: Cursor,
   writer: TableWriter,
   cut: Uint8Array | undefined,
   { mayHide, isLeftOut }: TableOptions,
 ): Promise<void> | null {
-  for (let left = sliceBytes; left > 0 && !source.isAtEnd && !isBehind(source, cut); ) {
+  for (let left = sliceBytes; left > 0 && !source.isAtEnd && !isAfter(source, cut); ) {
     left -= entryCost + source.keyEnd - source.keyStart + source.valueEnd - source.valueStart;
     const { isDeletion, key, keyStart, keyEnd } = source;
     const isKept = isLeftOut?.() !== true;
@@ -115,11 +115,11 @@ function addSome(
   return null;
 }
 
-const isBehind = ({ key, keyStart, keyEnd }: Cursor, cut: Uint8Array | undefined): boolean =>
+const isAfter = ({ key, keyStart, keyEnd }: Cursor, cut: Uint8Array | undefined): boolean =>
   cut !== undefined && compareBytes(key, keyStart, keyEnd, cut, 0, cut.length) > 0;
 
 /** Returns a block source for full sequential scans. It bypasses the block cache. */
-export function readWhole(): GetBlock {
+export function sequentialReader(): GetBlock {
   const readers = new Map<Table, ReturnType<Table['reader']>>();
   return (table, at) => {
     const reader = readers.get(table) ?? table.reader();

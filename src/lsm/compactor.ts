@@ -4,41 +4,41 @@
  */
 
 import { isDiskFull } from '../persistence/disk.ts';
-import { readWhole, type TableOptions, writeTables } from './compaction.ts';
-import { everything } from './cursor.ts';
+import { sequentialReader, type TableOptions, writeTables } from './compaction.ts';
+import { fullRange } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
 import { bytesOf, type Levels } from './levels.ts';
 import { MergingCursor } from './merge.ts';
 import {
   type Compaction,
-  cutsFor,
+  type LevelLimits,
   levelsAfter,
-  type PurgePlace,
+  type PurgePosition,
   pickCompaction,
   pickForPurge,
   pickNeighbours,
-  type Shape,
   sorted,
+  splitKeysFor,
 } from './picking.ts';
 import { RunCursor } from './run.ts';
-import { type EngineSpace, endlessSpace, type SpaceClaim } from './space.ts';
+import { type EngineSpace, type SpaceClaim, unlimitedSpace } from './space.ts';
 import type { Table } from './table.ts';
 import type { TableInfo } from './table-format.ts';
-import { levelsAfterThinning, newerThan, survey, Thinning } from './thinning.ts';
+import { levelsAfterReclaim, newerThan, ReclaimQueue, scanGarbage } from './thinning.ts';
 
 /** Writes are throttled, and then stalled, when level 0 reaches these multiples of its compaction trigger. */
-const lagging = 4;
-const farBehind = 8;
+const slowdownFactor = 4;
+const stallFactor = 8;
 
 /** A new table overlaps about this many full tables of deeper levels, at most. */
-const overlappedTables = 8;
+const maxOverlappedTables = 8;
 
 /** When disk space is low, a table may be up to this many times `EngineSpace.fileBytes`. */
-const joinedFiles = 2;
+const lowSpaceTableFactor = 2;
 
 export interface CompactorOptions {
   readonly levels: DurableLevels;
-  readonly shape: Shape;
+  readonly shape: LevelLimits;
   readonly space: EngineSpace;
   readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
   /** Called when `mustStallWrites` may have become false. */
@@ -52,45 +52,45 @@ export class Compactor {
   readonly #options: CompactorOptions;
   #running: Promise<void> | null = null;
   /** The compaction debt: how many bytes must be compacted to make up for recent writes. */
-  #owedBytes = 0;
+  #debtBytes = 0;
   /** The progress of the running purge; null if there is none. */
-  #purge: PurgePlace | null = null;
-  readonly #thinning = new Thinning();
+  #purge: PurgePosition | null = null;
+  readonly #reclaimQueue = new ReclaimQueue();
   /** Whether a due compaction is blocked by a lack of disk space. */
   #lacksSpace = false;
-  isThinning = false;
+  isReclaiming = false;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
   }
 
-  get #newestTables(): number {
+  get #level0Count(): number {
     return this.#options.levels.current.tables[0]?.length ?? 0;
   }
 
   /** Whether a regular or space-reclaiming compaction is blocked by a lack of disk space. */
   get waitsForSpace(): boolean {
-    return this.#lacksSpace || (!this.isThinning && !this.#thinning.isDone);
+    return this.#lacksSpace || (!this.isReclaiming && !this.#reclaimQueue.isDone);
   }
 
   /** Whether level 0 has twice the number of tables that triggers a compaction. */
   get hasBacklog(): boolean {
-    return this.#newestTables >= 2 * this.#options.shape.newestTables;
+    return this.#level0Count >= 2 * this.#options.shape.level0Tables;
   }
 
   /** Whether level 0 grows faster than it is merged. */
   get isLagging(): boolean {
     if (this.#lacksSpace) return false;
-    return this.#newestTables >= lagging * this.#options.shape.newestTables;
+    return this.#level0Count >= slowdownFactor * this.#options.shape.level0Tables;
   }
 
   /** Whether writes should wait: they outrun the merging, or level 0 makes reads slow. */
-  get isFarBehind(): boolean {
+  get mustStallWrites(): boolean {
     const { shape, tables } = this.#options;
     // Do not stall writes: deletions would stall too, and only they free space.
     if (this.#lacksSpace) return false;
-    if (this.isLagging && this.#owedBytes > tables.tableBytes) return true;
-    return this.#newestTables >= farBehind * shape.newestTables;
+    if (this.isLagging && this.#debtBytes > tables.tableBytes) return true;
+    return this.#level0Count >= stallFactor * shape.level0Tables;
   }
 
   /**
@@ -98,12 +98,12 @@ export class Compactor {
    * for a whole compaction, which can take seconds.
    */
   noteWrite(bytes: number): void {
-    const excess = this.#newestTables - lagging * this.#options.shape.newestTables;
-    this.#owedBytes = excess > 0 ? this.#owedBytes + excess * bytes : 0;
+    const excess = this.#level0Count - slowdownFactor * this.#options.shape.level0Tables;
+    this.#debtBytes = excess > 0 ? this.#debtBytes + excess * bytes : 0;
   }
 
   readonly #noteMerged = (bytes: number): void => {
-    this.#owedBytes = Math.max(0, this.#owedBytes - bytes);
+    this.#debtBytes = Math.max(0, this.#debtBytes - bytes);
     this.#options.onProgress();
   };
 
@@ -119,14 +119,14 @@ export class Compactor {
   }
 
   /** Starts a space-reclaiming compaction of all current tables. */
-  thin(): void {
-    this.#thinning.add(this.#options.levels.current.tables.flat());
+  reclaim(): void {
+    this.#reclaimQueue.add(this.#options.levels.current.tables.flat());
     this.start();
   }
 
   /** Clears the queue of tables to reclaim, after a snapshot has replaced them. */
   clear(): void {
-    this.#thinning.clear();
+    this.#reclaimQueue.clear();
   }
 
   /** Resolves when no compaction is under way. */
@@ -139,7 +139,7 @@ export class Compactor {
       for (let step = this.#step(); step !== null; step = this.#step()) await step;
     } catch (error) {
       // The disk can fill up despite a claim. The owner of `space` restarts the work when there is room.
-      if (isDiskFull(error) && this.#options.space !== endlessSpace) this.#lacksSpace = true;
+      if (isDiskFull(error) && this.#options.space !== unlimitedSpace) this.#lacksSpace = true;
       else this.#options.onFailure(error);
       this.#options.onProgress();
     } finally {
@@ -155,20 +155,20 @@ export class Compactor {
     const due = pickCompaction(tables, shape);
     const merging = due && this.#attempt(due, (bytes) => space.claim(bytes));
     this.#lacksSpace = due !== null && merging === null;
-    if (!this.#lacksSpace) return merging ?? this.#purgeSome() ?? this.#thinSome();
+    if (!this.#lacksSpace) return merging ?? this.#purgeStep() ?? this.#reclaimStep();
     onProgress();
-    const pair = pickNeighbours(tables, shape, joinedFiles * space.fileBytes);
+    const pair = pickNeighbours(tables, shape, lowSpaceTableFactor * space.fileBytes);
     const joining = pair && this.#attempt(pair, (bytes) => space.claimUrgently(bytes));
-    return joining ?? this.#purgeSome() ?? this.#thinSome();
+    return joining ?? this.#purgeStep() ?? this.#reclaimStep();
   }
 
-  #purgeSome(): Promise<void> | null {
+  #purgeStep(): Promise<void> | null {
     const { levels, space } = this.#options;
     const step = this.#purge && pickForPurge(levels.current.tables, this.#purge);
     this.#purge = null;
     if (step === null) return null;
     const merging = this.#attempt(step.compaction, (bytes) => space.claim(bytes));
-    if (merging === null) this.thin();
+    if (merging === null) this.reclaim();
     else this.#purge = step.next;
     return merging;
   }
@@ -196,7 +196,7 @@ export class Compactor {
       const outputs = await this.#merge(compaction, read, claim);
       await levels.commit(outputs, (tables, added) => levelsAfter(tables, compaction, added));
       const numbers = new Set(outputs.map(({ number }) => number));
-      this.#thinning.noteMerged(
+      this.#reclaimQueue.noteMerged(
         [...compaction.inputs, ...compaction.overlapped],
         levels.current.tables.flat().filter(({ info }) => numbers.has(info.number)),
       );
@@ -210,24 +210,26 @@ export class Compactor {
     levels: Levels,
     claim: SpaceClaim,
   ): Promise<readonly TableInfo[]> {
-    const getBlock = readWhole();
+    const getBlock = sequentialReader();
     const runs = [
       ...inputs.map((table) => [table]),
       ...(overlapped.length > 0 ? [overlapped] : []),
     ];
-    const cursors = runs.map((run) => new RunCursor(run, everything, false, getBlock));
+    const cursors = runs.map((run) => new RunCursor(run, fullRange, false, getBlock));
     const source = new MergingCursor(cursors, false);
     const { tables } = this.#options;
     // Output to level 0 is not split, because every read has to search each table of that level.
     const tableBytes = target === 0 ? Number.POSITIVE_INFINITY : tables.tableBytes;
     const oldest = inputs.at(-1) as Table;
-    const behind = levels.placeOf(oldest) + 1;
+    const firstOlderRun = levels.runIndexOf(oldest) + 1;
     return writeTables(source, {
       ...tables,
       tableBytes,
-      cuts: cutsFor(levels.tables, target, overlappedTables * tableBytes),
+      cuts: splitKeysFor(levels.tables, target, maxOverlappedTables * tableBytes),
       mayHide: (key) =>
-        target === 0 ? levels.mayHaveFrom(key, behind) : levels.mayHave(key, target + 1),
+        target === 0
+          ? levels.mayContainFrom(key, firstOlderRun)
+          : levels.mayContain(key, target + 1),
       onWritten: (bytes) => {
         claim.use(bytes);
         this.#noteMerged(bytes);
@@ -235,42 +237,45 @@ export class Compactor {
     });
   }
 
-  #thinSome(): Promise<void> | null {
+  #reclaimStep(): Promise<void> | null {
     const { levels, space } = this.#options;
     const fits = (bytes: number): boolean => {
       const claim = space.claimUrgently(bytes);
       claim?.end();
       return claim !== null;
     };
-    const table = this.#thinning.next(levels.current.tables, fits);
+    const table = this.#reclaimQueue.next(levels.current.tables, fits);
     if (table === undefined) return null;
     const read = levels.current.retain();
-    this.isThinning = true;
-    return this.#thin(table, read).finally(() => {
-      this.isThinning = false;
+    this.isReclaiming = true;
+    return this.#reclaimTable(table, read).finally(() => {
+      this.isReclaiming = false;
       read.release();
     });
   }
 
-  async #thin(table: Table, read: Levels): Promise<void> {
+  async #reclaimTable(table: Table, read: Levels): Promise<void> {
     const { levels, space, tables } = this.#options;
-    const found = await survey(table, read, tables.pause);
-    if (found === null) return this.#thinning.noteClean(table);
+    const found = await scanGarbage(table, read, tables.pause);
+    if (found === null) return this.#reclaimQueue.noteClean(table);
     const claim = space.claimUrgently(found.keptBytes);
-    if (claim === null) return this.#thinning.postpone(table, found.keptBytes);
+    if (claim === null) return this.#reclaimQueue.postpone(table, found.keptBytes);
     try {
       let entry = 0;
-      const outputs = await writeTables(new RunCursor([table], everything, false, readWhole()), {
-        ...tables,
-        // Split a table that was written when the disk had more space, so that later steps are smaller.
-        tableBytes: joinedFiles * space.fileBytes,
-        cuts: [],
-        mayHide: () => true,
-        isLeftOut: () => found.dropped[entry++] === 1,
-        onWritten: (bytes) => claim.use(bytes),
-      });
-      await levels.commit(outputs, (all, added) => levelsAfterThinning(all, table, added));
-      this.#thinning.noteClean(table, newerThan(table, read.tables));
+      const outputs = await writeTables(
+        new RunCursor([table], fullRange, false, sequentialReader()),
+        {
+          ...tables,
+          // Split a table that was written when the disk had more space, so that later steps are smaller.
+          tableBytes: lowSpaceTableFactor * space.fileBytes,
+          cuts: [],
+          mayHide: () => true,
+          isLeftOut: () => found.dropped[entry++] === 1,
+          onWritten: (bytes) => claim.use(bytes),
+        },
+      );
+      await levels.commit(outputs, (all, added) => levelsAfterReclaim(all, table, added));
+      this.#reclaimQueue.noteClean(table, newerThan(table, read.tables));
     } finally {
       claim.end();
     }

@@ -7,7 +7,7 @@ import type { Entries, Loaded, Needs, View } from './handles.ts';
 import type { Levels } from './levels.ts';
 import { LoadedView } from './loaded.ts';
 import type { Memtable } from './memtable.ts';
-import { always, type MemtablePart, StoredView } from './view.ts';
+import { latestWatermark, type MemtableView, StoredView } from './view.ts';
 
 export interface ContentsOptions {
   readonly cache: BlockCache;
@@ -22,33 +22,33 @@ export class Contents {
   readonly #options: ContentsOptions;
   readonly #loaded = new Set<LoadedView>();
   /** Each engine has its own registry. A shared one would keep an abandoned engine in memory, through its views' levels. */
-  readonly #forgotten = new FinalizationRegistry<Levels>((levels) => levels.release());
+  readonly #finalizer = new FinalizationRegistry<Levels>((levels) => levels.release());
   /** A view that also sees writes made after its creation. */
-  #present: StoredView;
+  #liveView: StoredView;
 
   constructor(options: ContentsOptions) {
     this.#options = options;
-    this.#present = this.#viewOf(this.#parts());
+    this.#liveView = this.#viewOf(this.#parts());
   }
 
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    return this.#present.get(key);
+    return this.#liveView.get(key);
   }
 
   view(): View {
     const view = this.#view();
-    view.releaseWhenForgotten(this.#forgotten);
+    view.releaseOnGc(this.#finalizer);
     return view;
   }
 
   #view(): StoredView {
     const parts = this.#parts().map(
-      ({ memtable }): MemtablePart => ({ memtable, moment: memtable.moment() }),
+      ({ memtable }): MemtableView => ({ memtable, watermark: memtable.pinWatermark() }),
     );
     return this.#viewOf(parts);
   }
 
-  #viewOf(parts: readonly MemtablePart[]): StoredView {
+  #viewOf(parts: readonly MemtableView[]): StoredView {
     const { levels, pause } = this.#options;
     return new StoredView(parts, levels.current, pause);
   }
@@ -65,8 +65,8 @@ export class Contents {
     return loaded.load(needs, pause);
   }
 
-  #parts(): readonly MemtablePart[] {
-    return this.#options.memtables().map((memtable) => ({ memtable, moment: always }));
+  #parts(): readonly MemtableView[] {
+    return this.#options.memtables().map((memtable) => ({ memtable, watermark: latestWatermark }));
   }
 
   /** Adds a new active memtable to all loaded views, so that they see later writes. */
@@ -76,8 +76,8 @@ export class Contents {
 
   /** Call it after a change of the memtables or levels. */
   refresh(): void {
-    const last = this.#present;
-    this.#present = this.#viewOf(this.#parts());
+    const last = this.#liveView;
+    this.#liveView = this.#viewOf(this.#parts());
     last.release();
   }
 }

@@ -14,22 +14,22 @@ export interface KeyRange {
   readonly to: Uint8Array | null;
 }
 
-export const everything: KeyRange = { from: new Uint8Array(0), to: null };
+export const fullRange: KeyRange = { from: new Uint8Array(0), to: null };
 
 /** Cursors need a range that is not empty. */
 export function isEmpty({ from, to }: KeyRange): boolean {
   return to !== null && compareKeys(from, to) >= 0;
 }
 
-const nothing = new Uint8Array(0);
+const emptyBytes = new Uint8Array(0);
 
 export abstract class Cursor {
   /** Whether the cursor is exhausted. If so, the other fields are invalid. */
   isAtEnd: boolean = true;
-  key: Uint8Array = nothing;
+  key: Uint8Array = emptyBytes;
   keyStart: number = 0;
   keyEnd: number = 0;
-  value: Uint8Array = nothing;
+  value: Uint8Array = emptyBytes;
   valueStart: number = 0;
   valueEnd: number = 0;
   /** Whether the entry is a tombstone, which marks its key as deleted. */

@@ -15,7 +15,7 @@ import { differenceOf, scrubLock } from '../persistence/small-file.ts';
 import type { BlockCache } from './cache.ts';
 import { checkTable } from './checking.ts';
 import { removeTables } from './compaction.ts';
-import { EngineFault, placeIn } from './fault.ts';
+import { EngineFault, pathIn } from './fault.ts';
 import { bytesOf, Levels, type Tables } from './levels.ts';
 import {
   encodeManifest,
@@ -91,24 +91,29 @@ export class DurableLevels {
    * @param snapshotManifest a snapshot to open instead of the latest contents; null to open an empty engine
    * @throws EngineFault when a file is missing or damaged. Then nothing was changed
    */
-  static async open(disk: Disk, cache: BlockCache, kept?: Manifest | null): Promise<DurableLevels> {
+  static async open(
+    disk: Disk,
+    cache: BlockCache,
+    snapshotManifest?: Manifest | null,
+  ): Promise<DurableLevels> {
     const names = await disk.list();
-    if (kept !== undefined) return DurableLevels.#openKept(disk, cache, kept, names);
+    if (snapshotManifest !== undefined)
+      return DurableLevels.#openAtSnapshot(disk, cache, snapshotManifest, names);
     const stored = await readManifest(disk, names);
     const manifest = stored ?? emptyManifest;
     const tables = await openTables(disk, cache, manifest.levels);
     return await closingOnFailure(tables.flat(), async () => {
-      await removeOthers(disk, names, manifest);
+      await removeUnusedFiles(disk, names, manifest);
       // Write the manifest before any table, so that tables without a manifest always mean corruption.
       if (stored === null) await installManifest(disk, await prepareManifest(disk, manifest));
       return new DurableLevels(disk, cache, manifest, tables);
     });
   }
 
-  static async #openKept(
+  static async #openAtSnapshot(
     disk: Disk,
     cache: BlockCache,
-    kept: Manifest | null,
+    snapshotManifest: Manifest | null,
     names: readonly string[],
   ): Promise<DurableLevels> {
     let repaired: FileDamage | null = null;
@@ -118,17 +123,18 @@ export class DurableLevels {
     });
     const numbers = names.map((name) => (ownFile.test(name) ? Number(/\d+/.exec(name)) : 0));
     const nextNumber = Math.max(present?.nextNumber ?? 1, Math.max(0, ...numbers) + 1);
-    const manifest = { ...(kept ?? emptyManifest), nextNumber };
+    const manifest = { ...(snapshotManifest ?? emptyManifest), nextNumber };
     const tables = await openTables(disk, cache, manifest.levels);
     return await closingOnFailure(tables.flat(), async () => {
       // Remove unused files first, because the disk may be full.
-      const left = present === null ? names : await removeOthers(disk, names, manifest, present);
+      const left =
+        present === null ? names : await removeUnusedFiles(disk, names, manifest, present);
       const isPresent =
         present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
       // The manifest was fsynced before its rename, but a crash may have prevented the directory fsync.
       if (isPresent) await disk.syncNames();
       else await installManifest(disk, await prepareManifest(disk, manifest));
-      await removeOthers(disk, left, manifest);
+      await removeUnusedFiles(disk, left, manifest);
       const levels = new DurableLevels(disk, cache, manifest, tables);
       levels.#repaired = repaired;
       return levels;
@@ -238,7 +244,7 @@ export class DurableLevels {
   async #renamePart(part: string, name: string): Promise<void> {
     await this.#disk.rename(part, name).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
-      throw new EngineFault('missing', placeIn(this.#disk.path, part), missingText);
+      throw new EngineFault('missing', pathIn(this.#disk.path, part), missingText);
     });
   }
 
@@ -308,7 +314,7 @@ export class DurableLevels {
 }
 
 /** Deletes the engine files that none of the manifests references. Returns the names of the remaining files. */
-async function removeOthers(
+async function removeUnusedFiles(
   disk: Disk,
   names: readonly string[],
   ...manifests: readonly Manifest[]

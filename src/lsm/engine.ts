@@ -21,7 +21,7 @@ import type { KeyRange } from './cursor.ts';
 import { type DurableLevels, emptyManifest } from './durable-levels.ts';
 import type { Change, Entries, Loaded, Needs, Receiving, Snapshot, View } from './handles.ts';
 import { bytesOf, sumOf } from './levels.ts';
-import { decodeManifest, type Manifest, type Position, tableNumbers } from './manifest.ts';
+import { decodeManifest, type Manifest, type Position, tableRecordBytes } from './manifest.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
 import { type EngineOptions, withDefaults } from './options.ts';
 import { type EarlierFiles, SnapshotReceiver } from './receiving.ts';
@@ -112,13 +112,16 @@ export class Engine {
   /** The size of the largest SSTable. `thin` needs at most this much free space. */
   get largestTableBytes(): number {
     const tables = this.#levels.current.tables.flat();
-    return tables.reduce((most, { info }) => Math.max(most, info.bytes), 0);
+    return tables.reduce((max, { info }) => Math.max(max, info.bytes), 0);
   }
 
   /** The approximate length of the manifest. Each flush, merge and snapshot writes it again. */
   get manifestBytes(): number {
     const tables = this.#levels.current.tables.flat();
-    return sumOf(tables, ({ info }) => tableNumbers + info.smallest.length + info.largest.length);
+    return sumOf(
+      tables,
+      ({ info }) => tableRecordBytes + info.smallest.length + info.largest.length,
+    );
   }
 
   /** The size of the changes that are only in memory. A flush needs at most about this much space. */
@@ -133,7 +136,7 @@ export class Engine {
 
   /** Whether a space-reclaiming compaction is running: see `thin`. */
   get isThinning(): boolean {
-    return this.#writer.compactor.isThinning;
+    return this.#writer.compactor.isReclaiming;
   }
 
   /**
@@ -243,7 +246,7 @@ export class Engine {
    */
   async thin(): Promise<void> {
     await this.flush();
-    this.#writer.compactor.thin();
+    this.#writer.compactor.reclaim();
     await this.compacted();
   }
 

@@ -32,6 +32,6 @@ export class EngineFault extends Error {
 }
 
 /** Formats the path of a file for error messages. */
-export function placeIn(directory: string, file: string): string {
+export function pathIn(directory: string, file: string): string {
   return `${directory}/${file}`;
 }

@@ -7,13 +7,13 @@
 
 import { compareKeys } from './bytes.ts';
 import { type TableOptions, writeTables } from './compaction.ts';
-import { type Cursor, everything } from './cursor.ts';
+import { type Cursor, fullRange } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
 import type { Position } from './manifest.ts';
 import type { Memtable } from './memtable.ts';
 import { levelsAfterFlush } from './picking.ts';
 import type { Table } from './table.ts';
-import { always } from './view.ts';
+import { latestWatermark } from './view.ts';
 
 interface Flush {
   /** The immutable memtable to flush. Null for a bulk load. */
@@ -42,7 +42,7 @@ export class Flusher {
   memtables: readonly Memtable[] = [];
   #running: Promise<void> | null = null;
   /** How much of the oldest memtable counts as flushed. */
-  #paidBytes = 0;
+  #flushedBytes = 0;
 
   constructor(options: FlusherOptions) {
     this.#options = options;
@@ -57,12 +57,12 @@ export class Flusher {
    * The number of memtable bytes that remain to be flushed. Half of an entry is credited when it is written, and the
    * other half when its table is complete, so that stalled writers can also make progress during the fsyncs.
    */
-  get owedBytes(): number {
-    return this.memtables.reduce((sum, { size }) => sum + size, -this.#paidBytes);
+  get pendingBytes(): number {
+    return this.memtables.reduce((sum, { size }) => sum + size, -this.#flushedBytes);
   }
 
   add(memtable: Memtable, position: Position, onDurable: () => void = () => {}): void {
-    const source = (): Cursor => memtable.cursor(everything, always, false);
+    const source = (): Cursor => memtable.cursor(fullRange, latestWatermark, false);
     this.#setWaiting([{ memtable, source, position, onDurable }, ...this.#waiting]);
   }
 
@@ -96,7 +96,7 @@ export class Flusher {
     try {
       for (let oldest = this.#waiting.at(-1); oldest !== undefined; oldest = this.#waiting.at(-1)) {
         await this.#flushOne(oldest).finally(() => {
-          this.#paidBytes = 0;
+          this.#flushedBytes = 0;
         });
         oldest.onDurable();
         this.#setWaiting(this.#waiting.slice(0, -1));
@@ -112,8 +112,8 @@ export class Flusher {
 
   async #flushOne({ memtable, source, position }: Flush): Promise<void> {
     const { levels, tables, onProgress } = this.#options;
-    const payHalf = (bytes: number): void => {
-      if (memtable !== null) this.#paidBytes += bytes / 2;
+    const creditHalf = (bytes: number): void => {
+      if (memtable !== null) this.#flushedBytes += bytes / 2;
       onProgress();
     };
     const older = levels.current;
@@ -122,9 +122,9 @@ export class Flusher {
       ...tables,
       tableBytes: Number.POSITIVE_INFINITY,
       cuts: largest === null ? [] : [largest],
-      mayHide: (key) => older.mayHave(key, 0),
-      onWritten: payHalf,
-      onEnded: payHalf,
+      mayHide: (key) => older.mayContain(key, 0),
+      onWritten: creditHalf,
+      onEnded: creditHalf,
     });
     // A small table would never be merged with others in the deepest level.
     const isAppended = ({ info }: Table): boolean =>

@@ -28,7 +28,7 @@ export class Levels {
   readonly bytes: number;
   /** For each level, a compact index of the largest keys of its tables. */
   readonly #indexes: readonly (BlockIndex | null)[];
-  #users = 1;
+  #refCount = 1;
   readonly #onUnused: (table: Table) => void;
 
   /** @param onUnused called for each table whose reference count drops to zero */
@@ -37,19 +37,19 @@ export class Levels {
     this.bytes = bytesOf(tables.flat());
     this.#indexes = tables.map((level, at) => (at === 0 ? null : indexOf(level)));
     this.#onUnused = onUnused;
-    for (const table of tables.flat()) table.users++;
+    for (const table of tables.flat()) table.refCount++;
   }
 
   /** Increments the reference count. Each call must be paired with `release`. */
   retain(): this {
-    this.#users++;
+    this.#refCount++;
     return this;
   }
 
   release(): void {
-    if (--this.#users > 0) return;
+    if (--this.#refCount > 0) return;
     for (const table of this.tables.flat()) {
-      if (--table.users === 0) this.#onUnused(table);
+      if (--table.refCount === 0) this.#onUnused(table);
     }
   }
 
@@ -63,16 +63,16 @@ export class Levels {
     key: Uint8Array,
     hash: number,
   ): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    for (let place = first; place < this.#places; place++) {
-      const table = this.#tableAt(place, key);
-      if (!table?.mayHave(hash)) continue;
+    for (let runIndex = first; runIndex < this.#runCount; runIndex++) {
+      const table = this.#tableAt(runIndex, key);
+      if (!table?.mayContain(hash)) continue;
       const at = table.blockWith(key);
       const cached = table.cachedBlock(at);
       const found =
         cached === undefined
           ? table.search(at, (block) => copyOf(valueIn(block, key)))
           : valueIn(cached.block, key);
-      if (found instanceof Promise) return this.#getLater(found, place, key, hash);
+      if (found instanceof Promise) return this.#getLater(found, runIndex, key, hash);
       if (found !== null) return found;
     }
     return undefined;
@@ -80,29 +80,29 @@ export class Levels {
 
   async #getLater(
     searching: Promise<Found>,
-    place: number,
+    runIndex: number,
     key: Uint8Array,
     hash: number,
   ): Promise<Uint8Array | undefined> {
     this.retain();
     try {
       const found = await searching;
-      return found === null ? await this.#getFrom(place + 1, key, hash) : found;
+      return found === null ? await this.#getFrom(runIndex + 1, key, hash) : found;
     } finally {
       this.release();
     }
   }
 
   /** Whether a table of this level, or of a deeper one, may have a key. Only Bloom filters are consulted. */
-  mayHave(key: Uint8Array, firstLevel: number): boolean {
-    return this.mayHaveFrom(key, firstLevel === 0 ? 0 : this.#placeOfLevel(firstLevel));
+  mayContain(key: Uint8Array, firstLevel: number): boolean {
+    return this.mayContainFrom(key, firstLevel === 0 ? 0 : this.#runIndexOfLevel(firstLevel));
   }
 
   /** Like `mayContain`, for the runs from index `first` on. */
-  mayHaveFrom(key: Uint8Array, first: number): boolean {
+  mayContainFrom(key: Uint8Array, first: number): boolean {
     const hash = hashKey(key, 0, key.length);
-    for (let place = first; place < this.#places; place++) {
-      if (this.#tableAt(place, key)?.mayHave(hash)) return true;
+    for (let runIndex = first; runIndex < this.#runCount; runIndex++) {
+      if (this.#tableAt(runIndex, key)?.mayContain(hash)) return true;
     }
     return false;
   }
@@ -110,25 +110,25 @@ export class Levels {
   /** Whether a run before index `end` has a value or a tombstone for a key. */
   hasBefore(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
     const hash = hashKey(key, 0, key.length);
-    for (let place = first; place < end; place++) {
-      const table = this.#tableAt(place, key);
-      if (!table?.mayHave(hash)) continue;
+    for (let runIndex = first; runIndex < end; runIndex++) {
+      const table = this.#tableAt(runIndex, key);
+      if (!table?.mayContain(hash)) continue;
       const cached = table.block(table.blockWith(key));
       if (cached instanceof Promise)
         return cached.then(
-          ({ block }) => hasKey(block, key) || this.hasBefore(key, end, place + 1),
+          ({ block }) => hasKey(block, key) || this.hasBefore(key, end, runIndex + 1),
         );
       if (hasKey(cached.block, key)) return true;
     }
     return false;
   }
 
-  placeOf(table: Table): number {
+  runIndexOf(table: Table): number {
     const level = this.tables.findIndex((tables) => tables.includes(table));
-    return level === 0 ? (this.tables[0] as Tables).indexOf(table) : this.#placeOfLevel(level);
+    return level === 0 ? (this.tables[0] as Tables).indexOf(table) : this.#runIndexOfLevel(level);
   }
 
-  #placeOfLevel(level: number): number {
+  #runIndexOfLevel(level: number): number {
     return (this.tables[0] as Tables).length + level - 1;
   }
 
@@ -144,17 +144,17 @@ export class Levels {
   }
 
   /** The number of sorted runs: one per table of level 0, and one per further level. */
-  get #places(): number {
+  get #runCount(): number {
     return (this.tables[0] as Tables).length + this.tables.length - 1;
   }
 
   /** The only table of a run that may have a key. */
-  #tableAt(place: number, key: Uint8Array): Table | undefined {
+  #tableAt(runIndex: number, key: Uint8Array): Table | undefined {
     const newest = this.tables[0] as Tables;
-    if (place < newest.length) return newest[place];
-    const level = place - newest.length + 1;
+    if (runIndex < newest.length) return newest[runIndex];
+    const level = runIndex - newest.length + 1;
     const index = this.#indexes[level] ?? null;
-    return index === null ? undefined : this.tables[level]?.[index.firstFrom(key)];
+    return index === null ? undefined : this.tables[level]?.[index.lowerBound(key)];
   }
 
   /**
@@ -163,14 +163,14 @@ export class Levels {
    * @returns null, or a promise when a block must be read from the disk first
    */
   visitBlocks(key: Uint8Array, hash: number, getBlock: GetBlock, first = 0): Promise<void> | null {
-    for (let place = first; place < this.#places; place++) {
-      const table = this.#tableAt(place, key);
-      if (!table?.mayHave(hash)) continue;
+    for (let runIndex = first; runIndex < this.#runCount; runIndex++) {
+      const table = this.#tableAt(runIndex, key);
+      if (!table?.mayContain(hash)) continue;
       const block = getBlock(table, table.blockWith(key));
       if (block instanceof Promise) {
         return block.then((read) => {
           if (hasKey(read, key)) return;
-          return this.visitBlocks(key, hash, getBlock, place + 1) ?? undefined;
+          return this.visitBlocks(key, hash, getBlock, runIndex + 1) ?? undefined;
         });
       }
       if (hasKey(block, key)) return null;
@@ -181,13 +181,15 @@ export class Levels {
   /** Returns a cursor for each run that touches the range, newest first. */
   cursors(range: KeyRange, isReverse: boolean, getBlock: GetBlock): Cursor[] {
     const [newest = [], ...others] = this.tables;
-    const runs = [...newest.map((table) => [table]), ...others].filter((run) => meets(run, range));
+    const runs = [...newest.map((table) => [table]), ...others].filter((run) =>
+      touchesRange(run, range),
+    );
     return runs.map((run) => new RunCursor(run, range, isReverse, getBlock));
   }
 }
 
 /** Whether a run has a table that overlaps the range, including its upper bound. */
-function meets(run: Tables, { from, to }: KeyRange): boolean {
+function touchesRange(run: Tables, { from, to }: KeyRange): boolean {
   const table = run[firstEndingFrom(run, from)];
   return table !== undefined && (to === null || compareKeys(table.info.smallest, to) <= 0);
 }
@@ -206,7 +208,7 @@ function indexOf(level: Tables): BlockIndex | null {
 type Found = Uint8Array | undefined | null;
 
 function valueIn(block: Block, key: Uint8Array): Found {
-  const entry = block.firstFrom(key);
+  const entry = block.lowerBound(key);
   if (!block.hasAt(entry, key)) return null;
   return block.isDeletion(entry) ? undefined : block.value(entry);
 }
@@ -214,7 +216,7 @@ function valueIn(block: Block, key: Uint8Array): Found {
 /** `Buffer.from` takes small copies from Node's pool, which is ten times faster than allocating an array. */
 const copyOf = (found: Found): Found => found && Buffer.from(found);
 
-const hasKey = (block: Block, key: Uint8Array): boolean => block.hasAt(block.firstFrom(key), key);
+const hasKey = (block: Block, key: Uint8Array): boolean => block.hasAt(block.lowerBound(key), key);
 
 /** The tables of a sorted level that have keys from `smallest` to `largest`. */
 export function overlapping(level: Tables, smallest: Uint8Array, largest: Uint8Array): Tables {

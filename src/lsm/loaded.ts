@@ -8,12 +8,12 @@
 import type { Block } from './block.ts';
 import { hashKey } from './bloom.ts';
 import type { BlockCache, CachedBlock } from './cache.ts';
-import { everything, isEmpty, type KeyRange } from './cursor.ts';
+import { fullRange, isEmpty, type KeyRange } from './cursor.ts';
 import type { Entries, Loaded, Needs } from './handles.ts';
 import type { Levels } from './levels.ts';
 import type { Memtable } from './memtable.ts';
 import type { GetBlock } from './run.ts';
-import { always, type MemtablePart, StoredView, stepEntries } from './view.ts';
+import { latestWatermark, type MemtableView, StoredView, stepEntries } from './view.ts';
 
 /** The keys and ranges of a load take more memory than `Needs.maxBytes`. */
 export class LoadTooLarge extends Error {
@@ -21,17 +21,17 @@ export class LoadTooLarge extends Error {
 }
 
 export class LoadedView implements Loaded {
-  readonly #memtables: MemtablePart[];
+  readonly #memtables: MemtableView[];
   readonly #levels: Levels;
   readonly #cache: BlockCache;
   readonly #onRelease: () => void;
   readonly #view: StoredView;
   readonly #pinned: CachedBlock[] = [];
   /** The remaining part of `Needs.maxBytes`. */
-  #leftBytes = 0;
+  #remainingBytes = 0;
 
   constructor(
-    memtables: readonly MemtablePart[],
+    memtables: readonly MemtableView[],
     levels: Levels,
     cache: BlockCache,
     onRelease: (loaded: LoadedView) => void,
@@ -45,7 +45,7 @@ export class LoadedView implements Loaded {
 
   /** Called by the engine when a new memtable becomes active. */
   addMemtable(memtable: Memtable): void {
-    this.#memtables.unshift({ memtable, moment: always });
+    this.#memtables.unshift({ memtable, watermark: latestWatermark });
   }
 
   /** Pins the needed blocks. Returns synchronously if there is nothing to wait for. */
@@ -60,12 +60,12 @@ export class LoadedView implements Loaded {
   }
 
   #load({ keys, ranges, maxBytes }: Needs, pause: () => Promise<void>): Promise<void> | null {
-    this.#leftBytes = maxBytes ?? Number.POSITIVE_INFINITY;
+    this.#remainingBytes = maxBytes ?? Number.POSITIVE_INFINITY;
     const loading: Promise<void>[] = [];
     for (const key of keys) {
       const waiting = this.#loadKey(key);
       if (waiting !== null) loading.push(waiting);
-      if (this.#leftBytes < 0) break;
+      if (this.#remainingBytes < 0) break;
     }
     for (const range of ranges) {
       if (!isEmpty(range)) loading.push(this.#loadRange(range, pause));
@@ -81,15 +81,16 @@ export class LoadedView implements Loaded {
 
   readonly #getBlock: GetBlock = (table, at) => {
     const known = table.cachedBlock(at);
-    this.#leftBytes -= known?.block.bytes.length ?? table.blockBytes(at);
-    if (this.#leftBytes < 0) return Promise.reject(new LoadTooLarge());
+    this.#remainingBytes -= known?.block.bytes.length ?? table.blockBytes(at);
+    if (this.#remainingBytes < 0) return Promise.reject(new LoadTooLarge());
     const cached = known ?? table.block(at);
     return cached instanceof Promise ? cached.then(this.#pin) : this.#pin(cached);
   };
 
   #loadKey(key: Uint8Array): Promise<void> | null {
     const hash = hashKey(key, 0, key.length);
-    if (this.#memtables.some(({ memtable }) => memtable.find(key, hash, always) !== 0)) return null;
+    if (this.#memtables.some(({ memtable }) => memtable.find(key, hash, latestWatermark) !== 0))
+      return null;
     return this.#levels.visitBlocks(key, hash, this.#getBlock);
   }
 
@@ -103,20 +104,20 @@ export class LoadedView implements Loaded {
       }
     }
     // A reverse scan also reads the entry just before the range.
-    const before = { from: everything.from, to: range.from };
+    const before = { from: fullRange.from, to: range.from };
     for (const cursor of this.#levels.cursors(before, true, getBlock)) await cursor.start();
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return atOnce(this.#view.get(key));
+    return requireSync(this.#view.get(key));
   }
 
   read(range: KeyRange, limit: number, isReverse = false): Entries {
-    return atOnce(this.#view.read(range, limit, isReverse));
+    return requireSync(this.#view.read(range, limit, isReverse));
   }
 
   count(range: KeyRange): number {
-    return atOnce(this.#view.count(range));
+    return requireSync(this.#view.count(range));
   }
 
   release(): void {
@@ -132,7 +133,7 @@ async function allEnded(loading: readonly Promise<void>[]): Promise<void> {
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
-function atOnce<Result>(result: Result | Promise<Result>): Result {
+function requireSync<Result>(result: Result | Promise<Result>): Result {
   if (result instanceof Promise) {
     result.catch(() => {});
     throw new Error('this key or range was not loaded');

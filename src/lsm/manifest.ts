@@ -21,9 +21,9 @@
 import { writeAndClose } from '../persistence/closing.ts';
 import { crc32c } from '../persistence/crc32c.ts';
 import type { Disk } from '../persistence/disk.ts';
-import { readingOrDamage } from '../persistence/file-damage.ts';
+import { readWithRetries } from '../persistence/file-damage.ts';
 import { readUint32, writeUint32 } from './bytes.ts';
-import { EngineFault, placeIn } from './fault.ts';
+import { EngineFault, pathIn } from './fault.ts';
 import type { TableInfo } from './table-format.ts';
 
 /** A position in the caller's log. */
@@ -45,15 +45,15 @@ export const manifestName = 'manifest';
 const format = 0x314d4c52; // RLM1
 const headerBytes = 8;
 /** The size of the fixed-width fields of a table's record in the manifest. */
-export const tableNumbers = 32;
+export const tableRecordBytes = 32;
 /** A full table is at least as long as this many of its keys. Otherwise the manifest would repeat most long keys. */
-export const leastKeys = 16;
+export const minKeysPerTable = 16;
 
 export function encodeManifest({ nextNumber, position, levels }: Manifest): Uint8Array {
   const keyBytes = levels
     .flat()
     .reduce((sum, { smallest, largest }) => sum + smallest.length + largest.length, 0);
-  const tableBytes = tableNumbers * levels.flat().length;
+  const tableBytes = tableRecordBytes * levels.flat().length;
   const length = headerBytes + 24 + position.metadata.length + 4 * levels.length;
   const encoded = new Uint8Array(length + tableBytes + keyBytes);
   let at = headerBytes;
@@ -145,12 +145,12 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
  * @throws EngineFault when it is missing or damaged
  */
 export async function readManifest(disk: Disk, names: readonly string[]): Promise<Manifest | null> {
-  const where = placeIn(disk.path, manifestName);
+  const where = pathIn(disk.path, manifestName);
   if (!names.includes(manifestName)) {
     if (!names.some((name) => name.endsWith('.table'))) return null;
     throw new EngineFault('missing', where, 'the file is missing, and there are tables');
   }
-  const bytes = await readingOrDamage(
+  const bytes = await readWithRetries(
     where,
     () => disk.read(manifestName),
     (problem, what) => new EngineFault(problem, where, what),
@@ -159,12 +159,12 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
     return decodeManifest(bytes);
   } catch (error) {
     const { message } = error as Error;
-    throw new EngineFault(isOfLaterFormat(bytes) ? 'newerFormat' : 'damaged', where, message);
+    throw new EngineFault(hasNewerFormat(bytes) ? 'newerFormat' : 'damaged', where, message);
   }
 }
 
 /** A later format has a checksum that covers its format number. This distinguishes it from a flipped bit. */
-function isOfLaterFormat(bytes: Uint8Array): boolean {
+function hasNewerFormat(bytes: Uint8Array): boolean {
   if (bytes.length < headerBytes) return false;
   const stated = readUint32(bytes, 0);
   const isLater = stated > format && stated % 2 ** 24 === format % 2 ** 24;

@@ -24,18 +24,18 @@
  * the finger is inserted without a search.
  */
 
-import { addKey, createFilter, mayHave } from './bloom.ts';
+import { addKey, createFilter, mayContain } from './bloom.ts';
 import { compareBytes, copyBytes } from './bytes.ts';
 import { Cursor, type KeyRange } from './cursor.ts';
 
 // The layout of a node, as word offsets: the key length, the byte offset of the value, the value length or `deleted`,
 // the oldest node of the same key, and the key. The next pointers precede the node, with that of level 0 last.
-const keyLengthOf = 0;
-const valueStartOf = 1;
-const valueLengthOf = 2;
-const oldestOf = 3;
-const keyOf = 4;
-const nextOf = -1;
+const keyLengthOffset = 0;
+const valueStartOffset = 1;
+const valueLengthOffset = 2;
+const oldestOffset = 3;
+const keyOffset = 4;
+const nextOffset = -1;
 
 const deleted = -1;
 const maxLevels = 12;
@@ -51,14 +51,14 @@ const none = 0;
 export class Memtable {
   /** The arena, as bytes and as 32-bit words. */
   bytes: Uint8Array;
-  numbers: Int32Array;
+  words: Int32Array;
   /** The first free offset in the arena, in words. */
-  #used: number = head + keyOf;
+  #used: number = head + keyOffset;
   /** A Bloom filter: most reads are for keys that are not here. */
   readonly #filter: Uint8Array;
   #levels = 1;
   /** The highest watermark given to a view. Nodes below it must not be updated in place. */
-  #seen = 0;
+  #pinnedWatermark = 0;
   /** The last node before the searched key, for each level. */
   readonly #before = new Int32Array(maxLevels);
   /** Whether the last search has found the key itself. */
@@ -75,8 +75,8 @@ export class Memtable {
   /** @param capacity the expected size in bytes. Memory is committed only as the memtable fills */
   constructor(capacity: number) {
     this.bytes = createArray(capacity + Math.min(capacity, spareBytes) + 1024);
-    this.numbers = new Int32Array(this.bytes.buffer);
-    this.numbers.fill(none, 0, this.#used);
+    this.words = new Int32Array(this.bytes.buffer);
+    this.words.fill(none, 0, this.#used);
     this.#filter = createFilter(capacity / expectedBytes);
   }
 
@@ -90,27 +90,27 @@ export class Memtable {
   }
 
   get isEmpty(): boolean {
-    return this.numbers[head + nextOf] === none;
+    return this.words[head + nextOffset] === none;
   }
 
   /** Returns a watermark for `find` and cursors. Reads at that watermark do not see later writes. */
-  moment(): number {
-    this.#seen = this.#used;
-    return this.#seen;
+  pinWatermark(): number {
+    this.#pinnedWatermark = this.#used;
+    return this.#pinnedWatermark;
   }
 
   /** Sets or, with undefined, deletes a key. Copies both. */
   set(key: Uint8Array, hash: number, value: Uint8Array | undefined): void {
     const length = value === undefined ? 0 : value.length;
-    this.#reserve(4 * (maxLevels + keyOf + 2) + key.length + length);
-    const found = this.#isBehindFinger(key) ? none : this.#search(key, 0, key.length);
+    this.#reserve(4 * (maxLevels + keyOffset + 2) + key.length + length);
+    const found = this.#followsFinger(key) ? none : this.#search(key, 0, key.length);
     const isKnown = this.#isFound;
-    const isFree = isKnown && found >= this.#seen;
-    const node = isFree ? found : this.#insert(key, isKnown ? found : none);
+    const canOverwrite = isKnown && found >= this.#pinnedWatermark;
+    const node = canOverwrite ? found : this.#insert(key, isKnown ? found : none);
     // A new node's value follows its key. The value of an overwritten node is appended to the arena.
-    const valueStart = isFree ? 4 * this.#used : this.#keyStart(node) + key.length;
-    this.numbers[node + valueStartOf] = valueStart;
-    this.numbers[node + valueLengthOf] = value === undefined ? deleted : length;
+    const valueStart = canOverwrite ? 4 * this.#used : this.#keyStart(node) + key.length;
+    this.words[node + valueStartOffset] = valueStart;
+    this.words[node + valueLengthOffset] = value === undefined ? deleted : length;
     if (value !== undefined) copyBytes(value, 0, length, this.bytes, valueStart);
     this.#used = (valueStart + length + 3) >>> 2;
     this.#writes++;
@@ -124,17 +124,17 @@ export class Memtable {
     const larger = createArray(Math.max(needed, 2 * this.bytes.length));
     larger.set(this.bytes);
     this.bytes = larger;
-    this.numbers = new Int32Array(larger.buffer);
+    this.words = new Int32Array(larger.buffer);
   }
 
   /** Whether a key belongs directly after the finger of its group. If so, sets `#before` as a search would. */
-  #isBehindFinger(key: Uint8Array): boolean {
+  #followsFinger(key: Uint8Array): boolean {
     const finger = this.#fingers.get(key[0] ?? 0);
     if (finger === undefined) return false;
     const last = finger[0] as number;
-    const next = this.numbers[last + nextOf] as number;
-    const isBehind = this.compare(last, key) < 0 && (next === none || this.compare(next, key) > 0);
-    if (!isBehind) return false;
+    const next = this.words[last + nextOffset] as number;
+    const follows = this.compare(last, key) < 0 && (next === none || this.compare(next, key) > 0);
+    if (!follows) return false;
     this.#before.set(finger);
     this.#isFound = false;
     return true;
@@ -146,39 +146,39 @@ export class Memtable {
    * @param older the newest node of this key so far, or `none`
    */
   #insert(key: Uint8Array, older: number): number {
-    const { numbers } = this;
-    const levels = this.#drawLevels();
+    const { words } = this;
+    const levels = this.#randomHeight();
     const node = this.#used + levels;
-    numbers[node + keyLengthOf] = key.length;
-    numbers[node + oldestOf] = older === none ? node : this.#oldest(older);
+    words[node + keyLengthOffset] = key.length;
+    words[node + oldestOffset] = older === none ? node : this.#oldest(older);
     copyBytes(key, 0, key.length, this.bytes, this.#keyStart(node));
     for (; this.#levels < levels; this.#levels++) this.#before[this.#levels] = head;
     for (let level = 0; level < levels; level++) {
       const link = this.#linkBefore(key, level);
-      numbers[node + nextOf - level] = numbers[link] as number;
-      numbers[link] = node;
+      words[node + nextOffset - level] = words[link] as number;
+      words[link] = node;
       this.#before[level] = node;
     }
-    this.#pointTo(key);
+    this.#updateFinger(key);
     return node;
   }
 
   /** Returns the offset of the next pointer that must be redirected to insert a key at this level. */
   #linkBefore(key: Uint8Array, level: number): number {
-    const link = nextOf - level;
+    const link = nextOffset - level;
     let node = this.#before[level] as number;
     // A finger may be stale at higher levels. Level 0 is exact, because `#followsFinger` has checked it.
     if (level === 0) return node + link;
-    let next = this.numbers[node + link] as number;
+    let next = this.words[node + link] as number;
     while (next !== none && this.compare(next, key) < 0) {
       node = next;
-      next = this.numbers[node + link] as number;
+      next = this.words[node + link] as number;
     }
     return node + link;
   }
 
   /** Saves `#before`, the position of the node just inserted, as the finger of the key's group. */
-  #pointTo(key: Uint8Array): void {
+  #updateFinger(key: Uint8Array): void {
     const group = key[0] ?? 0;
     let finger = this.#fingers.get(group);
     if (finger === undefined) {
@@ -190,7 +190,7 @@ export class Memtable {
   }
 
   /** Chooses a node's height. Each level above the first is added with probability 1/4. */
-  #drawLevels(): number {
+  #randomHeight(): number {
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;
     this.#random ^= this.#random << 5;
@@ -204,7 +204,7 @@ export class Memtable {
    * that prefix.
    */
   #search(key: Uint8Array, start: number, end: number): number {
-    const { numbers, bytes } = this;
+    const { words, bytes } = this;
     const length = end - start;
     let node = head;
     let next = none;
@@ -215,15 +215,15 @@ export class Memtable {
     let commonAfter = 0;
     for (let level = this.#levels - 1; level >= 0; level--) {
       for (;;) {
-        next = numbers[node + nextOf - level] as number;
+        next = words[node + nextOffset - level] as number;
         if (next === limit || next === none) break;
         const keyStart = this.#keyStart(next);
         const nextLength = this.#keyLength(next);
-        const most = Math.min(length, nextLength);
+        const maxCommon = Math.min(length, nextLength);
         let common = Math.min(commonBefore, commonAfter);
-        while (common < most && bytes[keyStart + common] === key[start + common]) common++;
+        while (common < maxCommon && bytes[keyStart + common] === key[start + common]) common++;
         const isBefore =
-          common === most
+          common === maxCommon
             ? nextLength < length
             : (bytes[keyStart + common] as number) < (key[start + common] as number);
         if (!isBefore) {
@@ -241,15 +241,15 @@ export class Memtable {
   }
 
   #keyStart(node: number): number {
-    return 4 * (node + keyOf);
+    return 4 * (node + keyOffset);
   }
 
   #keyLength(node: number): number {
-    return this.numbers[node + keyLengthOf] as number;
+    return this.words[node + keyLengthOffset] as number;
   }
 
   #oldest(node: number): number {
-    return this.numbers[node + oldestOf] as number;
+    return this.words[node + oldestOffset] as number;
   }
 
   /** Compares the key of a node with another one. */
@@ -259,38 +259,38 @@ export class Memtable {
   }
 
   /** The node of a key that is visible at a watermark, or 0. */
-  find(key: Uint8Array, hash: number, moment: number): number {
-    if (!mayHave(this.#filter, hash)) return 0;
+  find(key: Uint8Array, hash: number, pinWatermark: number): number {
+    if (!mayContain(this.#filter, hash)) return 0;
     const node = this.#search(key, 0, key.length);
-    return this.#isFound ? this.versionAt(node, moment) : 0;
+    return this.#isFound ? this.versionAt(node, pinWatermark) : 0;
   }
 
   /** The value of a node, or undefined for a deletion. */
   valueOf(node: number): Uint8Array | undefined {
-    const length = this.numbers[node + valueLengthOf] as number;
+    const length = this.words[node + valueLengthOffset] as number;
     if (length === deleted) return undefined;
-    const start = this.numbers[node + valueStartOf] as number;
+    const start = this.words[node + valueStartOffset] as number;
     return this.bytes.subarray(start, start + length);
   }
 
   /** The newest version of a key, starting at `node`, that is visible at a watermark; 0 if there is none. */
-  versionAt(node: number, moment: number): number {
+  versionAt(node: number, pinWatermark: number): number {
     let version = node;
-    while (version >= moment) {
+    while (version >= pinWatermark) {
       if (this.#oldest(version) === version) return 0;
-      version = this.numbers[version + nextOf] as number;
+      version = this.words[version + nextOffset] as number;
     }
     return version;
   }
 
   /** The newest version of the first key that is not before `key`, or 0. */
-  firstFrom(key: Uint8Array): number {
+  lowerBound(key: Uint8Array): number {
     return this.#search(key, 0, key.length);
   }
 
   /** The newest version of the key after that of `node`, or 0. */
   after(node: number): number {
-    return this.numbers[this.#oldest(node) + nextOf] as number;
+    return this.words[this.#oldest(node) + nextOffset] as number;
   }
 
   /** The newest version of the last key before that of `node`, or 0. */
@@ -309,9 +309,8 @@ export class Memtable {
   last(): number {
     let node = head;
     for (let level = this.#levels - 1; level >= 0; level--) {
-      const link = nextOf - level;
-      for (let next = this.numbers[node + link]; next; next = this.numbers[next + link])
-        node = next;
+      const link = nextOffset - level;
+      for (let next = this.words[node + link]; next; next = this.words[next + link]) node = next;
     }
     return this.#newestOf(node);
   }
@@ -323,20 +322,20 @@ export class Memtable {
   }
 
   /** Sets a cursor's current entry to a node. */
-  show(node: number, cursor: Cursor): void {
-    const length = this.numbers[node + valueLengthOf] as number;
+  loadCursor(node: number, cursor: Cursor): void {
+    const length = this.words[node + valueLengthOffset] as number;
     cursor.key = this.bytes;
     cursor.keyStart = this.#keyStart(node);
     cursor.keyEnd = cursor.keyStart + this.#keyLength(node);
     cursor.isDeletion = length === deleted;
     cursor.value = this.bytes;
-    cursor.valueStart = this.numbers[node + valueStartOf] as number;
+    cursor.valueStart = this.words[node + valueStartOffset] as number;
     cursor.valueEnd = cursor.valueStart + Math.max(0, length);
   }
 
   /** Returns a cursor over the entries of a range that are visible at a watermark. */
-  cursor(range: KeyRange, moment: number, isReverse: boolean): Cursor {
-    return new MemtableCursor(this, range, moment, isReverse);
+  cursor(range: KeyRange, pinWatermark: number, isReverse: boolean): Cursor {
+    return new MemtableCursor(this, range, pinWatermark, isReverse);
   }
 }
 
@@ -348,30 +347,30 @@ function createArray(bytes: number): Uint8Array {
 class MemtableCursor extends Cursor {
   readonly #memtable: Memtable;
   readonly #range: KeyRange;
-  readonly #moment: number;
+  readonly #watermark: number;
   readonly #isReverse: boolean;
   /** The newest version of the current key, which may be above the watermark. */
   #newest = 0;
 
-  constructor(memtable: Memtable, range: KeyRange, moment: number, isReverse: boolean) {
+  constructor(memtable: Memtable, range: KeyRange, watermark: number, isReverse: boolean) {
     super();
     this.#memtable = memtable;
     this.#range = range;
-    this.#moment = moment;
+    this.#watermark = watermark;
     this.#isReverse = isReverse;
   }
 
   start(): null {
     const { from, to } = this.#range;
-    if (!this.#isReverse) this.#newest = this.#memtable.firstFrom(from);
+    if (!this.#isReverse) this.#newest = this.#memtable.lowerBound(from);
     else if (to === null) this.#newest = this.#memtable.last();
     else this.#newest = this.#memtable.lastBefore(to, 0, to.length);
-    return this.#show();
+    return this.#seekVisible();
   }
 
   next(): null {
     this.#step();
-    return this.#show();
+    return this.#seekVisible();
   }
 
   #step(): void {
@@ -380,12 +379,12 @@ class MemtableCursor extends Cursor {
   }
 
   /** Advances to the first key, starting at the current one, that is in range and visible at the watermark. */
-  #show(): null {
+  #seekVisible(): null {
     for (; this.#newest !== 0 && !this.#isOutside(); this.#step()) {
-      const node = this.#memtable.versionAt(this.#newest, this.#moment);
+      const node = this.#memtable.versionAt(this.#newest, this.#watermark);
       if (node === 0) continue;
       this.isAtEnd = false;
-      this.#memtable.show(node, this);
+      this.#memtable.loadCursor(node, this);
       return null;
     }
     this.isAtEnd = true;

@@ -45,31 +45,31 @@ export class MergingCursor extends Cursor {
 
   #insert(source: Cursor): Promise<void> | null {
     this.#sources.unshift(source);
-    return this.#place(source, 0);
+    return this.#reposition(source, 0);
   }
 
   next(): Promise<void> | null {
     const first = this.#sources[0] as Cursor;
     const waiting = first.next();
-    if (waiting !== null) return waiting.then(() => this.#place(first, 0) ?? undefined);
-    return this.#place(first, 0);
+    if (waiting !== null) return waiting.then(() => this.#reposition(first, 0) ?? undefined);
+    return this.#reposition(first, 0);
   }
 
   /** Reinserts a source that has advanced. `free` is a vacant slot, and all sources before it have earlier keys. */
-  #place(moved: Cursor, free: number): Promise<void> | null {
+  #reposition(moved: Cursor, free: number): Promise<void> | null {
     const sources = this.#sources;
     let source = moved;
     let at = free;
     for (;;) {
       if (source.isAtEnd) {
         sources.splice(at, 1);
-        return this.#show();
+        return this.#loadEntry();
       }
       const other = sources[at + 1];
       const order = other === undefined ? -1 : this.#compare(source, other);
       if (order < 0) {
         sources[at] = source;
-        return this.#show();
+        return this.#loadEntry();
       }
       if (order > 0) {
         sources[at++] = other as Cursor;
@@ -82,7 +82,7 @@ export class MergingCursor extends Cursor {
       const waiting = source.next();
       if (waiting !== null) {
         const [older, place] = [source, at];
-        return waiting.then(() => this.#place(older, place) ?? undefined);
+        return waiting.then(() => this.#reposition(older, place) ?? undefined);
       }
     }
   }
@@ -92,7 +92,7 @@ export class MergingCursor extends Cursor {
     return this.#isReverse ? -order : order;
   }
 
-  #show(): null {
+  #loadEntry(): null {
     const first = this.#sources[0];
     this.isAtEnd = first === undefined;
     if (first === undefined) return null;

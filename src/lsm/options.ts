@@ -1,10 +1,10 @@
 /** The options of an engine, and its limits. */
 
-import { checkOptionalsOf, shown } from '../common/options.ts';
+import { checkOptionalsOf, describeValue } from '../common/options.ts';
 import { inNextTurn } from '../common/timers.ts';
 import type { FileDamage } from '../persistence/file-damage.ts';
-import type { Shape } from './picking.ts';
-import { type EngineSpace, endlessSpace } from './space.ts';
+import type { LevelLimits } from './picking.ts';
+import { type EngineSpace, unlimitedSpace } from './space.ts';
 
 /** The options of `Engine.open`. */
 export interface EngineOptions {
@@ -31,7 +31,7 @@ const mebibyte = 2 ** 20;
 const maxEntryBytes = 256 * mebibyte;
 
 /** The maximum number of full memtables that may wait for their flush. With more, writers should wait. */
-export const maxFull = 1;
+export const maxImmutableMemtables = 1;
 
 /** @throws RangeError when an entry is too large */
 export function checkSize(bytes: number): void {
@@ -59,22 +59,22 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     tableBytes = 8 * mebibyte,
     pause = nextTurn,
     pauseRead = pause,
-    space = endlessSpace,
+    space = unlimitedSpace,
     onDamage = () => {},
     onReadFailure = () => {},
   } = options;
   const sizes = { memtableBytes, cacheBytes, tableBytes };
   for (const [name, bytes] of Object.entries(sizes)) {
     if (!(bytes >= 0))
-      throw new TypeError(`an engine: ${name} must be at least 0, got ${shown(bytes)}`);
+      throw new TypeError(`an engine: ${name} must be at least 0, got ${describeValue(bytes)}`);
   }
   return { pause, pauseRead, space, onDamage, onReadFailure, ...sizes };
 }
 
-export function shapeFor({ memtableBytes, space }: Required<EngineOptions>): Shape {
+export function levelLimitsFor({ memtableBytes, space }: Required<EngineOptions>): LevelLimits {
   return {
-    newestTables: 4,
-    get firstBytes() {
+    level0Tables: 4,
+    get level1Bytes() {
       return 8 * Math.min(memtableBytes, space.fileBytes);
     },
     growth: 10,

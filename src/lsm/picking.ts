@@ -16,11 +16,11 @@ import { bytesOf, overlapping, sumOf, type Tables } from './levels.ts';
 import type { Table } from './table.ts';
 
 /** How large the levels may be. */
-export interface Shape {
+export interface LevelLimits {
   /** Level 0 is merged when it has this many tables. */
-  readonly newestTables: number;
+  readonly level0Tables: number;
   /** The size of level 1, in bytes. */
-  readonly firstBytes: number;
+  readonly level1Bytes: number;
   /** Each further level may be larger than the one before by this factor. */
   readonly growth: number;
 }
@@ -44,8 +44,8 @@ const entriesPerDeletion = 4;
 const worthwhileRatio = 4;
 
 /** The compaction that is most urgent, or null. */
-export function pickCompaction(levels: readonly Tables[], shape: Shape): Compaction | null {
-  return pickForSize(levels, shape) ?? pickForDeletions(levels);
+export function pickCompaction(levels: readonly Tables[], limits: LevelLimits): Compaction | null {
+  return pickForSize(levels, limits) ?? pickForDeletions(levels);
 }
 
 function pickForDeletions(levels: readonly Tables[]): Compaction | null {
@@ -55,7 +55,7 @@ function pickForDeletions(levels: readonly Tables[]): Compaction | null {
       const deletions = sumOf(inputs, ({ info }) => info.deletions);
       if (deletions * entriesPerDeletion < sumOf(inputs, ({ info }) => info.entries)) continue;
       if (deletions === 0) continue;
-      const compaction = planned(levels, level, inputs);
+      const compaction = planCompaction(levels, level, inputs);
       const merged = [...inputs, ...compaction.overlapped];
       if (deletions * entriesPerDeletion < sumOf(merged, ({ info }) => info.entries)) continue;
       return forDeletions(compaction);
@@ -65,7 +65,7 @@ function pickForDeletions(levels: readonly Tables[]): Compaction | null {
 }
 
 /** The progress of a purge: the current level, and the last key processed in it. */
-export interface PurgePlace {
+export interface PurgePosition {
   readonly level: number;
   readonly after: Uint8Array | null;
 }
@@ -73,8 +73,8 @@ export interface PurgePlace {
 /** Picks the next compaction of a purge, which pushes all tombstones to the bottom. Null when it is complete. */
 export function pickForPurge(
   levels: readonly Tables[],
-  start: PurgePlace,
-): { readonly compaction: Compaction; readonly next: PurgePlace } | null {
+  start: PurgePosition,
+): { readonly compaction: Compaction; readonly next: PurgePosition } | null {
   for (let { level } = start; level < levels.length; level++) {
     const after = level === start.level ? start.after : null;
     const tables = levels[level] as Tables;
@@ -82,7 +82,7 @@ export function pickForPurge(
       ({ info }) => info.deletions > 0 && (after === null || compareKeys(info.largest, after) > 0),
     );
     if (table === undefined) continue;
-    const compaction = forDeletions(planned(levels, level, level === 0 ? tables : [table]));
+    const compaction = forDeletions(planCompaction(levels, level, level === 0 ? tables : [table]));
     const next = level === 0 ? { level: 1, after: null } : { level, after: table.info.largest };
     return { compaction, next };
   }
@@ -99,7 +99,11 @@ const forDeletions = (compaction: Compaction): Compaction => ({
  * Chooses split keys so that each output table overlaps about `bytes` of the deeper levels. Otherwise a small table,
  * such as one of tombstones, could span all of them, and its compaction would rewrite everything.
  */
-export function cutsFor(levels: readonly Tables[], level: number, bytes: number): Uint8Array[] {
+export function splitKeysFor(
+  levels: readonly Tables[],
+  level: number,
+  bytes: number,
+): Uint8Array[] {
   const cuts: Uint8Array[] = [];
   let since = 0;
   const deeper = levels.slice(level + 1).flatMap((tables) => tables.map(({ info }) => info));
@@ -112,30 +116,30 @@ export function cutsFor(levels: readonly Tables[], level: number, bytes: number)
   return cuts;
 }
 
-function pickForSize(levels: readonly Tables[], shape: Shape): Compaction | null {
+function pickForSize(levels: readonly Tables[], limits: LevelLimits): Compaction | null {
   let urgent = 0;
-  let most = 1;
+  let maxFill = 1;
   let isNeeded = false;
   for (const [level, tables] of levels.entries()) {
-    const limit = shape.firstBytes * shape.growth ** (level - 1);
-    const fill = level === 0 ? tables.length / shape.newestTables : bytesOf(tables) / limit;
-    if (fill < most) continue;
-    [urgent, most, isNeeded] = [level, fill, true];
+    const limit = limits.level1Bytes * limits.growth ** (level - 1);
+    const fill = level === 0 ? tables.length / limits.level0Tables : bytesOf(tables) / limit;
+    if (fill < maxFill) continue;
+    [urgent, maxFill, isNeeded] = [level, fill, true];
   }
   if (!isNeeded) return null;
   const tables = levels[urgent] as Tables;
   const next = levels[urgent + 1] ?? [];
-  if (urgent > 0) return planned(levels, urgent, [cheapest(tables, next)]);
-  const compaction = planned(levels, 0, tables);
+  if (urgent > 0) return planCompaction(levels, urgent, [cheapest(tables, next)]);
+  const compaction = planCompaction(levels, 0, tables);
   const isWorthIt = worthwhileRatio * bytesOf(tables) >= bytesOf(compaction.overlapped);
-  return isWorthIt ? compaction : withinNewest(tables);
+  return isWorthIt ? compaction : intraLevel0(tables);
 }
 
 /**
  * Small tables come from a `flush` before the memtable was full. They are merged with each other
  * until they are worth a merge with level 1, which may be much larger.
  */
-function withinNewest(tables: Tables): Compaction {
+function intraLevel0(tables: Tables): Compaction {
   return { inputs: tables, target: 0, overlapped: [], isDeepest: false, isMove: false };
 }
 
@@ -145,23 +149,23 @@ function withinNewest(tables: Tables): Compaction {
  */
 export function pickNeighbours(
   [newest = []]: readonly Tables[],
-  shape: Shape,
+  limits: LevelLimits,
   maxBytes: number,
 ): Compaction | null {
-  if (newest.length < shape.newestTables) return null;
+  if (newest.length < limits.level0Tables) return null;
   const pairs = newest.slice(1).map((_, at) => newest.slice(at, at + 2));
   const smallest = pairs.reduce((a, b) => (bytesOf(b) < bytesOf(a) ? b : a));
-  return bytesOf(smallest) <= maxBytes ? withinNewest(smallest) : null;
+  return bytesOf(smallest) <= maxBytes ? intraLevel0(smallest) : null;
 }
 
-function planned(levels: readonly Tables[], level: number, inputs: Tables): Compaction {
+function planCompaction(levels: readonly Tables[], level: number, inputs: Tables): Compaction {
   const overlapped = overlapping(levels[level + 1] ?? [], ...rangeOf(inputs));
   // Use the range of all merged tables, because tombstones of the overlapped ones may also shadow deeper entries.
   const merged = rangeOf([...inputs, ...overlapped]);
   const isDeepest = levels
     .slice(level + 2)
     .every((deeper) => overlapping(deeper, ...merged).length === 0);
-  const isMove = overlapped.length === 0 && areApart(inputs);
+  const isMove = overlapped.length === 0 && areDisjoint(inputs);
   return { inputs, target: level + 1, overlapped, isDeepest, isMove };
 }
 
@@ -170,10 +174,10 @@ function cheapest(tables: Tables, next: Tables): Table {
   const costOf = ({ info }: Table): number =>
     bytesOf(overlapping(next, info.smallest, info.largest)) / info.bytes;
   let best = tables[0] as Table;
-  let least = costOf(best);
+  let minCost = costOf(best);
   for (const table of tables) {
     const cost = costOf(table);
-    if (cost < least) [best, least] = [table, cost];
+    if (cost < minCost) [best, minCost] = [table, cost];
   }
   return best;
 }
@@ -193,7 +197,7 @@ export function sorted(tables: Tables): Tables {
   return tables.toSorted((a, b) => compareKeys(a.info.smallest, b.info.smallest));
 }
 
-function areApart(tables: Tables): boolean {
+function areDisjoint(tables: Tables): boolean {
   return sorted(tables).every((table, at, all) => {
     const before = all[at - 1];
     return before === undefined || compareKeys(before.info.largest, table.info.smallest) < 0;

@@ -7,10 +7,10 @@
  */
 
 import type { Disk, DiskFile } from '../persistence/disk.ts';
-import { readOrRefuse } from '../persistence/refusal.ts';
+import { readRequiredFile } from '../persistence/refusal.ts';
 import { compareKeys } from './bytes.ts';
 import { faultOf } from './checking.ts';
-import { EngineFault, placeIn } from './fault.ts';
+import { EngineFault, pathIn } from './fault.ts';
 import type { Receiving, SnapshotFile } from './handles.ts';
 import { decodeManifest, encodeManifest, type Manifest, type Position } from './manifest.ts';
 import { fileOf } from './snapshot.ts';
@@ -55,7 +55,7 @@ const isPart = (name: string): boolean => /^received-[\d-]+\.part$/.test(name);
 export async function isHalfReceived(disk: Disk, name: string): Promise<boolean> {
   if (!isPart(name)) return false;
   const bytes = Number(name.split('-')[2]);
-  return (await readOrRefuse(disk, name, bytes - 1, 1)).length === 0;
+  return (await readRequiredFile(disk, name, bytes - 1, 1)).length === 0;
 }
 
 export class SnapshotReceiver implements Receiving {
@@ -147,7 +147,7 @@ export class SnapshotReceiver implements Receiving {
     part.received = 0;
     if (fault.problem === 'missing') throw fault;
     await this.#disk.remove(partName(info));
-    const where = placeIn(this.#disk.path, partName(info));
+    const where = pathIn(this.#disk.path, partName(info));
     throw new EngineFault('damaged', where, 'the received file failed verification');
   }
 

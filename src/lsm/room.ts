@@ -5,17 +5,17 @@ interface Waiter {
   reject(error: Error): void;
 }
 
-export class Room {
+export class WriteStall {
   readonly #waiters: Waiter[] = [];
-  readonly #isFree: () => boolean;
+  readonly #canWrite: () => boolean;
 
-  constructor(isFree: () => boolean) {
-    this.#isFree = isFree;
+  constructor(canWrite: () => boolean) {
+    this.#canWrite = canWrite;
   }
 
   /** Returns null if writes may proceed, and otherwise a promise that resolves when they may. */
   wait(): Promise<void> | null {
-    if (this.#isFree()) return null;
+    if (this.#canWrite()) return null;
     return new Promise((resolve, reject) => {
       this.#waiters.push({ resolve, reject });
     });
@@ -23,7 +23,7 @@ export class Room {
 
   /** Wakes all waiting writers if the stall has ended. */
   check(): void {
-    if (!this.#isFree()) return;
+    if (!this.#canWrite()) return;
     for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 

@@ -3,7 +3,7 @@
  */
 
 import type { Block } from './block.ts';
-import { compareKeys, copyBytes, withRoom } from './bytes.ts';
+import { compareKeys, copyBytes, ensureCapacity } from './bytes.ts';
 import { Cursor, type KeyRange } from './cursor.ts';
 import type { Table } from './table.ts';
 
@@ -42,7 +42,7 @@ export class RunCursor extends Cursor {
     if (table === undefined) return null;
     this.#blockAt = key === null ? table.blockCount - 1 : table.blockWith(key);
     return this.#enter((block) => {
-      const at = key === null ? block.count : block.firstFrom(key);
+      const at = key === null ? block.count : block.lowerBound(key);
       return this.#isReverse ? at - 1 : at;
     });
   }
@@ -51,7 +51,7 @@ export class RunCursor extends Cursor {
     this.#entry += this.#isReverse ? -1 : 1;
     const block = this.#block as Block;
     if (this.#entry === this.#end) return this.#leave(block);
-    this.#show(block);
+    this.#loadEntry(block);
     return null;
   }
 
@@ -80,31 +80,31 @@ export class RunCursor extends Cursor {
   /** Fetches the current block, and positions the cursor on the entry that `entryOf` selects. */
   #enter(entryOf: (block: Block) => number): Promise<void> | null {
     const block = this.#getBlock(this.#tables[this.#table] as Table, this.#blockAt);
-    if (!(block instanceof Promise)) return this.#stand(block, entryOf(block));
-    return block.then((read) => this.#stand(read, entryOf(read)) ?? undefined);
+    if (!(block instanceof Promise)) return this.#positionAt(block, entryOf(block));
+    return block.then((read) => this.#positionAt(read, entryOf(read)) ?? undefined);
   }
 
-  #stand(block: Block, entry: number): Promise<void> | null {
+  #positionAt(block: Block, entry: number): Promise<void> | null {
     const { from, to } = this.#range;
     this.#block = block;
     this.#entry = entry;
-    if (this.#isReverse) this.#end = block.firstFrom(from) - 1;
-    else this.#end = to === null ? block.count : block.firstFrom(to);
+    if (this.#isReverse) this.#end = block.lowerBound(from) - 1;
+    else this.#end = to === null ? block.count : block.lowerBound(to);
     if (entry === this.#end) return this.#leave(block);
     this.isAtEnd = false;
     this.value = block.bytes;
-    this.key = withRoom(this.key, block.prefixLength);
+    this.key = ensureCapacity(this.key, block.prefixLength);
     copyBytes(block.bytes, block.prefixAt, block.keysAt, this.key, 0);
-    this.#show(block);
+    this.#loadEntry(block);
     return null;
   }
 
-  #show(block: Block): void {
+  #loadEntry(block: Block): void {
     const entry = this.#entry;
     const { keysAt, valuesAt, prefixLength } = block;
     const [start, end] = [keysAt + block.keyStart(entry), keysAt + block.keyEnd(entry)];
     this.keyEnd = prefixLength + end - start;
-    if (this.keyEnd > this.key.length) this.key = withRoom(this.key, this.keyEnd);
+    if (this.keyEnd > this.key.length) this.key = ensureCapacity(this.key, this.keyEnd);
     copyBytes(block.bytes, start, end, this.key, prefixLength);
     this.valueStart = valuesAt + block.valueStart(entry);
     this.valueEnd = valuesAt + block.valueEnd(entry);

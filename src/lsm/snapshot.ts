@@ -5,7 +5,7 @@
 
 import { isError } from '../common/realm.ts';
 import type { Disk } from '../persistence/disk.ts';
-import { readOrRefuse } from '../persistence/refusal.ts';
+import { readRequiredFile } from '../persistence/refusal.ts';
 import { faultOf } from './checking.ts';
 import type { Snapshot, SnapshotFile } from './handles.ts';
 import type { Levels, Tables } from './levels.ts';
@@ -41,7 +41,7 @@ export class StoredSnapshot implements Snapshot {
     const table = this.tables.find(({ info }) => tableName(info.number) === name);
     if (table === undefined) throw new RangeError(`the snapshot has no file ${name}`);
     const { bytes } = table.info;
-    const data = await readOrRefuse(this.#disk, name, offset, length).catch(
+    const data = await readRequiredFile(this.#disk, name, offset, length).catch(
       (error: unknown) => error as Error,
     );
     const isWhole = !isError(data) && data.length >= Math.min(length, bytes - offset);

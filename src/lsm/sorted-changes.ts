@@ -1,11 +1,11 @@
 /** A cursor over the sorted changes of a bulk load: see `Engine.writeSorted`. */
 
 import { checkChange } from './arguments.ts';
-import { compareBytes, copyBytes, withRoom } from './bytes.ts';
+import { compareBytes, copyBytes, ensureCapacity } from './bytes.ts';
 import { Cursor } from './cursor.ts';
 import type { Change } from './handles.ts';
 
-const nothing = new Uint8Array(0);
+const emptyBytes = new Uint8Array(0);
 
 export class SortedChanges extends Cursor {
   readonly #changes: Iterator<Change>;
@@ -34,7 +34,7 @@ export class SortedChanges extends Cursor {
     this.key = key;
     this.keyEnd = key.length;
     this.isDeletion = value === undefined;
-    this.value = value ?? nothing;
+    this.value = value ?? emptyBytes;
     this.valueEnd = this.value.length;
     return null;
   }
@@ -42,7 +42,7 @@ export class SortedChanges extends Cursor {
   #check(key: Uint8Array): void {
     const order = compareBytes(this.#last, 0, this.#lastLength, key, 0, key.length);
     if (order >= 0 && !this.#isFirst) throw new RangeError('the changes are not sorted');
-    this.#last = withRoom(this.#last, key.length);
+    this.#last = ensureCapacity(this.#last, key.length);
     copyBytes(key, 0, key.length, this.#last, 0);
     this.#lastLength = key.length;
     this.#isFirst = false;

@@ -20,7 +20,7 @@ export interface EngineSpace {
 
 const freeClaim: SpaceClaim = { use() {}, end() {} };
 
-export const endlessSpace: EngineSpace = {
+export const unlimitedSpace: EngineSpace = {
   fileBytes: Number.POSITIVE_INFINITY,
   claim: () => freeClaim,
   claimUrgently: () => freeClaim,

@@ -68,21 +68,21 @@ export function decodeFooter(bytes: Uint8Array): Footer {
 }
 
 /** The location and checksum of a block, as stored in the table's index. */
-export interface BlockPlace {
+export interface BlockHandle {
   readonly at: number;
   readonly length: number;
   readonly checksum: number;
 }
 
-export const placeBytes = 12;
+export const blockHandleBytes = 12;
 
-export function encodePlace({ at, length, checksum }: BlockPlace, bytes: Uint8Array): void {
+export function encodeBlockHandle({ at, length, checksum }: BlockHandle, bytes: Uint8Array): void {
   writeUint32(bytes, 0, at);
   writeUint32(bytes, 4, length);
   writeUint32(bytes, 8, checksum);
 }
 
-export function decodePlace(bytes: Uint8Array): BlockPlace {
-  if (bytes.length !== placeBytes) throw new RangeError('invalid index entry');
+export function decodeBlockHandle(bytes: Uint8Array): BlockHandle {
+  if (bytes.length !== blockHandleBytes) throw new RangeError('invalid index entry');
   return { at: readUint32(bytes, 0), length: readUint32(bytes, 4), checksum: readUint32(bytes, 8) };
 }

@@ -6,17 +6,17 @@
  */
 
 import { crc32c } from '../persistence/crc32c.ts';
-import { type Disk, type DiskFile, syncedBytes } from '../persistence/disk.ts';
+import { bytesPerSync, type Disk, type DiskFile } from '../persistence/disk.ts';
 import { BlockBuilder } from './block.ts';
 import { addKey, createFilter, hashKey } from './bloom.ts';
-import { commonLength, withRoom } from './bytes.ts';
+import { commonPrefixLength, ensureCapacity } from './bytes.ts';
 import type { Cursor } from './cursor.ts';
 import {
+  blockHandleBytes,
+  encodeBlockHandle,
   encodeFooter,
-  encodePlace,
   footerBytes,
   footerChecksum,
-  placeBytes,
   type TableInfo,
   tableName,
 } from './table-format.ts';
@@ -33,7 +33,7 @@ export class TableWriter {
   readonly #file: DiskFile;
   readonly #block = new BlockBuilder();
   readonly #index = new BlockBuilder();
-  readonly #place = new Uint8Array(placeBytes);
+  readonly #handle = new Uint8Array(blockHandleBytes);
   /** The finished blocks that are not written yet. They start at the file offset `#written`. */
   #chunk: Uint8Array = new Uint8Array(chunkBytes);
   #chunkUsed = 0;
@@ -88,23 +88,24 @@ export class TableWriter {
     let indexEnd = end;
     // The `slice` of a Buffer would not copy.
     if (this.#entries === 0) this.#smallest = new Uint8Array(key.subarray(start, end));
-    else indexEnd = start + 1 + commonLength(key, start, end, this.#last, 0, this.#lastLength);
+    else
+      indexEnd = start + 1 + commonPrefixLength(key, start, end, this.#last, 0, this.#lastLength);
     // The block handle is not known yet: `#endBlock` sets it.
-    this.#index.add(key, start, indexEnd, this.#place, 0, placeBytes, false);
+    this.#index.add(key, start, indexEnd, this.#handle, 0, blockHandleBytes, false);
   }
 
   #endBlock(): void {
     const last = this.#block.lastKey;
-    this.#last = withRoom(this.#last, last.length);
+    this.#last = ensureCapacity(this.#last, last.length);
     this.#last.set(last);
     this.#lastLength = last.length;
     const start = this.#chunkUsed;
-    this.#chunk = withRoom(this.#chunk, start + this.#block.maxBytes);
+    this.#chunk = ensureCapacity(this.#chunk, start + this.#block.maxBytes);
     this.#chunkUsed = this.#block.finish(this.#chunk, start);
     const checksum = crc32c(this.#chunk, start, this.#chunkUsed);
     const [at, length] = [this.#written + start, this.#chunkUsed - start];
-    encodePlace({ at, length, checksum }, this.#place);
-    this.#index.replaceLastValue(this.#place);
+    encodeBlockHandle({ at, length, checksum }, this.#handle);
+    this.#index.replaceLastValue(this.#handle);
   }
 
   /** Writes finished blocks, if there are enough. Do not call `add` until the write has completed. */
@@ -116,7 +117,7 @@ export class TableWriter {
     await this.#file.write(this.#chunk.subarray(0, this.#chunkUsed), this.#written);
     this.#written += this.#chunkUsed;
     this.#chunkUsed = 0;
-    if (this.#written - this.#synced < syncedBytes) return;
+    if (this.#written - this.#synced < bytesPerSync) return;
     this.#synced = this.#written;
     await this.#file.sync();
   }

@@ -6,17 +6,17 @@
 import { isError } from '../common/realm.ts';
 import { crc32c } from '../persistence/crc32c.ts';
 import { type Disk, openToRead, type ReadableFile } from '../persistence/disk.ts';
-import { readingOrDamage } from '../persistence/file-damage.ts';
+import { readWithRetries } from '../persistence/file-damage.ts';
 import { ReadFailure } from '../persistence/read-failure.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
-import { mayHave } from './bloom.ts';
+import { mayContain } from './bloom.ts';
 import type { BlockCache, CachedBlock } from './cache.ts';
-import { EngineFault, type EngineProblem, placeIn } from './fault.ts';
+import { EngineFault, type EngineProblem, pathIn } from './fault.ts';
 import {
-  type BlockPlace,
+  type BlockHandle,
+  decodeBlockHandle,
   decodeFooter,
-  decodePlace,
   footerBytes,
   footerChecksum,
   type TableInfo,
@@ -26,14 +26,14 @@ import {
 /** The read size for full scans. */
 const chunkBytes = 256 * 1024;
 /** The maximum number of blocks to read ahead for a sequential reader. */
-const maxLoadBlocks = 32;
+const maxReadaheadBlocks = 32;
 
 export class Table {
   readonly info: TableInfo;
   /** How many `Levels` reference this table. */
-  users: number = 0;
+  refCount: number = 0;
   /** The path of the file. */
-  readonly #where: string;
+  readonly #path: string;
   /** Called whenever a read finds corruption or fails. */
   onFault: (fault: EngineFault | ReadFailure) => void = () => {};
   readonly #file: ReadableFile;
@@ -44,24 +44,24 @@ export class Table {
   /** See `BlockCache.noteRead`. */
   readonly #lastReads: Uint32Array;
   /** The size of the last readahead, and the index of the block that follows it. */
-  #loadBlocks = 1;
+  #readaheadBlocks = 1;
   #nextLoad = 0;
 
   private constructor(
     where: string,
     file: ReadableFile,
     info: TableInfo,
-    parts: Parts,
+    metadata: TableMetadata,
     cache: BlockCache,
   ) {
     this.info = info;
-    this.#where = where;
+    this.#path = where;
     this.#file = file;
     this.#cache = cache;
-    this.#filter = parts.filter;
-    this.#index = parts.index;
-    this.#cached = new Array(parts.index.block.count);
-    this.#lastReads = new Uint32Array(parts.index.block.count);
+    this.#filter = metadata.filter;
+    this.#index = metadata.index;
+    this.#cached = new Array(metadata.index.block.count);
+    this.#lastReads = new Uint32Array(metadata.index.block.count);
   }
 
   /** @throws EngineFault when the file is missing, or not what the manifest says */
@@ -71,13 +71,13 @@ export class Table {
     cache: BlockCache,
     name: string = tableName(info.number),
   ): Promise<Table> {
-    const where = placeIn(disk.path, name);
+    const where = pathIn(disk.path, name);
     const damaged = (problem: EngineProblem, what: string): Error =>
       new EngineFault(problem, where, what);
-    const file = await readingOrDamage(where, () => openToRead(disk, name), damaged);
+    const file = await readWithRetries(where, () => openToRead(disk, name), damaged);
     try {
-      const parts = await readingOrDamage(where, () => readParts(file, info), damaged);
-      return new Table(where, file, info, parts, cache);
+      const metadata = await readWithRetries(where, () => readMetadata(file, info), damaged);
+      return new Table(where, file, info, metadata, cache);
     } catch (error) {
       await file.close();
       if (!isError(error) || error.name !== 'RangeError') throw error;
@@ -91,12 +91,12 @@ export class Table {
 
   /** The length of a block. */
   blockBytes(at: number): number {
-    return this.#place(at).length;
+    return this.#handle(at).length;
   }
 
   /** Whether the Bloom filter may contain a key with this hash. */
-  mayHave(hash: number): boolean {
-    return mayHave(this.#filter, hash);
+  mayContain(hash: number): boolean {
+    return mayContain(this.#filter, hash);
   }
 
   /** The number of the last block that begins at or before a key; 0 when none does. */
@@ -118,26 +118,26 @@ export class Table {
 
   /** Reads a block for a point lookup. `find` must not retain any of its bytes, because the buffer may be reused. */
   search<Found>(at: number, find: (block: Block) => Found): Found | Promise<Found> {
-    const place = this.#place(at);
-    if (this.#cache.noteRead(place.length, this.#lastReads, at)) {
+    const handle = this.#handle(at);
+    if (this.#cache.noteRead(handle.length, this.#lastReads, at)) {
       const loaded = this.#load(at);
       return loaded instanceof Promise
         ? loaded.then(({ block }) => find(block))
         : find(loaded.block);
     }
-    const memory = this.#cache.borrow(place.length);
+    const memory = this.#cache.borrow(handle.length);
     const use = (bytes: Uint8Array): Found => {
-      const found = find(this.#check(bytes, place));
-      this.#cache.giveBack(memory);
+      const found = find(this.#check(bytes, handle));
+      this.#cache.release(memory);
       return found;
     };
-    return this.#read(place.at, place.length, memory, use);
+    return this.#read(handle.at, handle.length, memory, use);
   }
 
   #load(at: number): CachedBlock | Promise<CachedBlock> {
-    const end = this.#endOfLoad(at);
-    const start = this.#place(at).at;
-    const last = this.#place(end - 1);
+    const end = this.#readaheadEnd(at);
+    const start = this.#handle(at).at;
+    const last = this.#handle(end - 1);
     const length = last.at + last.length - start;
     return this.#read(start, length, Buffer.allocUnsafeSlow(length), (bytes) => {
       for (let next = at + 1; next < end; next++) this.#add(next, bytes, start);
@@ -162,8 +162,8 @@ export class Table {
   }
 
   #readLater(start: number, length: number, into: Uint8Array): Promise<Uint8Array> {
-    return readingOrDamage(
-      this.#where,
+    return readWithRetries(
+      this.#path,
       () => this.#file.read(start, length, into),
       (problem, what) => this.#fault(problem, start, what),
     ).catch((error: unknown) => {
@@ -173,17 +173,18 @@ export class Table {
   }
 
   #fault(problem: EngineProblem, byte: number, what: string): EngineFault {
-    const fault = new EngineFault(problem, `${this.#where}, byte ${byte}`, what);
+    const fault = new EngineFault(problem, `${this.#path}, byte ${byte}`, what);
     this.onFault(fault);
     return fault;
   }
 
   /** Returns the end of the range of blocks to read. The readahead doubles while access is sequential. */
-  #endOfLoad(at: number): number {
-    this.#loadBlocks = at === this.#nextLoad ? Math.min(2 * this.#loadBlocks, maxLoadBlocks) : 1;
-    let end = Math.min(at + this.#loadBlocks, this.blockCount);
-    const start = this.#place(at).at;
-    while (end > at + 1 && this.#place(end - 1).at - start > chunkBytes) end--;
+  #readaheadEnd(at: number): number {
+    this.#readaheadBlocks =
+      at === this.#nextLoad ? Math.min(2 * this.#readaheadBlocks, maxReadaheadBlocks) : 1;
+    let end = Math.min(at + this.#readaheadBlocks, this.blockCount);
+    const start = this.#handle(at).at;
+    while (end > at + 1 && this.#handle(end - 1).at - start > chunkBytes) end--;
     this.#nextLoad = end;
     return end;
   }
@@ -192,19 +193,19 @@ export class Table {
   #add(at: number, bytes: Uint8Array, start: number): CachedBlock {
     const cached = this.#cached[at];
     if (cached !== undefined) return cached;
-    const place = this.#place(at);
-    const own = bytes.subarray(place.at - start, place.at - start + place.length);
+    const handle = this.#handle(at);
+    const own = bytes.subarray(handle.at - start, handle.at - start + handle.length);
     // Copy the block out of a shared readahead buffer, so that blocks can be evicted and freed independently.
-    const block = this.#check(own.length < bytes.length ? new Uint8Array(own) : own, place);
+    const block = this.#check(own.length < bytes.length ? new Uint8Array(own) : own, handle);
     return this.#cache.add(block, this.#cached, at);
   }
 
-  #place(at: number): BlockPlace {
-    return decodePlace(this.#index.block.value(at));
+  #handle(at: number): BlockHandle {
+    return decodeBlockHandle(this.#index.block.value(at));
   }
 
   /** @throws EngineFault if the block's length or checksum does not match the index */
-  #check(bytes: Uint8Array, { at, length, checksum }: BlockPlace): Block {
+  #check(bytes: Uint8Array, { at, length, checksum }: BlockHandle): Block {
     if (bytes.length === length && crc32c(bytes) === checksum) return new Block(bytes);
     const what =
       bytes.length === length
@@ -231,16 +232,19 @@ export class Table {
   }
 
   #blockIn({ start, bytes }: Chunk, at: number): Block {
-    const place = this.#place(at);
-    return this.#check(bytes.subarray(place.at - start, place.at - start + place.length), place);
+    const handle = this.#handle(at);
+    return this.#check(
+      bytes.subarray(handle.at - start, handle.at - start + handle.length),
+      handle,
+    );
   }
 
   /** Reads some blocks, at least one. */
   #readChunk(first: number, free?: Uint8Array): Promise<Chunk> {
-    const start = this.#place(first).at;
+    const start = this.#handle(first).at;
     let end = first;
     let bytes = 0;
-    while (end < this.blockCount && bytes < chunkBytes) bytes += this.#place(end++).length;
+    while (end < this.blockCount && bytes < chunkBytes) bytes += this.#handle(end++).length;
     const memory =
       free !== undefined && free.length >= bytes ? free : Buffer.allocUnsafeSlow(bytes);
     const chunk = this.#readLater(start, bytes, memory).then((read) => ({
@@ -271,16 +275,16 @@ interface Chunk {
   readonly memory: Uint8Array;
 }
 
-interface Parts {
+interface TableMetadata {
   readonly filter: Uint8Array;
   readonly index: BlockIndex;
 }
 
 /** @throws RangeError if the footer, filter or index does not match the manifest */
-async function readParts(
+async function readMetadata(
   file: ReadableFile,
   { bytes, checksum, entries }: TableInfo,
-): Promise<Parts> {
+): Promise<TableMetadata> {
   // One byte more, to notice a file that is too long.
   const end = await file.read(bytes - footerBytes, footerBytes + 1);
   const footer = decodeFooter(end);

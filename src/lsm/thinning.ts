@@ -11,14 +11,14 @@
 
 import { isNativePromise } from '../common/realm.ts';
 import { compareKeys } from './bytes.ts';
-import { readWhole } from './compaction.ts';
-import { everything } from './cursor.ts';
+import { sequentialReader } from './compaction.ts';
+import { fullRange } from './cursor.ts';
 import type { Levels, Tables } from './levels.ts';
 import { RunCursor } from './run.ts';
 import type { Table } from './table.ts';
 
 /** The garbage that was found in a table. */
-export interface Survey {
+export interface GarbageScan {
   /** For each entry, 1 if it can be dropped. */
   readonly dropped: Uint8Array;
   /** The approximate size of the table without the dropped entries. */
@@ -26,7 +26,7 @@ export interface Survey {
 }
 
 /** A table is rewritten only if at least this fraction of it is garbage. */
-const leastShare = 1 / 32;
+const minGarbageRatio = 1 / 32;
 
 /** The bytes to scan between two pauses, and the fixed cost of an entry, also in bytes. */
 const sliceBytes = 128 * 1024;
@@ -36,7 +36,7 @@ const entryCost = 500;
 const entryBytes = 5;
 
 /** The tables that may have garbage. */
-export class Thinning {
+export class ReclaimQueue {
   /** The tables to process, each with the minimum free space that it is known to need. */
   readonly #pending = new Map<Table, number>();
 
@@ -95,23 +95,23 @@ export function newerThan(table: Table, levels: readonly Tables[]): Tables {
 }
 
 /** Finds the garbage of a table. Null if there is too little. */
-export async function survey(
+export async function scanGarbage(
   table: Table,
   levels: Levels,
   pause: () => Promise<void>,
-): Promise<Survey | null> {
+): Promise<GarbageScan | null> {
   const { bytes, entries, deletions } = table.info;
   if (deletions === 0 && newerThan(table, levels.tables).length === 0) return null;
-  const place = levels.placeOf(table);
+  const runIndex = levels.runIndexOf(table);
   const dropped = new Uint8Array(entries);
-  const cursor = new RunCursor([table], everything, false, readWhole());
+  const cursor = new RunCursor([table], fullRange, false, sequentialReader());
   let [allBytes, droppedBytes, workBytes] = [0, 0, 0];
   await cursor.start();
   for (let at = 0; !cursor.isAtEnd; at++) {
     const key = cursor.key.subarray(cursor.keyStart, cursor.keyEnd);
     const length = entryBytes + key.length + cursor.valueEnd - cursor.valueStart;
-    const isUseless = cursor.isDeletion && !levels.mayHaveFrom(key, place + 1);
-    const isGarbage = isUseless || levels.hasBefore(key, place);
+    const isUseless = cursor.isDeletion && !levels.mayContainFrom(key, runIndex + 1);
+    const isGarbage = isUseless || levels.hasBefore(key, runIndex);
     allBytes += length;
     if (isNativePromise(isGarbage) ? await isGarbage : isGarbage) {
       dropped[at] = 1;
@@ -126,11 +126,11 @@ export async function survey(
     if (waiting !== null) await waiting;
   }
   const share = droppedBytes / allBytes;
-  return share < leastShare ? null : { dropped, keptBytes: Math.ceil((1 - share) * bytes) };
+  return share < minGarbageRatio ? null : { dropped, keptBytes: Math.ceil((1 - share) * bytes) };
 }
 
 /** The levels with `outputs` in the place of a table. */
-export const levelsAfterThinning = (
+export const levelsAfterReclaim = (
   levels: readonly Tables[],
   table: Table,
   outputs: Tables,

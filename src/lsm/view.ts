@@ -15,13 +15,13 @@ import { MergingCursor } from './merge.ts';
 import type { Table } from './table.ts';
 
 /** A memtable, with the watermark at which it is read. */
-export interface MemtablePart {
+export interface MemtableView {
   readonly memtable: Memtable;
-  readonly moment: number;
+  readonly watermark: number;
 }
 
 /** The maximum watermark, at which all writes are visible, including future ones. */
-export const always: number = 2 ** 31 - 1;
+export const latestWatermark: number = 2 ** 31 - 1;
 
 /** A scan yields to the event loop after this many entries. */
 export const stepEntries = 2000;
@@ -31,15 +31,15 @@ const sharedKeys = 64;
 
 export class StoredView implements View {
   /** The memtables, newest first. */
-  readonly #memtables: readonly MemtablePart[];
+  readonly #memtables: readonly MemtableView[];
   readonly #levels: Levels;
   readonly #pause: (() => Promise<void>) | null;
   #isReleased = false;
-  #forgotten: FinalizationRegistry<Levels> | null = null;
+  #finalizer: FinalizationRegistry<Levels> | null = null;
 
   /** @param pause yields to the event loop; null for a loaded view, whose reads must be synchronous */
   constructor(
-    memtables: readonly MemtablePart[],
+    memtables: readonly MemtableView[],
     levels: Levels,
     pause: (() => Promise<void>) | null,
   ) {
@@ -51,8 +51,8 @@ export class StoredView implements View {
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     checkBytes('a key', key);
     const hash = hashKey(key, 0, key.length);
-    for (const { memtable, moment } of this.#memtables) {
-      const node = memtable.find(key, hash, moment);
+    for (const { memtable, watermark } of this.#memtables) {
+      const node = memtable.find(key, hash, watermark);
       if (node !== 0) return memtable.valueOf(node);
     }
     return this.#levels.get(key, hash);
@@ -98,8 +98,8 @@ export class StoredView implements View {
     visit: (entry: Cursor) => boolean,
   ): Promise<void> | null {
     if (isEmpty(range)) return null;
-    const memtables = this.#memtables.map(({ memtable, moment }) =>
-      memtable.cursor(range, moment, isReverse),
+    const memtables = this.#memtables.map(({ memtable, watermark }) =>
+      memtable.cursor(range, watermark, isReverse),
     );
     const tables = this.#levels.cursors(range, isReverse, cachedBlock);
     const cursor = new MergingCursor([...memtables, ...tables], isReverse);
@@ -130,15 +130,15 @@ export class StoredView implements View {
   }
 
   /** Releases the view when it is garbage collected, in case the caller forgets to. */
-  releaseWhenForgotten(forgotten: FinalizationRegistry<Levels>): void {
-    this.#forgotten = forgotten;
-    forgotten.register(this, this.#levels, this);
+  releaseOnGc(finalizer: FinalizationRegistry<Levels>): void {
+    this.#finalizer = finalizer;
+    finalizer.register(this, this.#levels, this);
   }
 
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
-    this.#forgotten?.unregister(this);
+    this.#finalizer?.unregister(this);
     this.#levels.release();
   }
 }

@@ -11,11 +11,11 @@ import type { DurableLevels } from './durable-levels.ts';
 import { EngineFault } from './fault.ts';
 import { Flusher } from './flusher.ts';
 import type { Change, Snapshot } from './handles.ts';
-import { leastKeys, type Manifest, type Position } from './manifest.ts';
+import { type Manifest, minKeysPerTable, type Position } from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import type { OpenedFiles } from './opening.ts';
-import { type EngineOptions, maxFull, shapeFor } from './options.ts';
-import { Room } from './room.ts';
+import { type EngineOptions, levelLimitsFor, maxImmutableMemtables } from './options.ts';
+import { WriteStall } from './room.ts';
 import { SortedChanges } from './sorted-changes.ts';
 
 export class Writer {
@@ -33,7 +33,7 @@ export class Writer {
   #isClosed = false;
   /** Whether a snapshot is replacing all contents. A concurrent write could restore old data over it. */
   #isReplacing = false;
-  readonly #room = new Room(() => !this.#isFlushBehind && !this.compactor.isFarBehind);
+  readonly #stall = new WriteStall(() => !this.#isFlushBehind && !this.compactor.mustStallWrites);
 
   constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
     const { tableBytes, pause, space } = options;
@@ -42,7 +42,7 @@ export class Writer {
     this.#options = options;
     const stoppable = async (): Promise<void> => {
       await pause();
-      if (this.#isClosed || this.#isReplacing) throw this.#ending();
+      if (this.#isClosed || this.#isReplacing) throw this.#closedError();
     };
     const tables = {
       disk,
@@ -56,14 +56,14 @@ export class Writer {
       levels,
       tables,
       onFlushed: () => this.#onFlushed(),
-      onProgress: () => this.#room.check(),
+      onProgress: () => this.#stall.check(),
     });
     this.compactor = new Compactor({
       levels,
-      shape: shapeFor(options),
+      shape: levelLimitsFor(options),
       space,
       tables,
-      onProgress: () => this.#room.check(),
+      onProgress: () => this.#stall.check(),
       onFailure: (error) => void this.#fail(error),
       isStopped: () => this.#isClosed || this.#isReplacing,
     });
@@ -105,7 +105,8 @@ export class Writer {
     if (position === null) return;
     this.position = position;
     const { size, meanKeyBytes } = this.#memtable;
-    if (size >= Math.max(this.#memtableBytes, leastKeys * meanKeyBytes)) this.#endMemtable();
+    if (size >= Math.max(this.#memtableBytes, minKeysPerTable * meanKeyBytes))
+      this.#rotateMemtable();
   }
 
   #checkWritable(): void {
@@ -114,18 +115,18 @@ export class Writer {
   }
 
   #checkOpen(): void {
-    if (this.#isClosed || this.#isReplacing) throw this.#ending();
+    if (this.#isClosed || this.#isReplacing) throw this.#closedError();
   }
 
-  #checkWhole(): void {
+  #checkEntryComplete(): void {
     if (this.#isWithinEntry)
       throw new Error('a log entry is incomplete: the last write had no position');
   }
 
   async writeSorted(changes: Iterable<Change>): Promise<void> {
     this.#checkWritable();
-    this.#checkWhole();
-    if (!this.#memtable.isEmpty) this.#endMemtable();
+    this.#checkEntryComplete();
+    if (!this.#memtable.isEmpty) this.#rotateMemtable();
     return new Promise((resolve, reject) => {
       this.#flusher.addSorted(new SortedChanges(changes), this.position, resolve);
       this.#flush().catch(reject);
@@ -133,13 +134,16 @@ export class Writer {
   }
 
   room(): Promise<void> | null {
-    return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
+    return this.#failure === null ? this.#stall.wait() : Promise.reject(this.#failure);
   }
 
   /** Whether writes must stall. Partial flush progress counts, so writers do not wait for a whole flush. */
   get #isFlushBehind(): boolean {
-    if (this.#flusher.memtables.length <= maxFull) return false;
-    return this.#flusher.owedBytes + this.#memtable.size > (maxFull + 1) * this.#memtableBytes;
+    if (this.#flusher.memtables.length <= maxImmutableMemtables) return false;
+    return (
+      this.#flusher.pendingBytes + this.#memtable.size >
+      (maxImmutableMemtables + 1) * this.#memtableBytes
+    );
   }
 
   get hasBacklog(): boolean {
@@ -151,11 +155,11 @@ export class Writer {
 
   #refresh(): void {
     this.contents.refresh();
-    this.#room.check();
+    this.#stall.check();
   }
 
   /** Begins a new memtable, and flushes the old one. */
-  #endMemtable(onDurable?: () => void): void {
+  #rotateMemtable(onDurable?: () => void): void {
     this.#flusher.add(this.#memtable, this.position, onDurable);
     this.#beginMemtable();
     // Callers of `flush` get the failure, and so do later writes.
@@ -182,7 +186,7 @@ export class Writer {
   /** @param onDurable called when the tables contain all current changes, and no later ones */
   async flushAll(onDurable?: () => void): Promise<void> {
     this.#checkOpen();
-    this.#checkWhole();
+    this.#checkEntryComplete();
     const position = this.position;
     if (this.#failure !== null) {
       // Background work may still fail for the same reason, so wait for it. Writes are refused until the retry
@@ -194,7 +198,7 @@ export class Writer {
       this.#failure = null;
       this.compactor.start();
     }
-    if (onDurable !== undefined || !this.#memtable.isEmpty) this.#endMemtable(onDurable);
+    if (onDurable !== undefined || !this.#memtable.isEmpty) this.#rotateMemtable(onDurable);
     await this.#flush();
     if (this.#levels.position.index >= position.index) return;
     // Record the position of log entries that have changed no key.
@@ -241,16 +245,16 @@ export class Writer {
   }
 
   #fail(error: unknown): EngineFault {
-    if (this.#isClosed || this.#isReplacing) return this.#ending();
+    if (this.#isClosed || this.#isReplacing) return this.#closedError();
     const what = `${messageOf(error)}. Flushed data is intact. No write is accepted until \`flush\` succeeds`;
     const isKnown = error instanceof EngineFault;
     if (isKnown && damageOf(error) !== null) this.#levels.onFault(error);
     this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
-    this.#room.fail(this.#failure);
+    this.#stall.fail(this.#failure);
     return this.#failure;
   }
 
-  #ending(): EngineFault {
+  #closedError(): EngineFault {
     const what = this.#isClosed ? 'the engine is closed' : 'a snapshot is replacing the contents';
     return new EngineFault('closed', this.#disk.path, what);
   }
@@ -258,7 +262,7 @@ export class Writer {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#room.fail(this.#ending());
+    this.#stall.fail(this.#closedError());
     await this.#ended();
     await this.#levels.close();
     await this.#disk.release();

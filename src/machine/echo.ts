@@ -23,8 +23,8 @@ export class EchoMachine implements StateMachine<never, Json, Json, null> {
 /** The factory, parsers and snapshot format for running an `EchoMachine` on a replica. */
 export const echoKit: MachineKit<never, Json, Json, null, EchoMachine> = {
   create: () => new EchoMachine(),
-  parseCommand: refuse,
-  parseResult: refuse,
+  parseCommand: throwUnsupported,
+  parseResult: throwUnsupported,
   sizeOfResult: () => 0,
   snapshots: linesFormat(
     () => [],
@@ -35,6 +35,6 @@ export const echoKit: MachineKit<never, Json, Json, null, EchoMachine> = {
   ),
 };
 
-function refuse(): never {
+function throwUnsupported(): never {
   throw new TypeError('the echo machine has no commands or command results');
 }

@@ -1,7 +1,7 @@
 /** Adapts a machine so that its snapshots are bytes, which stores and transports need. */
 
 import type { Assembler, MachineFiles, StateMachine } from './machine.ts';
-import { begun, inOnePiece } from './snapshot-parts.ts';
+import { bufferingAssembler, primed } from './snapshot-parts.ts';
 
 /** Converts a machine's snapshots to bytes and back. */
 export interface SnapshotFormat<Snapshot> {
@@ -61,7 +61,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
   snapshotParts(): Iterable<Uint8Array> {
     const format = this.#format;
     const parts = format.isDivisible === true ? this.#machine.snapshotParts?.() : undefined;
-    if (parts !== undefined) return encoded(begun(parts), format);
+    if (parts !== undefined) return encoded(primed(parts), format);
     const snapshot = this.#machine.snapshot();
     return format.encodeParts?.(snapshot) ?? [format.encode(snapshot)];
   }
@@ -80,7 +80,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
       };
     }
     const decoding =
-      format.decodeParts?.(bytes) ?? inOnePiece(bytes, (whole) => format.decode(whole));
+      format.decodeParts?.(bytes) ?? bufferingAssembler(bytes, (whole) => format.decode(whole));
     return {
       add: (part) => decoding.add(part),
       finish: () => this.#machine.restore(decoding.finish()),

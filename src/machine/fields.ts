@@ -17,7 +17,7 @@ export function arrayOf(value: unknown, name: string): readonly Json[] {
 }
 
 /** @throws TypeError when `value` is not a string */
-export function textOf(value: unknown, name: string): string {
+export function stringOf(value: unknown, name: string): string {
   if (typeof value !== 'string') throw new TypeError(`${name} is not a string`);
   return value;
 }
@@ -53,7 +53,7 @@ export function pairOf(value: unknown, name: string): readonly [Json, Json] {
 }
 
 /** Estimates a value's size as JSON, at no less than half the real size. Numbers, booleans and null count as 8. */
-export function weightOf(value: Json): number {
+export function estimateJsonSize(value: Json): number {
   if (typeof value === 'string') return 2 * value.length;
   return typeof value === 'object' && value !== null ? 2 * stringifyJson(value).length : 8;
 }

@@ -15,56 +15,69 @@ import { ExactNumber, maxJsonDepth } from './json.ts';
  *
  * Two changes are allowed: -0 becomes 0, and an object without a prototype gets one.
  */
-export function jsonFault(value: unknown): string | null {
-  return faultAt(value, '', 0);
+export function findJsonProblem(value: unknown): string | null {
+  return problemAt(value, '', 0);
 }
 
-function faultAt(value: unknown, path: string, depth: number): string | null {
+function problemAt(value: unknown, path: string, depth: number): string | null {
   switch (typeof value) {
     case 'string':
     case 'boolean':
       return null;
     case 'number':
-      return Number.isFinite(value) ? null : said(path, `${value}`, 'JSON has no such number');
+      return Number.isFinite(value)
+        ? null
+        : describeProblem(path, `${value}`, 'JSON has no such number');
     case 'object':
-      return value === null || value instanceof ExactNumber ? null : faultOf(value, path, depth);
+      return value === null || value instanceof ExactNumber
+        ? null
+        : problemInObject(value, path, depth);
     case 'undefined':
-      return said(path, 'undefined', path === '' ? 'use null' : 'leave it out, or use null');
+      return describeProblem(
+        path,
+        'undefined',
+        path === '' ? 'use null' : 'leave it out, or use null',
+      );
     case 'bigint':
-      return said(path, 'a bigint', 'make it a text: String(value)');
+      return describeProblem(path, 'a bigint', 'make it a text: String(value)');
     default:
-      return said(path, `a ${typeof value}`, 'only data can be carried');
+      return describeProblem(path, `a ${typeof value}`, 'only data can be carried');
   }
 }
 
-function faultOf(value: object, path: string, depth: number): string | null {
+function problemInObject(value: object, path: string, depth: number): string | null {
   if (depth >= maxJsonDepth) {
-    return said(path.slice(0, 60), `nested more than ${maxJsonDepth} levels deep`, 'a circle?');
+    return describeProblem(
+      path.slice(0, 60),
+      `nested more than ${maxJsonDepth} levels deep`,
+      'a circle?',
+    );
   }
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length; at++) {
-      const fault = faultAt(value[at], `${path}[${at}]`, depth + 1);
-      if (fault !== null) return fault;
+      const problem = problemAt(value[at], `${path}[${at}]`, depth + 1);
+      if (problem !== null) return problem;
     }
     return null;
   }
   const prototype: object | null = Object.getPrototypeOf(value);
-  if (prototype !== null && !isObjectPrototype(prototype)) return said(path, ...instance(value));
+  if (prototype !== null && !isObjectPrototype(prototype))
+    return describeProblem(path, ...describeInstance(value));
   if (typeof (value as { toJSON?: unknown }).toJSON === 'function') {
-    return said(path, 'an object with a toJSON', 'give what it returns instead');
+    return describeProblem(path, 'an object with a toJSON', 'give what it returns instead');
   }
   if (Object.getOwnPropertySymbols(value).length > 0) {
-    return said(path, 'an object with a symbol for a name', 'names are texts in JSON');
+    return describeProblem(path, 'an object with a symbol for a name', 'names are texts in JSON');
   }
   for (const [name, member] of Object.entries(value)) {
-    const fault = faultAt(member, `${path}.${name}`, depth + 1);
-    if (fault !== null) return fault;
+    const problem = problemAt(member, `${path}.${name}`, depth + 1);
+    if (problem !== null) return problem;
   }
   return null;
 }
 
 /** Describes a class instance, and suggests a serializable replacement. */
-function instance(value: object): [what: string, advice: string] {
+function describeInstance(value: object): [what: string, advice: string] {
   const name = value.constructor?.name || 'a class without a name';
   switch (name) {
     case 'Map':
@@ -83,6 +96,6 @@ function instance(value: object): [what: string, advice: string] {
   }
 }
 
-function said(path: string, what: string, advice: string): string {
+function describeProblem(path: string, what: string, advice: string): string {
   return `${path === '' ? 'it' : path} is ${what}: ${advice}`;
 }

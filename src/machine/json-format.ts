@@ -8,7 +8,7 @@ import { isUint8Array } from '../common/realm.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
-import { jsonFault } from './json-fault.ts';
+import { findJsonProblem } from './json-fault.ts';
 
 /**
  * A format that writes values as JSON in UTF-8, without silent changes. `encode` rejects what JSON
@@ -20,25 +20,25 @@ import { jsonFault } from './json-fault.ts';
 export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   return {
     encode(value) {
-      const fault = jsonFault(value);
-      if (fault !== null) throw new TypeError(`JSON cannot carry this: ${fault}`);
-      return withinText(() => encodeUtf8(stringifyJson(value)));
+      const problem = findJsonProblem(value);
+      if (problem !== null) throw new TypeError(`JSON cannot carry this: ${problem}`);
+      return withStringLimit(() => encodeUtf8(stringifyJson(value)));
     },
-    decode: (data) => parse(parseJson(textOf(data))),
+    decode: (data) => parse(parseJson(decodeString(data))),
   };
 }
 
 /** The longest string in V8, and so in Node.js, in characters. Each takes up to three bytes. */
-const maxTextLength = 2 ** 29 - 24;
+const maxStringLength = 2 ** 29 - 24;
 
-function textOf(data: Uint8Array): string {
+function decodeString(data: Uint8Array): string {
   // Above 2 GiB, Node.js silently decodes only part of the input.
-  if (data.length > 3 * maxTextLength) throw tooLong();
-  return withinText(() => new TextDecoder('utf-8', { fatal: true }).decode(data));
+  if (data.length > 3 * maxStringLength) throw tooLong();
+  return withStringLimit(() => new TextDecoder('utf-8', { fatal: true }).decode(data));
 }
 
 /** @throws RangeError with a clear message when a string becomes too long */
-function withinText<T>(action: () => T): T {
+function withStringLimit<T>(action: () => T): T {
   try {
     return action();
   } catch (error) {

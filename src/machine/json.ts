@@ -214,7 +214,7 @@ function canonicalNumber(text: string): string {
   const sign = mantissa.startsWith('-') ? '-' : '';
   const [whole = '', fraction = ''] = mantissa.replace('-', '').split('.');
   const digits = (whole + fraction).replace(/^0+/, '');
-  const significant = withoutFinalZeros(digits);
+  const significant = withoutTrailingZeros(digits);
   if (significant === '') return '0';
   const zeros = digits.length - significant.length;
   const exponent = Number(exponentText) + zeros - fraction.length;
@@ -222,7 +222,7 @@ function canonicalNumber(text: string): string {
 }
 
 /** A loop, because a pattern such as /0+$/ needs quadratic time for many zeros. */
-function withoutFinalZeros(digits: string): string {
+function withoutTrailingZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end--;
   return digits.slice(0, end);

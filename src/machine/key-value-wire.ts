@@ -1,7 +1,7 @@
 /** Parses and validates the key-value machine's commands, results and snapshots. */
 
 import type { SnapshotFormat } from './encoded-snapshots.ts';
-import { objectOf, pairOf, required, weightOf } from './fields.ts';
+import { estimateJsonSize, objectOf, pairOf, required } from './fields.ts';
 import { jsonFormat } from './json-format.ts';
 import {
   type KeyValueCommand,
@@ -67,9 +67,9 @@ export function sizeOfKeyValueResult(result: KeyValueResult): number {
     case 'absent':
       return 0;
     case 'value':
-      return weightOf(result.value);
+      return estimateJsonSize(result.value);
     case 'mismatch':
-      return weightOf(result.actual);
+      return estimateJsonSize(result.actual);
   }
 }
 

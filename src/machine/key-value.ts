@@ -55,7 +55,7 @@ export class KeyValueMachine
    * items. After that, each change updates the sum.
    */
   get weight(): number {
-    this.#weight ??= [...this.#items].reduce((sum, [name, item]) => sum + weigh(name, item), 0);
+    this.#weight ??= [...this.#items].reduce((sum, [name, item]) => sum + itemSize(name, item), 0);
     return this.#weight;
   }
 
@@ -77,7 +77,7 @@ export class KeyValueMachine
   #set(name: string, item: Item): void {
     if (this.#weight !== null) {
       const before = this.#items.get(name);
-      this.#weight += weigh(name, item) - (before === undefined ? 0 : weigh(name, before));
+      this.#weight += itemSize(name, item) - (before === undefined ? 0 : itemSize(name, before));
     }
     this.#items.set(name, item);
   }
@@ -100,6 +100,6 @@ export class KeyValueMachine
   }
 }
 
-function weigh(name: string, [, value]: Item): number {
+function itemSize(name: string, [, value]: Item): number {
   return name.length + (typeof value === 'number' ? String(value) : stringifyJson(value)).length;
 }

@@ -63,7 +63,7 @@ class LineReader {
   readonly #onLine: (line: string) => void;
   readonly #decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   /** The parts of the current line. */
-  #begun: Uint8Array[] = [];
+  #partialLine: Uint8Array[] = [];
 
   constructor(onLine: (line: string) => void) {
     this.#onLine = onLine;
@@ -73,16 +73,16 @@ class LineReader {
     if (part.length === 0) return;
     const end = part.lastIndexOf(newline);
     if (end !== -1) {
-      this.#begun.push(part.subarray(0, end));
+      this.#partialLine.push(part.subarray(0, end));
       this.finish();
     }
-    this.#begun.push(part.subarray(end + 1));
+    this.#partialLine.push(part.subarray(end + 1));
   }
 
   finish(): void {
-    if (this.#begun.length === 0) return;
-    const text = this.#decoder.decode(joined(this.#begun));
-    this.#begun = [];
+    if (this.#partialLine.length === 0) return;
+    const text = this.#decoder.decode(joined(this.#partialLine));
+    this.#partialLine = [];
     for (const line of text.split('\n')) this.#onLine(line);
   }
 }

@@ -1,6 +1,6 @@
 /** Parses and validates the commands, results and snapshots of `LogsMachine`. */
 
-import { arrayOf, countOf, objectOf, pairOf, required, textOf } from './fields.ts';
+import { arrayOf, countOf, objectOf, pairOf, required, stringOf } from './fields.ts';
 import type { Json } from './json.ts';
 import { linesFormat } from './lines-format.ts';
 import {
@@ -28,7 +28,7 @@ function parseCommand(value: unknown): LogsCommand {
     case 'send':
       return {
         kind: 'send',
-        key: textOf(fields['key'], 'key'),
+        key: stringOf(fields['key'], 'key'),
         message: required(fields, 'message'),
       };
     case 'commit':
@@ -40,7 +40,7 @@ function parseCommand(value: unknown): LogsCommand {
 
 function parseOffset(value: Json): KeyOffset {
   const [key, offset] = pairOf(value, 'an offset');
-  return [textOf(key, 'key'), countOf(offset, 'offset')];
+  return [stringOf(key, 'key'), countOf(offset, 'offset')];
 }
 
 function parseResult(value: unknown): LogsResult {
@@ -67,7 +67,7 @@ function fromItems(items: readonly Json[]): LogsSnapshot {
       continue;
     }
     const fields = objectOf(item, 'an item of a snapshot');
-    const key = textOf(fields['key'], 'key');
+    const key = stringOf(fields['key'], 'key');
     const log = logs.get(key) ?? [];
     if (log.push(required(fields, 'message')) === 1) logs.set(key, log);
   }

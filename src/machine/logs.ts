@@ -92,14 +92,14 @@ export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsRes
         if (message === undefined) continue;
         length += stringifyJson(message).length;
         if (count > 0 && (count === maxPolledMessages || length > maxPolledLength))
-          return some(polled);
+          return nonEmpty(polled);
         messages.push(message);
         count++;
         more.push(log);
       }
       open = more;
     }
-    return some(polled);
+    return nonEmpty(polled);
   }
 
   snapshot(): LogsSnapshot {
@@ -117,6 +117,6 @@ export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsRes
   }
 }
 
-function some(polled: readonly PolledLog[]): readonly PolledLog[] {
+function nonEmpty(polled: readonly PolledLog[]): readonly PolledLog[] {
   return polled.filter(({ messages }) => messages.length > 0);
 }

@@ -10,7 +10,7 @@ import { TransientMap } from '../common/transient-map.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 
-export interface KeptResult<Result> {
+export interface CachedResult<Result> {
   readonly result: Result;
   /** When the command was applied; see SessionState. */
   readonly appliedAt: number;
@@ -24,7 +24,7 @@ export interface Session<Result> {
   /** Commands with lower sequences are not applied any more. */
   floor: number;
   /** Cached results by sequence number, in the order in which they were applied. */
-  readonly results: TransientMap<number, KeptResult<Result>>;
+  readonly results: TransientMap<number, CachedResult<Result>>;
 }
 
 export interface SessionState<Result> {
@@ -37,7 +37,7 @@ export interface SessionState<Result> {
 }
 
 /** The last character is the version of this format. */
-const mark = 'sessions1';
+const magic = 'sessions1';
 
 export function encodeSessions<Result>(
   state: SessionState<Result>,
@@ -45,7 +45,7 @@ export function encodeSessions<Result>(
   format: SnapshotFormat<Result>,
 ): Uint8Array {
   const writer = new Writer(machine.length);
-  writer.bytes(encodeUtf8(mark));
+  writer.bytes(encodeUtf8(magic));
   writer.number(state.nextSession);
   writer.number(state.now);
   writer.number(state.sessions.size);
@@ -77,10 +77,10 @@ export function decodeSessions<Result>(
   format: SnapshotFormat<Result>,
 ): DecodedSessions<Result> {
   const reader = new Reader(data);
-  const begin = reader.bytes(Math.min(mark.length, data.length));
-  if (new TextDecoder().decode(begin) !== mark) {
+  const begin = reader.bytes(Math.min(magic.length, data.length));
+  if (new TextDecoder().decode(begin) !== magic) {
     throw new TypeError(
-      `the snapshot does not begin with "${mark}": it was taken by a machine without sessions, ` +
+      `the snapshot does not begin with "${magic}": it was taken by a machine without sessions, ` +
         'or by another version',
     );
   }
@@ -94,15 +94,15 @@ export function decodeSessions<Result>(
 }
 
 /** Decodes the sessions from a prefix of a snapshot. Returns null if the prefix is too short. */
-export function decodeBeginning<Result>(
+export function tryDecodeSessions<Result>(
   data: Uint8Array,
   format: SnapshotFormat<Result>,
 ): DecodedSessions<Result> | null {
-  if (data.length < mark.length) return null;
+  if (data.length < magic.length) return null;
   try {
     return decodeSessions(data, format);
   } catch (error) {
-    if (error instanceof EndsInTheMiddle) return null;
+    if (error instanceof TruncatedSnapshotError) return null;
     throw error;
   }
 }
@@ -112,7 +112,7 @@ function readSession<Result>(reader: Reader, format: SnapshotFormat<Result>): Se
   // Keep a byte order mark in a name. Otherwise two different names could become equal.
   const node = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(reader.sized());
   const [usedAt, floor, count] = [reader.number(), reader.number(), reader.number()];
-  const results = new TransientMap<number, KeptResult<Result>>();
+  const results = new TransientMap<number, CachedResult<Result>>();
   for (let at = 0; at < count; at++) {
     const [sequence, appliedAt] = [reader.number(), reader.number()];
     results.set(sequence, { result: format.decode(reader.sized()), appliedAt });
@@ -120,7 +120,7 @@ function readSession<Result>(reader: Reader, format: SnapshotFormat<Result>): Se
   return { id, node, usedAt, floor, results };
 }
 
-class EndsInTheMiddle extends TypeError {}
+class TruncatedSnapshotError extends TypeError {}
 
 class Writer {
   #data: Uint8Array;
@@ -136,12 +136,12 @@ class Writer {
   }
 
   number(value: number): void {
-    this.#makeRoom(8);
+    this.#ensureCapacity(8);
     this.#length = writeLeb128(this.#data, this.#length, value);
   }
 
   bytes(bytes: Uint8Array): void {
-    this.#makeRoom(bytes.length);
+    this.#ensureCapacity(bytes.length);
     this.#data.set(bytes, this.#length);
     this.#length += bytes.length;
   }
@@ -151,7 +151,7 @@ class Writer {
     this.bytes(bytes);
   }
 
-  #makeRoom(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     const needed = this.#length + bytes;
     if (needed <= this.#data.length) return;
     const larger = new Uint8Array(2 * needed);
@@ -171,7 +171,7 @@ class Reader {
   number(): number {
     const cursor = { bytes: this.#data, at: this.#at };
     const value = readLeb128(cursor);
-    if (Number.isNaN(value)) throw new EndsInTheMiddle('the snapshot is truncated');
+    if (Number.isNaN(value)) throw new TruncatedSnapshotError('the snapshot is truncated');
     if (!Number.isSafeInteger(value)) throw new TypeError('a number in the snapshot is too long');
     this.#at = cursor.at;
     return value;
@@ -179,7 +179,7 @@ class Reader {
 
   bytes(length: number): Uint8Array {
     const end = this.#at + length;
-    if (end > this.#data.length) throw new EndsInTheMiddle('the snapshot is truncated');
+    if (end > this.#data.length) throw new TruncatedSnapshotError('the snapshot is truncated');
     const bytes = this.#data.subarray(this.#at, end);
     this.#at = end;
     return bytes;

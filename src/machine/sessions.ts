@@ -25,13 +25,13 @@ import type { SnapshotFormat } from './encoded-snapshots.ts';
 import type { Assembler, MachineFiles, SteppingMachine } from './machine.ts';
 import type { SessionCommand, SessionOwner, SessionResult } from './session-command.ts';
 import {
-  decodeBeginning,
   decodeSessions,
   encodeSessions,
   type Session,
   type SessionState,
+  tryDecodeSessions,
 } from './session-snapshot.ts';
-import { afterBeginning, restoringOf, snapshotPartsAfter } from './snapshot-parts.ts';
+import { headerAssembler, restoreAssembler, snapshotPartsAfter } from './snapshot-parts.ts';
 
 /** The limits of sessions. They must be the same on all nodes of a cluster. */
 export interface SessionLimits {
@@ -63,10 +63,10 @@ export interface SessionOptions<Result> {
 /** The bookkeeping overhead of one cached result, in bytes. */
 export const resultOverheadBytes = 64;
 
-const maxSessionsOfNode = 2;
+const maxSessionsPerNode = 2;
 
 /** A command with its session ID and sequence number. */
-type RepeatableCommand<Command> = Extract<SessionCommand<Command>, { kind: 'command' }>;
+type SequencedCommand<Command> = Extract<SessionCommand<Command>, { kind: 'command' }>;
 
 const sessionExpired: SessionResult<never> = { kind: 'sessionExpired' };
 const forgotten: SessionResult<never> = { kind: 'forgotten' };
@@ -101,10 +101,10 @@ export class SessionMachine<Command, Query, Result>
     this.#limits = limitsOf(options);
     const prepare = machine.prepare?.bind(machine);
     const prepareQuery = machine.prepareQuery?.bind(machine);
-    const carryOut = machine.applyInSteps?.bind(machine);
+    const execute = machine.applyInSteps?.bind(machine);
     if (machine.files) this.files = machine.files;
     if (prepareQuery) this.prepareQuery = prepareQuery;
-    if (carryOut) this.applyInSteps = (command) => this.#applyInSteps(command, carryOut);
+    if (execute) this.applyInSteps = (command) => this.#applyInSteps(command, execute);
     if (prepare) {
       this.prepare = (commands) =>
         prepare(commands.filter((it) => it.kind === 'command').map((it) => it.command));
@@ -124,20 +124,23 @@ export class SessionMachine<Command, Query, Result>
   apply(command: SessionCommand<Command>): SessionResult<Result> {
     this.#state.now++;
     if (command.kind === 'openSession') return this.#open(command.owner);
-    return this.#known(command) ?? this.#remember(command, this.#machine.apply(command.command));
+    return (
+      this.#cachedResult(command) ??
+      this.#cacheResult(command, this.#machine.apply(command.command))
+    );
   }
 
   #applyInSteps(
     command: SessionCommand<Command>,
-    carryOut: (command: Command) => Result | Promise<Result>,
+    execute: (command: Command) => Result | Promise<Result>,
   ): SessionResult<Result> | Promise<SessionResult<Result>> {
     if (command.kind === 'openSession') return this.apply(command);
     this.#state.now++;
-    const known = this.#known(command);
+    const known = this.#cachedResult(command);
     if (known !== null) return known;
-    const result = carryOut(command.command);
-    if (!isNativePromise(result)) return this.#remember(command, result);
-    return result.then((late) => this.#remember(command, late));
+    const result = execute(command.command);
+    if (!isNativePromise(result)) return this.#cacheResult(command, result);
+    return result.then((resolved) => this.#cacheResult(command, resolved));
   }
 
   query(query: Query): SessionResult<Result> {
@@ -157,25 +160,30 @@ export class SessionMachine<Command, Query, Result>
   restore(snapshot: Uint8Array): void {
     const { state, machine } = decodeSessions(snapshot, this.#options.results);
     this.#machine.restore(machine);
-    this.#take(state);
+    this.#setState(state);
   }
 
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
     const { results } = this.#options;
-    return afterBeginning(bytes, (known, isAll) => {
-      const decoded = isAll ? decodeSessions(known, results) : decodeBeginning(known, results);
+    return headerAssembler(bytes, (known, isComplete) => {
+      const decoded = isComplete
+        ? decodeSessions(known, results)
+        : tryDecodeSessions(known, results);
       if (decoded === null) return null;
       const { state, machine: rest } = decoded;
-      this.#take(state);
-      return { rest, taker: restoringOf(this.#machine, bytes - known.length + rest.length) };
+      this.#setState(state);
+      return {
+        rest,
+        assembler: restoreAssembler(this.#machine, bytes - known.length + rest.length),
+      };
     });
   }
 
-  #take(state: SessionState<Result>): void {
+  #setState(state: SessionState<Result>): void {
     this.#state = state;
     this.#resultBytes = 0;
     for (const { results } of state.sessions.values()) {
-      for (const { result } of results.values()) this.#resultBytes += this.#weightOf(result);
+      for (const { result } of results.values()) this.#resultBytes += this.#sizeOf(result);
     }
   }
 
@@ -183,25 +191,25 @@ export class SessionMachine<Command, Query, Result>
     const state = this.#state;
     const all = [...state.sessions.values()];
     const ofNode = all.filter((session) => session.node === node);
-    if (ofNode.length >= maxSessionsOfNode) this.#end(leastRecentlyUsed(ofNode));
-    else if (all.length >= this.#limits.maxSessions) this.#end(leastRecentlyUsed(all));
+    if (ofNode.length >= maxSessionsPerNode) this.#evict(leastRecentlyUsed(ofNode));
+    else if (all.length >= this.#limits.maxSessions) this.#evict(leastRecentlyUsed(all));
     const id = state.nextSession++;
     state.sessions.set(id, { id, node, usedAt: state.now, floor: 1, results: new TransientMap() });
     return { kind: 'opened', session: id };
   }
 
-  #end(session: Session<Result> | null): void {
+  #evict(session: Session<Result> | null): void {
     if (session === null) return;
     this.#raiseFloor(session, Number.POSITIVE_INFINITY);
     this.#state.sessions.delete(session.id);
   }
 
   /** Returns the result for a duplicate or expired command, or null if the command must be applied. */
-  #known({
+  #cachedResult({
     session: id,
     sequence,
     firstOpen,
-  }: RepeatableCommand<Command>): SessionResult<Result> | null {
+  }: SequencedCommand<Command>): SessionResult<Result> | null {
     const session = this.#state.sessions.get(id);
     if (session === undefined) return sessionExpired;
     session.usedAt = this.#state.now;
@@ -213,12 +221,13 @@ export class SessionMachine<Command, Query, Result>
     return { kind: 'applied', result: known.result };
   }
 
-  #remember(command: RepeatableCommand<Command>, result: Result): SessionResult<Result> {
+  #cacheResult(command: SequencedCommand<Command>, result: Result): SessionResult<Result> {
     const session = this.#state.sessions.get(command.session) as Session<Result>;
     session.results.set(command.sequence, { result, appliedAt: this.#state.now });
-    this.#resultBytes += this.#weightOf(result);
+    this.#resultBytes += this.#sizeOf(result);
     if (session.results.size > this.#limits.maxResults) this.#dropOldest(session);
-    while (this.#resultBytes > this.#limits.maxResultBytes) this.#dropOldest(this.#withOldest());
+    while (this.#resultBytes > this.#limits.maxResultBytes)
+      this.#dropOldest(this.#sessionWithOldestResult());
     return { kind: 'applied', result };
   }
 
@@ -242,7 +251,7 @@ export class SessionMachine<Command, Query, Result>
   #drop({ results }: Session<Result>, sequence: number): void {
     const known = results.get(sequence);
     if (known === undefined) return;
-    this.#resultBytes -= this.#weightOf(known.result);
+    this.#resultBytes -= this.#sizeOf(known.result);
     results.delete(sequence);
   }
 
@@ -253,7 +262,7 @@ export class SessionMachine<Command, Query, Result>
     this.#raiseFloor(session, oldest + 1);
   }
 
-  #withOldest(): Session<Result> | null {
+  #sessionWithOldestResult(): Session<Result> | null {
     let first = Number.POSITIVE_INFINITY;
     let found: Session<Result> | null = null;
     for (const session of this.#state.sessions.values()) {
@@ -265,7 +274,7 @@ export class SessionMachine<Command, Query, Result>
     return found;
   }
 
-  #weightOf(result: Result): number {
+  #sizeOf(result: Result): number {
     return this.#options.sizeOf(result) + resultOverheadBytes;
   }
 }

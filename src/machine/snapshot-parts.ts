@@ -7,16 +7,16 @@ export function snapshotPartsAfter(
   first: Uint8Array,
   machine: StateMachine<never, never, unknown, Uint8Array>,
 ): Iterable<Uint8Array> {
-  return inOrder(first, machine.snapshotParts?.() ?? [machine.snapshot()]);
+  return prepend(first, machine.snapshotParts?.() ?? [machine.snapshot()]);
 }
 
-function* inOrder(first: Uint8Array, rest: Iterable<Uint8Array>): Iterable<Uint8Array> {
+function* prepend(first: Uint8Array, rest: Iterable<Uint8Array>): Iterable<Uint8Array> {
   yield first;
   yield* rest;
 }
 
 /** Produces the first chunk eagerly, because a generator captures the machine's state only when it first runs. */
-export function begun<Part>(parts: Iterable<Part>): Iterable<Part> {
+export function primed<Part>(parts: Iterable<Part>): Iterable<Part> {
   const iterator = parts[Symbol.iterator]();
   const first = iterator.next();
   return (function* () {
@@ -29,7 +29,7 @@ export function begun<Part>(parts: Iterable<Part>): Iterable<Part> {
  *
  * @param bytes the total size of all chunks
  */
-export function inOnePiece<Whole>(
+export function bufferingAssembler<Whole>(
   bytes: number,
   take: (whole: Uint8Array) => Whole,
 ): Assembler<Uint8Array, Whole> {
@@ -49,11 +49,13 @@ export function inOnePiece<Whole>(
 }
 
 /** Restores a machine from parts, even if it needs the whole snapshot at once. */
-export function restoringOf(
+export function restoreAssembler(
   machine: Pick<StateMachine<never, never, unknown, Uint8Array>, 'restore' | 'restoreParts'>,
   bytes: number,
 ): Assembler<Uint8Array, void> {
-  return machine.restoreParts?.(bytes) ?? inOnePiece(bytes, (whole) => machine.restore(whole));
+  return (
+    machine.restoreParts?.(bytes) ?? bufferingAssembler(bytes, (whole) => machine.restore(whole))
+  );
 }
 
 /**
@@ -63,36 +65,36 @@ export function restoringOf(
  * @param parseHeader receives the bytes buffered so far. It returns null if the header is incomplete; otherwise the
  * remaining bytes, and the assembler for them and all later chunks
  */
-export function afterBeginning(
+export function headerAssembler(
   bytes: number,
-  begin: (
-    known: Uint8Array,
-    isAll: boolean,
-  ) => { readonly rest: Uint8Array; readonly taker: Assembler<Uint8Array, void> } | null,
+  parseHeader: (
+    buffered: Uint8Array,
+    isComplete: boolean,
+  ) => { readonly rest: Uint8Array; readonly assembler: Assembler<Uint8Array, void> } | null,
 ): Assembler<Uint8Array, void> {
-  let known: Uint8Array = new Uint8Array(0);
+  let buffered: Uint8Array = new Uint8Array(0);
   let nextBytes = 0;
-  let taker: Assembler<Uint8Array, void> | null = null;
-  const tryToBegin = (isAll: boolean): void => {
-    const begun = begin(known, isAll);
-    if (begun === null) return;
-    taker = begun.taker;
-    if (begun.rest.length > 0) taker.add(begun.rest);
-    known = new Uint8Array(0);
+  let assembler: Assembler<Uint8Array, void> | null = null;
+  const tryParseHeader = (isComplete: boolean): void => {
+    const header = parseHeader(buffered, isComplete);
+    if (header === null) return;
+    assembler = header.assembler;
+    if (header.rest.length > 0) assembler.add(header.rest);
+    buffered = new Uint8Array(0);
   };
   return {
     add(part) {
-      if (taker !== null) return taker.add(part);
-      known = known.length === 0 ? part : joined([known, part]);
-      const isAll = known.length >= bytes;
+      if (assembler !== null) return assembler.add(part);
+      buffered = buffered.length === 0 ? part : joined([buffered, part]);
+      const isComplete = buffered.length >= bytes;
       // Retry only when the buffer has doubled, so that all attempts together cost at most twice as much as the last.
-      if (known.length < nextBytes && !isAll) return;
-      nextBytes = 2 * known.length;
-      tryToBegin(isAll);
+      if (buffered.length < nextBytes && !isComplete) return;
+      nextBytes = 2 * buffered.length;
+      tryParseHeader(isComplete);
     },
     finish() {
-      if (taker === null) tryToBegin(true);
-      taker?.finish();
+      if (assembler === null) tryParseHeader(true);
+      assembler?.finish();
     },
   };
 }
@@ -101,10 +103,10 @@ function allocated(bytes: number): Uint8Array {
   try {
     return new Uint8Array(bytes);
   } catch (error) {
-    const what =
+    const message =
       `a snapshot of ${bytes} bytes does not fit into memory in one piece: give the machine a ` +
       'restoreParts, and a format that decodes parts, such as bytesFormat';
-    throw new RangeError(what, { cause: error });
+    throw new RangeError(message, { cause: error });
   }
 }
 

@@ -1,6 +1,6 @@
 /** Parses and validates transactions, their results and snapshots. */
 
-import { arrayOf, countOf, objectOf, required, weightOf } from './fields.ts';
+import { arrayOf, countOf, estimateJsonSize, objectOf, required } from './fields.ts';
 import type { Json } from './json.ts';
 import { linesFormat } from './lines-format.ts';
 import type { MachineKit } from './machine-kit.ts';
@@ -27,7 +27,7 @@ export const transactionsKit: MachineKit<
   parseResult,
   sizeOfResult: (result) =>
     result.kind === 'committed'
-      ? result.reads.reduce<number>((sum, read) => sum + weightOf(read), 0)
+      ? result.reads.reduce<number>((sum, read) => sum + estimateJsonSize(read), 0)
       : 0,
   snapshots: linesFormat(itemsOf, (items) => items.map(parseItem)),
 };

@@ -1,4 +1,4 @@
-import { weightOf } from './fields.ts';
+import { estimateJsonSize } from './fields.ts';
 import { canonicalJson, type Json } from './json.ts';
 import type { StateMachine } from './machine.ts';
 
@@ -100,20 +100,20 @@ export class TransactionsMachine
   }
 }
 
-type Writing = Exclude<MicroOperation, { readonly kind: 'read' }>;
+type WriteOperation = Exclude<MicroOperation, { readonly kind: 'read' }>;
 
-function write({ key, value }: Writing): Item {
-  return { kind: 'value', key, value, weight: 8 + weightOf(value) };
+function write({ key, value }: WriteOperation): Item {
+  return { kind: 'value', key, value, weight: 8 + estimateJsonSize(value) };
 }
 
 /** Appends without copying the list. Older items use only their `length` of the shared array. */
-function append(item: Item | undefined, { key, value }: Writing): Item | null {
+function append(item: Item | undefined, { key, value }: WriteOperation): Item | null {
   if (item?.kind === 'value' && !Array.isArray(item.value)) return null;
   const elements = item?.kind === 'list' ? item.elements : [...((item?.value ?? []) as Json[])];
   const length = item?.kind === 'list' ? item.length : elements.length;
   elements.length = length; // drop elements left by an aborted transaction
   elements.push(value);
-  const weight = (item?.weight ?? 8) + 8 + weightOf(value);
+  const weight = (item?.weight ?? 8) + 8 + estimateJsonSize(value);
   return { kind: 'list', key, elements, length: length + 1, weight };
 }
 

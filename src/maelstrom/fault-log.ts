@@ -3,7 +3,7 @@
 /** The maximum number of malformed lines to log. */
 const maxLogged = 1000;
 
-export class FaultLog {
+export class MalformedLineLog {
   readonly #log: (line: string) => void;
   #count = 0;
 
@@ -14,13 +14,13 @@ export class FaultLog {
   note(fault: string, text: string): void {
     this.#count++;
     if (this.#count <= maxLogged) {
-      this.#log(`malformed line ignored (${fault}): ${beginning(text)}`);
+      this.#log(`malformed line ignored (${fault}): ${abbreviate(text)}`);
     }
     if (this.#count === maxLogged) this.#log('further malformed lines are not logged');
   }
 }
 
 /** Truncates a string to fit in a log line. */
-export function beginning(text: string): string {
+export function abbreviate(text: string): string {
   return text.length <= 120 ? text : `${text.slice(0, 120)}…`;
 }

@@ -38,18 +38,18 @@ export class LineReader {
     let start = 0;
     if (this.#partBytes > 0) {
       start = chunk.indexOf(newline) + 1;
-      if (start === 0) return this.#keep(chunk);
-      this.#keep(chunk.subarray(0, start - 1));
-      this.#finish();
+      if (start === 0) return this.#bufferPart(chunk);
+      this.#bufferPart(chunk.subarray(0, start - 1));
+      this.#finishLine();
     }
     const end = chunk.lastIndexOf(newline) + 1;
-    if (end > start) this.#takeLines(chunk.subarray(start, end));
-    if (end < chunk.length) this.#keep(chunk.subarray(end));
+    if (end > start) this.#emitLines(chunk.subarray(start, end));
+    if (end < chunk.length) this.#bufferPart(chunk.subarray(end));
   }
 
   /** Handles complete lines. */
-  #takeLines(bytes: Buffer): void {
-    if (bytes.length > this.#maxBytes || !isAscii(bytes)) return this.#takeEachLine(bytes);
+  #emitLines(bytes: Buffer): void {
+    if (bytes.length > this.#maxBytes || !isAscii(bytes)) return this.#emitEachLine(bytes);
     // Most lines are ASCII, and decoding many at once is cheaper.
     const text = bytes.toString('latin1');
     const among = new JsonTexts(text);
@@ -61,11 +61,11 @@ export class LineReader {
     }
   }
 
-  #takeEachLine(bytes: Buffer): void {
+  #emitEachLine(bytes: Buffer): void {
     let start = 0;
     for (let end = bytes.indexOf(newline); end >= 0; end = bytes.indexOf(newline, start)) {
-      this.#keep(bytes.subarray(start, end));
-      this.#finish();
+      this.#bufferPart(bytes.subarray(start, end));
+      this.#finishLine();
       start = end + 1;
     }
   }
@@ -77,10 +77,10 @@ export class LineReader {
 
   /** Ends the stream. The last line need not end in a newline. */
   end(): void {
-    if (this.#partBytes > 0) this.#finish();
+    if (this.#partBytes > 0) this.#finishLine();
   }
 
-  #keep(part: Buffer): void {
+  #bufferPart(part: Buffer): void {
     this.#partBytes += part.length;
     if (this.#isOversized) return;
     this.#parts.push(Buffer.from(part));
@@ -90,7 +90,7 @@ export class LineReader {
     }
   }
 
-  #finish(): void {
+  #finishLine(): void {
     const [first] = this.#parts;
     const bytes =
       this.#parts.length === 1 && first !== undefined ? first : Buffer.concat(this.#parts);

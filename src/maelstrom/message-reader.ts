@@ -48,16 +48,16 @@ export class MessageReader {
 
   push(chunk: Buffer): void {
     this.#lines.push(chunk);
-    this.#handOver();
+    this.#dispatch();
   }
 
   /** Ends the stream. The last line need not end in a newline. */
   end(): void {
     this.#lines.end();
-    this.#handOver();
+    this.#dispatch();
   }
 
-  #handOver(): void {
+  #dispatch(): void {
     const received = this.#received;
     this.#received = [];
     for (const each of received) this.#onReceived(each);
@@ -66,20 +66,20 @@ export class MessageReader {
 
 function read(line: Line, maxLineBytes: number): Received {
   const { text } = line;
-  if (line.kind === 'faulty') return refused(line.fault, text, tryParse(text));
+  if (line.kind === 'faulty') return rejected(line.fault, text, tryParse(text));
   let value: Json;
   try {
     value = parseJson(text, line.among);
   } catch (error) {
-    return refused(`not JSON: ${(error as Error).message}`, text, tryParse(text));
+    return rejected(`not JSON: ${(error as Error).message}`, text, tryParse(text));
   }
-  if (line.bytes > maxLineBytes) return refused(`${line.bytes} bytes long`, text, value);
+  if (line.bytes > maxLineBytes) return rejected(`${line.bytes} bytes long`, text, value);
   const checked = checkMessage(value);
-  if (!checked.ok) return refused(checked.fault, text, value);
+  if (!checked.ok) return rejected(checked.fault, text, value);
   return { ok: true, message: checked.message, bytes: line.bytes + 1 };
 }
 
-function refused(fault: string, text: string, value: Json): Received {
+function rejected(fault: string, text: string, value: Json): Received {
   return { ok: false, fault, text, replyTo: returnAddress(value) };
 }
 

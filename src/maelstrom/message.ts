@@ -48,22 +48,22 @@ export type CheckedMessage =
 
 /** Checks the envelope, and the fields that every body has. */
 export function checkMessage(value: Json): CheckedMessage {
-  if (!isJsonObject(value)) return wrong('not a JSON object');
+  if (!isJsonObject(value)) return invalid('not a JSON object');
   const { id, src, dest, body } = value;
-  if (typeof src !== 'string' || src === '') return wrong('src must be a non-empty string');
-  if (typeof dest !== 'string' || dest === '') return wrong('dest must be a non-empty string');
-  if (!isJsonObject(body)) return wrong('body is not an object');
+  if (typeof src !== 'string' || src === '') return invalid('src must be a non-empty string');
+  if (typeof dest !== 'string' || dest === '') return invalid('dest must be a non-empty string');
+  if (!isJsonObject(body)) return invalid('body is not an object');
   const { type, msg_id, in_reply_to } = body;
-  if (typeof type !== 'string' || type === '') return wrong('body has no type');
-  if (!isAbsentOrId(msg_id)) return wrong('msg_id is not an integer');
-  if (!isAbsentOrId(in_reply_to)) return wrong('in_reply_to is not an integer');
+  if (typeof type !== 'string' || type === '') return invalid('body has no type');
+  if (!isAbsentOrId(msg_id)) return invalid('msg_id is not an integer');
+  if (!isAbsentOrId(in_reply_to)) return invalid('in_reply_to is not an integer');
   // Every field that `Body` names has been checked.
   const checked = body as unknown as Body;
   if (typeof id !== 'number') return { ok: true, message: { src, dest, body: checked } };
   return { ok: true, message: { id, src, dest, body: checked } };
 }
 
-function wrong(fault: string): CheckedMessage {
+function invalid(fault: string): CheckedMessage {
   return { ok: false, fault };
 }
 

@@ -10,7 +10,7 @@ import { isNativePromise } from '../common/realm.ts';
 import { inNextTurn } from '../common/timers.ts';
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
-import { beginning, FaultLog } from './fault-log.ts';
+import { abbreviate, MalformedLineLog } from './fault-log.ts';
 import { isStdin, readChunks } from './input.ts';
 import { logToStderr } from './log-line.ts';
 import { type Body, checkNodeIds, type MaelstromMessage, type ReturnAddress } from './message.ts';
@@ -129,7 +129,7 @@ export class MaelstromNode {
   readonly #options: NodeOptions;
   readonly #writer: MessageSink;
   readonly #log: (line: string) => void;
-  readonly #faultLog: FaultLog;
+  readonly #malformedLineLog: MalformedLineLog;
   readonly #clock: Clock;
   readonly #observer: NodeObserver;
   readonly #maxLineBytes: number;
@@ -137,7 +137,7 @@ export class MaelstromNode {
   readonly #handlers = new Map<string, Handler>();
   readonly #rpcs = new Map<number, PendingRpc>();
   readonly #initializers: (() => void | Promise<void>)[] = [];
-  readonly #endings: (() => void)[] = [];
+  readonly #endCallbacks: (() => void)[] = [];
   #explain: (error: RpcError, body: Body) => RpcError = (error) => error;
   #identity: Identity | null = null;
   #isReady = false;
@@ -153,7 +153,7 @@ export class MaelstromNode {
     this.#options = options;
     const log = options.log ?? logToStderr;
     this.#log = (line) => log(escapeControls(line));
-    this.#faultLog = new FaultLog(this.#log);
+    this.#malformedLineLog = new MalformedLineLog(this.#log);
     this.#clock = options.clock ?? realClock;
     this.#observer = options.observer ?? {};
     const onLine = this.#observer.onLineWritten?.bind(this.#observer) ?? null;
@@ -202,7 +202,7 @@ export class MaelstromNode {
 
   /** Calls `action` after the node has answered its last request. */
   onEnd(action: () => void): void {
-    this.#endings.push(action);
+    this.#endCallbacks.push(action);
   }
 
   /** Sets the handler for one type of message. Throws when the type has one, or is "init". */
@@ -253,9 +253,9 @@ export class MaelstromNode {
         resolve: (answer) => end(() => resolve(answer)),
         reject: fail,
       });
-      const late = (): void =>
+      const onTimeout = (): void =>
         fail(new RpcError(errorCodes.timeout, `no answer from ${dest} in ${timeoutMs} ms`));
-      cleanUps.push(this.#clock.after(timeoutMs, late));
+      cleanUps.push(this.#clock.after(timeoutMs, onTimeout));
       if (signal !== undefined) cleanUps.push(onAbort(signal, () => fail(signal.reason)));
       this.send(dest, { ...body, msg_id: msgId });
     });
@@ -268,25 +268,27 @@ export class MaelstromNode {
    */
   async run(): Promise<void> {
     const { input, output = process.stdout } = this.#options;
-    const reader = new MessageReader(this.#maxLineBytes, (received) => this.#take(received));
+    const reader = new MessageReader(this.#maxLineBytes, (received) => this.#handleLine(received));
     await new Promise<void>((resolve) => {
       const stream = readChunks(input, (chunk) => reader.push(chunk));
       stream.on('end', () => {
         reader.end();
         // The effects of the last lines are visible only after this turn.
-        inNextTurn(() => void this.#inTime((idle) => this.#noteIdle(idle)).then(resolve));
+        inNextTurn(
+          () => void this.#withDrainTimeout((idle) => this.#checkIdle(idle)).then(resolve),
+        );
       });
       stream.on('error', () => resolve());
       // EPIPE: the reader of our lines is gone.
       output.on('error', () => resolve());
     });
-    await this.#inTime((taken) => this.#writer.flush(taken));
-    for (const action of this.#endings) action();
+    await this.#withDrainTimeout((taken) => this.#writer.flush(taken));
+    for (const action of this.#endCallbacks) action();
     if (isStdin(input)) process.exit(0);
   }
 
   /** Resolves when `begin` calls `done`, or after `maxDrainMs`. */
-  #inTime(begin: (done: () => void) => void): Promise<void> {
+  #withDrainTimeout(begin: (done: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const cancel = this.#clock.after(this.#maxDrainMs, resolve);
       begin(() => {
@@ -297,27 +299,27 @@ export class MaelstromNode {
   }
 
   /** Handles a parsed line. If it is malformed, replies with an error, provided that the sender is known. */
-  #take(received: Received): void {
+  #handleLine(received: Received): void {
     if (received.ok) {
       this.#observer.onLineRead?.(received.message.src, received.bytes);
       return this.receive(received.message);
     }
     const { fault, text, replyTo } = received;
     this.#observer.onMalformedLine?.();
-    this.#faultLog.note(fault, text);
+    this.#malformedLineLog.note(fault, text);
     this.#replyError(replyTo, malformed(fault));
   }
 
   /** Handles a message. `run` calls it for each line. */
   receive(message: MaelstromMessage): void {
     const { src, dest, body } = message;
-    if (body.in_reply_to !== undefined) return this.#takeReply(message, body.in_reply_to);
+    if (body.in_reply_to !== undefined) return this.#handleReply(message, body.in_reply_to);
     const { type } = body;
     const handler = type === 'init' ? this.#initialize : this.#handlers.get(type);
     this.#observer.onReceived?.(handler === undefined ? null : type);
     const replyTo = body.msg_id === undefined ? null : { to: src, from: dest, msgId: body.msg_id };
     if (handler === undefined) {
-      const error = new RpcError(errorCodes.notSupported, `unknown type: ${beginning(type)}`);
+      const error = new RpcError(errorCodes.notSupported, `unknown type: ${abbreviate(type)}`);
       return this.#replyError(
         replyTo,
         this.#identity === null ? error : this.#explain(error, body),
@@ -358,11 +360,11 @@ export class MaelstromNode {
       this.#replyError(replyTo, this.#asRpcError(error));
     }
     this.#runningHandlers--;
-    this.#noteIdle();
+    this.#checkIdle();
   }
 
   /** Calls `onIdle` now if no request is pending, and otherwise when the last one completes. */
-  #noteIdle(onIdle = this.#onIdle): void {
+  #checkIdle(onIdle = this.#onIdle): void {
     this.#onIdle = onIdle;
     if (this.#runningHandlers === 0 && this.#early.length === 0) onIdle?.();
   }
@@ -375,7 +377,7 @@ export class MaelstromNode {
     return new RpcError(errorCodes.crash, messageOf(error));
   }
 
-  #takeReply({ src, body }: MaelstromMessage, inReplyTo: number): void {
+  #handleReply({ src, body }: MaelstromMessage, inReplyTo: number): void {
     this.#observer.onReceived?.('reply');
     const rpc = this.#rpcs.get(inReplyTo);
     if (rpc === undefined || rpc.dest !== src) return; // late, or from the wrong sender
@@ -432,7 +434,7 @@ export class MaelstromNode {
   /** Handles the messages that arrived during `init`. If it failed, they are refused. */
   #receiveEarly(): void {
     for (const message of this.#early.splice(0)) this.receive(message);
-    this.#noteIdle();
+    this.#checkIdle();
   }
 
   #requireIdentity(): Identity {

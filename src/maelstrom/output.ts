@@ -24,7 +24,7 @@ export interface MessageSink {
 export type OnLine = (dest: string, bytes: number) => void;
 
 /** Once this many characters are buffered, they are written without waiting for the next event loop turn. */
-const writeLength = 32 * 1024;
+const flushThresholdChars = 32 * 1024;
 
 export class LineWriter implements MessageSink {
   readonly #stream: Writable;
@@ -50,7 +50,7 @@ export class LineWriter implements MessageSink {
   push(message: MaelstromMessage): void {
     this.#lines += `{${membersOf(message)}\n`;
     if (this.#onLine !== null) this.#ends.push({ dest: message.dest, end: this.#lines.length });
-    if (this.#lines.length >= writeLength) return this.#writeLines();
+    if (this.#lines.length >= flushThresholdChars) return this.#writeLines();
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     inNextTurn(() => this.flush());
@@ -76,10 +76,10 @@ export class LineWriter implements MessageSink {
   #reportSizes(onLine: OnLine, lines: string, bytes: number): void {
     const ends = this.#ends;
     this.#ends = [];
-    const isPlain = bytes === lines.length;
+    const isAscii = bytes === lines.length;
     let start = 0;
     for (const { dest, end } of ends) {
-      onLine(dest, isPlain ? end - start : Buffer.byteLength(lines.slice(start, end)));
+      onLine(dest, isAscii ? end - start : Buffer.byteLength(lines.slice(start, end)));
       start = end;
     }
   }

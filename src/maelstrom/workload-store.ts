@@ -46,7 +46,7 @@ export function workloadStore<Command>(
 ): FileStore<SessionCommand<Command>> {
   return new FileStore({
     ...options,
-    disk: patiently(options.disk, realClock),
+    disk: withLockRetry(options.disk, realClock),
     node: node.id,
     cluster: clusterName(node.nodeIds, name),
     format: workloadLogFormat(machine),
@@ -67,19 +67,19 @@ function clusterName(nodeIds: readonly string[], machine: string): string {
   return machine === 'lin-kv' ? nodes : `${nodes}, machine ${machine}`;
 }
 
-const patienceMs = 3000;
+const lockTimeoutMs = 3000;
 const retryMs = 50;
 
 /** Retries acquiring the directory lock, because a process that was just killed may still hold it. */
-function patiently(disk: Disk, clock: Clock): Disk {
+function withLockRetry(disk: Disk, clock: Clock): Disk {
   const acquire = async (): Promise<void> => {
-    const deadlineMs = clock.now() + patienceMs;
+    const deadlineMs = clock.now() + lockTimeoutMs;
     for (;;) {
       try {
         return await disk.acquire();
       } catch (error) {
-        const mayEnd = error instanceof StoreRefusal && error.problem === 'inUse';
-        if (!mayEnd || clock.now() > deadlineMs) throw error;
+        const isRetryable = error instanceof StoreRefusal && error.problem === 'inUse';
+        if (!isRetryable || clock.now() > deadlineMs) throw error;
       }
       await new Promise<void>((resolve) => {
         clock.after(retryMs, resolve);

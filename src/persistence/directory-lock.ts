@@ -35,7 +35,7 @@ interface Claim {
 }
 
 /** A line with this prefix withdraws the claim that follows it. */
-const givenUp = '-';
+const withdrawnPrefix = '-';
 
 /** The valid claims of this process. */
 const held = new Set<string>();
@@ -66,7 +66,7 @@ export class DirectoryLock {
    */
   static async acquire(path: string, directory: string): Promise<DirectoryLock> {
     const { pid } = process;
-    const claim = { pid, started: startOf(pid) ?? '', number: randomInt(maxNumber) };
+    const claim = { pid, started: startTimeOf(pid) ?? '', number: randomInt(maxNumber) };
     const socket = await LivenessSocket.open(socketOf(path, claim));
     held.add(nameOf(claim));
     try {
@@ -126,7 +126,7 @@ export class DirectoryLock {
       const text = readFileSync(path, 'latin1');
       if (parseClaims(text).some(isOther)) {
         this.#isLost = true;
-        appendFileSync(path, `\n${givenUp}${nameOf(own)}\n`);
+        appendFileSync(path, `\n${withdrawnPrefix}${nameOf(own)}\n`);
         return false;
       }
       this.#position = text.lastIndexOf(this.#line.toString());
@@ -159,16 +159,17 @@ export async function lockHolder(path: string): Promise<number | null> {
 }
 
 function describe({ pid, started }: Claim): string {
-  if (pid === process.pid && started === (startOf(pid) ?? '')) return `process ${pid} (this one)`;
-  const isVisible = started === '' || startOf(pid) === started;
+  if (pid === process.pid && started === (startTimeOf(pid) ?? ''))
+    return `process ${pid} (this one)`;
+  const isVisible = started === '' || startTimeOf(pid) === started;
   return `process ${pid}${isVisible ? '' : ' of another container'}`;
 }
 
 /** The claims that were not withdrawn. */
 function parseClaims(text: string): Claim[] {
   const lines = text.split('\n');
-  const isGivenUp = (line: string): boolean => lines.includes(`${givenUp}${line}`);
-  return lines.filter((line) => !isGivenUp(line)).flatMap((line) => parseClaim(line) ?? []);
+  const isWithdrawn = (line: string): boolean => lines.includes(`${withdrawnPrefix}${line}`);
+  return lines.filter((line) => !isWithdrawn(line)).flatMap((line) => parseClaim(line) ?? []);
 }
 
 async function holderAmong(path: string, claims: readonly Claim[]): Promise<Claim | null> {
@@ -204,7 +205,7 @@ async function firstAlive(
     const text = await readFrom(file);
     const holder = await holderAmong(path, parseClaims(text));
     if (holder !== null && nameOf(holder) !== nameOf(claim)) {
-      await file.appendFile(`\n${givenUp}${nameOf(claim)}\n`).catch(() => {});
+      await file.appendFile(`\n${withdrawnPrefix}${nameOf(claim)}\n`).catch(() => {});
     }
     const isSameFile = (await stat(path).catch(() => null))?.ino === (await file.stat()).ino;
     return isSameFile && holder !== null ? { holder, text } : null;
@@ -259,8 +260,8 @@ async function isAlive(path: string, claim: Claim): Promise<boolean> {
 /** Whether a process is running, as far as this one can see. Used for claims without a socket. */
 function isRunning({ pid, started }: Claim): boolean {
   // For this process, only `held` counts.
-  if (pid === process.pid && started === (startOf(pid) ?? '')) return false;
-  const now = startOf(pid);
+  if (pid === process.pid && started === (startTimeOf(pid) ?? '')) return false;
+  const now = startTimeOf(pid);
   return now === null ? isProcess(pid) && started === '' : now === started;
 }
 
@@ -278,7 +279,7 @@ export function isProcess(pid: number): boolean {
  * When a process was started: the boot id of the system, and the time since boot. Null when the
  * process does not exist, is a zombie, or cannot be examined. (proc(5))
  */
-function startOf(pid: number): string | null {
+function startTimeOf(pid: number): string | null {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
     // The program's name, in parentheses, may contain any character.

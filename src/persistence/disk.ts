@@ -107,4 +107,4 @@ export interface DiskFile {
  * Large files are synced every this many bytes, because the log's fsyncs stall while the disk flushes other data.
  * (`bytes_per_sync` in RocksDB)
  */
-export const syncedBytes: number = 1024 * 1024;
+export const bytesPerSync: number = 1024 * 1024;

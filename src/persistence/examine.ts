@@ -6,19 +6,19 @@ import type { HardState } from '../raft/index.ts';
 import type { DiskReading } from './disk.ts';
 import { formatVersion, type Identity, identityFile, readIdentity, seedOf } from './identity.ts';
 import {
-  type BreakingPoint,
+  type CorruptionPoint,
+  extendRange,
   findLaterRecords,
-  including,
   type LaterRecords,
   type OnFound,
   type Range,
 } from './later-records.ts';
-import type { Damage, LogReading, RecordPlace, SegmentReading } from './log-reading.ts';
+import type { Damage, LogReadResult, RecordPlace, SegmentReadResult } from './log-reading.ts';
 import { type LogRecord, readRecord, type SnapshotReference } from './log-record.ts';
 import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
 import type { StoreRepair } from './opening.ts';
 import { headerBytes, isBodyIntact, readHeader, unverifiedHeader } from './record.ts';
-import { readOrRefuse, StoreRefusal } from './refusal.ts';
+import { readRequiredFile, StoreRefusal } from './refusal.ts';
 import type { Replay } from './replay.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import type { SegmentEnding } from './segment-scan.ts';
@@ -26,7 +26,7 @@ import { findSnapshot, isSnapshotFile, lengthOf } from './snapshot-file.ts';
 import { contentsOf, type DirectoryContents, missingIdentity, readStore } from './store-reading.ts';
 
 /** A summary of one segment. */
-export interface SegmentFacts {
+export interface SegmentInfo {
   readonly number: number;
   readonly file: string;
   readonly fileBytes: number;
@@ -43,7 +43,7 @@ export interface SegmentFacts {
   readonly ending: SegmentEnding | null;
 }
 
-export interface SnapshotFacts {
+export interface SnapshotInfo {
   readonly file: string;
   readonly fileBytes: number;
   /** Null when the file is not a complete snapshot of this store. */
@@ -54,17 +54,17 @@ export interface Examination {
   readonly contents: DirectoryContents;
   /** Null when the identity cannot be read. */
   readonly identity: Identity | null;
-  readonly segments: readonly SegmentFacts[];
-  readonly snapshots: readonly SnapshotFacts[];
+  readonly segments: readonly SegmentInfo[];
+  readonly snapshots: readonly SnapshotInfo[];
   /** The contents of the log, up to its end or the first corruption; null when it was not read. */
   readonly replay: Replay<OpaqueCommand> | null;
-  readonly log: LogReading | null;
+  readonly log: LogReadResult | null;
   /** The remains of a torn write, which the next startup discards. */
   readonly tornTail: StoreRepair | null;
   /** All problems that prevent startup, most important first. Empty if the store is intact. */
   readonly findings: readonly Damage[];
   /** Where the log becomes unreadable; null when all of it can be read. */
-  readonly point: BreakingPoint | null;
+  readonly point: CorruptionPoint | null;
   /** The records found after that point. */
   readonly later: LaterRecords | null;
 }
@@ -132,7 +132,9 @@ async function identityInLog(
   names: readonly string[],
 ): Promise<Identity | null> {
   for (const number of segmentNumbers(names)) {
-    const identity = identityAtStart(Buffer.from(await readOrRefuse(disk, segmentName(number))));
+    const identity = identityAtStart(
+      Buffer.from(await readRequiredFile(disk, segmentName(number))),
+    );
     if (identity !== null && identity.format <= formatVersion) return identity;
   }
   return null;
@@ -160,10 +162,10 @@ function identityAtStart(bytes: Buffer): Identity | null {
 async function examineSegments(
   disk: DiskReading,
   names: readonly string[],
-  log: LogReading | null,
+  log: LogReadResult | null,
   tallies: Tallies,
-): Promise<SegmentFacts[]> {
-  const facts: SegmentFacts[] = [];
+): Promise<SegmentInfo[]> {
+  const facts: SegmentInfo[] = [];
   for (const number of segmentNumbers(names)) {
     const file = segmentName(number);
     const reading = log?.segments.find((segment) => segment.number === number);
@@ -177,8 +179,8 @@ async function examineSnapshots(
   disk: DiskReading,
   names: readonly string[],
   identity: Identity | null,
-): Promise<SnapshotFacts[]> {
-  const facts: SnapshotFacts[] = [];
+): Promise<SnapshotInfo[]> {
+  const facts: SnapshotInfo[] = [];
   for (const file of names.filter(isSnapshotFile).sort()) {
     const fileBytes = await lengthOf(disk, file);
     const reference = identity === null ? null : await findSnapshot(disk, file, identity.store);
@@ -199,7 +201,7 @@ async function examineLog(
     onExamined(record, place, false);
   });
   const { log, replay } = reading;
-  const point = log.damage === null ? null : breakingPoint(log, log.damage, replay.hardState);
+  const point = log.damage === null ? null : corruptionPoint(log, log.damage, replay.hardState);
   const onFound: OnFound = (record, place) => {
     tallies.noteFound(place);
     onExamined(record, place, true);
@@ -217,7 +219,11 @@ async function examineLog(
 }
 
 /** Where the log would have to continue after the records that could be read. */
-function breakingPoint(log: LogReading, damage: Damage, hardState: HardState): BreakingPoint {
+function corruptionPoint(
+  log: LogReadResult,
+  damage: Damage,
+  hardState: HardState,
+): CorruptionPoint {
   const number = log.chainEnd?.number ?? 0;
   for (const { number: segment, ending } of log.segments) {
     // The log continues here, whatever later segments contain.
@@ -228,16 +234,13 @@ function breakingPoint(log: LogReading, damage: Damage, hardState: HardState): B
   return { segment, offset: damage.offset ?? 0, number, hardState };
 }
 
-function tornTailOf({ number, ending }: SegmentReading): StoreRepair | null {
+function tornTailOf({ number, ending }: SegmentReadResult): StoreRepair | null {
   if (ending.kind !== 'open' || ending.tornBytes === 0) return null;
   const { offset, tornBytes: bytes } = ending;
   return { kind: 'tornTail', file: segmentName(number), offset, bytes };
 }
 
-type SegmentTally = Pick<
-  SegmentFacts,
-  'records' | 'numbers' | 'indices' | 'found' | 'hasEndRecord'
->;
+type SegmentTally = Pick<SegmentInfo, 'records' | 'numbers' | 'indices' | 'found' | 'hasEndRecord'>;
 
 /** Counts what was read in each segment. */
 class Tallies {
@@ -252,8 +255,8 @@ class Tallies {
     const { records, numbers, indices, found } = this.of(segment);
     this.#tallies.set(segment, {
       records: records + 1,
-      numbers: including(numbers, number),
-      indices: record.kind === 'entry' ? including(indices, record.entry.index) : indices,
+      numbers: extendRange(numbers, number),
+      indices: record.kind === 'entry' ? extendRange(indices, record.entry.index) : indices,
       found,
       hasEndRecord: record.kind === 'segmentEnd',
     });

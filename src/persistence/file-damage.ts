@@ -2,7 +2,7 @@
 
 import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
-import { isOfDisk, ReadFailure } from './read-failure.ts';
+import { isDiskError, ReadFailure } from './read-failure.ts';
 
 /** File corruption: a file was modified or truncated, or is missing. */
 export interface FileDamage {
@@ -49,18 +49,18 @@ type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
  *
  * @param damaged creates the error for a file that is gone
  */
-export function errorOfRead(path: string, error: unknown, damaged: Damaged): unknown {
+export function classifyReadError(path: string, error: unknown, damaged: Damaged): unknown {
   const code = systemCodeOf(error);
   if (code === 'ENOENT') return damaged('missing', missingText);
   if (code === 'EISDIR') return damaged('damaged', 'it was replaced by a directory');
-  return isOfDisk(error) ? new ReadFailure(path, error as Error) : error;
+  return isDiskError(error) ? new ReadFailure(path, error as Error) : error;
 }
 
 /** Reads are retried generously, because giving up restarts the replica and may cost an election. */
 const readAttempts = 8;
 
 /** Reads a file that must exist, and retries after I/O errors. @throws see `classifyReadError` */
-export async function readingOrDamage<Result>(
+export async function readWithRetries<Result>(
   path: string,
   read: () => Promise<Result>,
   damaged: Damaged,
@@ -69,7 +69,7 @@ export async function readingOrDamage<Result>(
     try {
       return await read();
     } catch (cause) {
-      const error = errorOfRead(path, cause, damaged);
+      const error = classifyReadError(path, cause, damaged);
       if (!(error instanceof ReadFailure) || attempt === readAttempts) throw error;
     }
   }

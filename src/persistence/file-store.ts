@@ -233,10 +233,10 @@ export class FileStore<Command> implements LogStore<Command> {
     if (this.#isBusy) return;
     this.#isBusy = true;
     // All writes of the current turn go into one sync.
-    this.#workSoon();
+    this.#scheduleWork();
   }
 
-  #workSoon(): void {
+  #scheduleWork(): void {
     if (this.#options.disk.neverSyncs === true) this.#work();
     else withOtherWrites(() => this.#work(), inMicrotask);
   }
@@ -319,7 +319,7 @@ export class FileStore<Command> implements LogStore<Command> {
       done(failure === null ? null : this.#fail(failure));
       // The clients that were waiting may write again now. Those writes go into the next sync
       // together.
-      this.#workSoon();
+      this.#scheduleWork();
     });
   }
 

@@ -28,8 +28,8 @@ const found = new Uint8Array(256);
 
 function isAt(file: number, position: number, expected: Uint8Array): boolean {
   for (let done = 0; done < expected.length; ) {
-    const most = Math.min(found.length, expected.length - done);
-    const count = readSync(file, found, 0, most, position + done);
+    const maxBytes = Math.min(found.length, expected.length - done);
+    const count = readSync(file, found, 0, maxBytes, position + done);
     if (count === 0) return false;
     for (let at = 0; at < count; at++) if (found[at] !== expected[done++]) return false;
   }

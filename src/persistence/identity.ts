@@ -3,7 +3,7 @@
 import { writeAndClose } from './closing.ts';
 import { crc32c } from './crc32c.ts';
 import type { Disk, DiskReading } from './disk.ts';
-import { readOrRefuse, StoreRefusal } from './refusal.ts';
+import { readRequiredFile, StoreRefusal } from './refusal.ts';
 
 /** The format that docs/internals/log-on-disk.md describes. */
 export const formatVersion = 1;
@@ -35,7 +35,7 @@ export const identityDraft: string = `${identityFile}.tmp`;
 
 /** Marks the directory as a store that is being created. */
 export async function draftIdentity(disk: Disk, identity: Identity): Promise<void> {
-  await writeAndClose(disk, identityDraft, writtenIdentity(identity));
+  await writeAndClose(disk, identityDraft, encodeIdentity(identity));
   await disk.syncNames();
 }
 
@@ -48,7 +48,7 @@ export async function publishIdentity(disk: Disk): Promise<void> {
 /** @throws StoreRefusal when the identity cannot be read, or has a newer format */
 export async function readIdentity(disk: DiskReading): Promise<Identity> {
   const where = `${disk.path}/${identityFile}`;
-  const text = Buffer.from(await readOrRefuse(disk, identityFile)).toString();
+  const text = Buffer.from(await readRequiredFile(disk, identityFile)).toString();
   let value: Partial<Identity & { readonly checksum: string }>;
   try {
     value = JSON.parse(text) as typeof value;
@@ -72,7 +72,7 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
 }
 
 /** The contents of the identity file. */
-export function writtenIdentity(identity: Identity): Buffer {
+export function encodeIdentity(identity: Identity): Buffer {
   const { format, store, node, cluster } = identity;
   const value = { format, store, node, cluster, checksum: checksumOf(identity) };
   return Buffer.from(`${JSON.stringify(value, null, 2)}\n`);

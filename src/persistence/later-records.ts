@@ -38,7 +38,7 @@ export interface LaterRecords {
 export type OnFound = (record: LogRecord<OpaqueCommand>, place: RecordPlace) => void;
 
 /** Where the log becomes unreadable, and the state before that point. */
-export interface BreakingPoint {
+export interface CorruptionPoint {
   readonly segment: number;
   readonly offset: number;
   /** The number of the last readable record; 0 when there is none. */
@@ -49,7 +49,7 @@ export interface BreakingPoint {
 export async function findLaterRecords(
   disk: DiskReading,
   identity: Identity,
-  from: BreakingPoint,
+  from: CorruptionPoint,
   onFound: OnFound,
 ): Promise<LaterRecords> {
   const tally = new Tally(from);
@@ -112,7 +112,7 @@ class Tally {
   /** True if the last record found is certainly the end of the log. */
   isEndKnown = false;
 
-  constructor({ number, hardState }: BreakingPoint) {
+  constructor({ number, hardState }: CorruptionPoint) {
     this.#hardState = hardState;
     this.#hardStateNumber = number;
     this.lastNumber = number;
@@ -129,7 +129,7 @@ class Tally {
     this.lastNumber = number;
     // After a record that ends a segment, there must have been another segment.
     this.isEndKnown = record !== null && record.kind !== 'segmentEnd';
-    if (record?.kind === 'entry') this.#indices = including(this.#indices, record.entry.index);
+    if (record?.kind === 'entry') this.#indices = extendRange(this.#indices, record.entry.index);
     const hardState =
       record?.kind === 'hardState'
         ? record.hardState
@@ -162,7 +162,7 @@ function newer(one: HardState, other: HardState): HardState {
   return other.votedFor === null ? one : other;
 }
 
-export function including(range: Range | null, value: number): Range {
+export function extendRange(range: Range | null, value: number): Range {
   if (range === null) return { first: value, last: value };
   return { first: Math.min(range.first, value), last: Math.max(range.last, value) };
 }

@@ -3,13 +3,13 @@
 import type { DiskReading } from './disk.ts';
 import { formatVersion, type Identity, seedOf } from './identity.ts';
 import {
-  type CommandReading,
+  type CommandDecoder,
   type LogRecord,
   readRecord,
   type SegmentStart,
 } from './log-record.ts';
 import { type ChainEnd, overheadBytes } from './record.ts';
-import { readOrRefuse, type StoreProblem } from './refusal.ts';
+import { readRequiredFile, type StoreProblem } from './refusal.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { type SegmentEnding, scanSegment } from './segment-scan.ts';
 
@@ -23,7 +23,7 @@ export interface Damage {
   readonly what: string;
 }
 
-export interface SegmentReading {
+export interface SegmentReadResult {
   readonly number: number;
   readonly fileBytes: number;
   readonly ending: SegmentEnding;
@@ -31,15 +31,15 @@ export interface SegmentReading {
   readonly lastWrite: { readonly from: number; readonly bytes: Uint8Array };
 }
 
-export type LogReading = {
-  readonly segments: readonly SegmentReading[];
+export type LogReadResult = {
+  readonly segments: readonly SegmentReadResult[];
   /** The last record; null when there is none. */
   readonly chainEnd: ChainEnd | null;
 } & (
   | {
       readonly damage: null;
       /** The segment for the next write. */
-      readonly current: SegmentReading;
+      readonly current: SegmentReadResult;
     }
   /** The first corruption. Nothing was read after it. */
   | { readonly damage: Damage; readonly current: null }
@@ -58,20 +58,20 @@ export interface RecordPlace {
 export async function readLog<Command>(
   disk: DiskReading,
   identity: Identity,
-  format: CommandReading<Command>,
+  format: CommandDecoder<Command>,
   onRecord: OnRecord<Command>,
-): Promise<LogReading> {
-  const segments: SegmentReading[] = [];
+): Promise<LogReadResult> {
+  const segments: SegmentReadResult[] = [];
   let chainEnd: ChainEnd | null = null;
-  let current: SegmentReading | null = null;
-  const broken = (damage: Damage): LogReading => ({ segments, chainEnd, damage, current: null });
+  let current: SegmentReadResult | null = null;
+  const broken = (damage: Damage): LogReadResult => ({ segments, chainEnd, damage, current: null });
 
   const numbers = segmentNumbers(await disk.list());
   for (const number of numbers) {
     const file = segmentName(number);
     const expected = (segments.at(-1)?.number ?? number - 1) + 1;
     if (number !== expected) return broken(missing(expected));
-    const { buffer, byteOffset, length } = await readOrRefuse(disk, file);
+    const { buffer, byteOffset, length } = await readRequiredFile(disk, file);
     const bytes = Buffer.from(buffer, byteOffset, length);
     let filledBytes = 0;
     let last = { from: 0, to: 0 };
@@ -87,7 +87,7 @@ export async function readLog<Command>(
         return record.kind === 'segmentEnd';
       },
     });
-    const ending = unlessCut(
+    const ending = detectTruncation(
       scan.ending,
       bytes.length,
       filledBytes,
@@ -114,7 +114,7 @@ export async function readLog<Command>(
  * @param filledBytes the preallocated length of the file, according to its first record
  * @param hasNext whether a later segment exists. The next segment is prepared only when this one has a durable record
  */
-function unlessCut(
+function detectTruncation(
   ending: SegmentEnding,
   fileBytes: number,
   filledBytes: number,
@@ -166,9 +166,9 @@ function checkStart(start: SegmentStart, segment: number, { store, node }: Ident
  * blank segment may follow the current one.
  */
 function damageOf(
-  { ending }: SegmentReading,
+  { ending }: SegmentReadResult,
   hasBegun: boolean,
-  current: SegmentReading | null,
+  current: SegmentReadResult | null,
 ): Omit<Damage, 'file'> | null {
   const problem = 'damaged';
   if (ending.kind === 'damaged') return { problem, offset: ending.offset, what: ending.problem };

@@ -22,7 +22,7 @@ export interface CommandFormat<Command> {
 }
 
 /** The decoding half of a `CommandFormat`. */
-export type CommandReading<Command> = Pick<CommandFormat<Command>, 'decode'>;
+export type CommandDecoder<Command> = Pick<CommandFormat<Command>, 'decode'>;
 
 /** The name and the expected contents of a snapshot file. */
 export interface SnapshotReference {
@@ -164,7 +164,7 @@ function addJson(batch: RecordBatch, code: number, value: unknown): void {
 export function readRecord<Command>(
   code: number,
   body: Buffer,
-  format: CommandReading<Command>,
+  format: CommandDecoder<Command>,
 ): LogRecord<Command> {
   switch (code) {
     case codes.segmentStart:
@@ -196,7 +196,7 @@ function readHardState(body: Buffer): HardState {
 function readEntry<Command>(
   code: 3 | 4 | 5,
   body: Buffer,
-  format: CommandReading<Command>,
+  format: CommandDecoder<Command>,
 ): Entry<Command> {
   const index = readU64(body, 0) as LogIndex;
   const term = readU64(body, 8) as Term;

@@ -10,13 +10,13 @@ import { makeDirectories } from './make-directories.ts';
 import { PooledReads, type Read } from './pooled-reads.ts';
 import { QuickReads } from './quick-reads.ts';
 import { StoreRefusal } from './refusal.ts';
-import { rename, syncFlags, unlessDeclined } from './windows-files.ts';
-import { WriteWitness } from './write-witness.ts';
+import { ignoreUnsupportedSync, rename, syncFlags } from './windows-files.ts';
+import { WriteVerifier } from './write-witness.ts';
 
 const lockFile = 'lock';
 
 /** The id of the process that uses a directory as a store, or null. */
-export function userOf(path: string): Promise<number | null> {
+export function lockHolderOf(path: string): Promise<number | null> {
   return lockHolder(join(path, lockFile));
 }
 
@@ -59,8 +59,8 @@ export function nodeDisk(
   let lock: DirectoryLock | null = null;
   const directory = resolve(path);
   const at = (name: string): string => join(directory, name);
-  const mayWait = options.neverWaits !== true;
-  const quickReads = mayWait ? new QuickReads() : null;
+  const mayBlock = options.neverWaits !== true;
+  const quickReads = mayBlock ? new QuickReads() : null;
   const pooledReads = new PooledReads();
   return {
     path,
@@ -81,9 +81,9 @@ export function nodeDisk(
     async open(name) {
       const { O_RDWR, O_CREAT } = fs.constants;
       const fd = await openFile(at(name), O_RDWR | O_CREAT);
-      const witness = new WriteWitness(directory, name, () => lock);
-      const durableFd = mayWait ? null : await openForDurableWrites(at(name));
-      return new NodeFile({ fd, durableFd, mayWait, observer, witness });
+      const verifier = new WriteVerifier(directory, name, () => lock);
+      const durableFd = mayBlock ? null : await openForDurableWrites(at(name));
+      return new NodeFile({ fd, durableFd, mayBlock, observer, verifier });
     },
     openToRead: async (name) =>
       new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads, pooledReads),
@@ -127,7 +127,7 @@ const cannotSync = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
 
 async function syncDirectory(path: string): Promise<void> {
   try {
-    await syncPath(path).catch(unlessDeclined);
+    await syncPath(path).catch(ignoreUnsupportedSync);
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
     if (!cannotSync.includes(code)) throw error;
@@ -230,9 +230,9 @@ interface NodeFileSetup {
   readonly fd: number;
   /** From `openForDurableWrites`. */
   readonly durableFd: number | null;
-  readonly mayWait: boolean;
+  readonly mayBlock: boolean;
   readonly observer: DiskObserver;
-  readonly witness: WriteWitness;
+  readonly verifier: WriteVerifier;
 }
 
 type Done = (failure: Error | null) => void;
@@ -249,7 +249,7 @@ class NodeFile implements DiskFile {
   }
 
   persist(data: Uint8Array, position: number, done: Done): void {
-    const { durableFd, mayWait } = this.#setup;
+    const { durableFd, mayBlock } = this.#setup;
     const startMs = performance.now();
     if (durableFd !== null) {
       return writeAll(durableFd, data, position, (failure) => {
@@ -257,12 +257,12 @@ class NodeFile implements DiskFile {
         else this.#finish(data, position, startMs, startMs, done);
       });
     }
-    if (!mayWait || !this.#quickSyncs.isExpected(data.length)) {
-      return this.#persistLater(data, position, startMs, done);
+    if (!mayBlock || !this.#quickSyncs.isExpected(data.length)) {
+      return this.#persistInThreadPool(data, position, startMs, done);
     }
     let writtenMs: number;
     try {
-      writeAllNow(this.#fd, data, position);
+      writeAllSync(this.#fd, data, position);
       writtenMs = performance.now();
       fs.fdatasyncSync(this.#fd);
     } catch (error) {
@@ -271,7 +271,7 @@ class NodeFile implements DiskFile {
     this.#finish(data, position, startMs, writtenMs, done);
   }
 
-  #persistLater(data: Uint8Array, position: number, startMs: number, done: Done): void {
+  #persistInThreadPool(data: Uint8Array, position: number, startMs: number, done: Done): void {
     writeAll(this.#fd, data, position, (writeFailure) => {
       if (writeFailure !== null) return done(writeFailure);
       const writtenMs = performance.now();
@@ -290,9 +290,9 @@ class NodeFile implements DiskFile {
     writtenMs: number,
     done: Done,
   ): void {
-    const { observer, witness } = this.#setup;
+    const { observer, verifier } = this.#setup;
     try {
-      witness.check(data, position);
+      verifier.check(data, position);
     } catch (error) {
       return done(error as Error);
     }
@@ -323,10 +323,10 @@ async function closeAll(fds: readonly number[]): Promise<void> {
 }
 
 /** Writes all data. A single write may be cut short, and is then continued. */
-export function writeAllNow(fd: number, data: Uint8Array, position: number): void {
+export function writeAllSync(fd: number, data: Uint8Array, position: number): void {
   for (let written = 0; written < data.length; ) {
-    const most = Math.min(data.length - written, maxOperationBytes);
-    const count = fs.writeSync(fd, data, written, most, position + written);
+    const maxBytes = Math.min(data.length - written, maxOperationBytes);
+    const count = fs.writeSync(fd, data, written, maxBytes, position + written);
     if (count === 0) throw nothingWritten();
     written += count;
   }
@@ -335,8 +335,8 @@ export function writeAllNow(fd: number, data: Uint8Array, position: number): voi
 function writeAll(fd: number, data: Uint8Array, position: number, done: Done): void {
   const writeFrom = (written: number): void => {
     if (written === data.length) return done(null);
-    const most = Math.min(data.length - written, maxOperationBytes);
-    fs.write(fd, data, written, most, position + written, (failure, count) => {
+    const maxBytes = Math.min(data.length - written, maxOperationBytes);
+    fs.write(fd, data, written, maxBytes, position + written, (failure, count) => {
       if (failure !== null) done(failure);
       else if (count === 0) done(nothingWritten());
       else writeFrom(written + count);

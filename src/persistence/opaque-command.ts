@@ -1,6 +1,6 @@
 /** Commands for tools that read a store without knowing the format of its commands. */
 
-import type { CommandReading } from './log-record.ts';
+import type { CommandDecoder } from './log-record.ts';
 
 export interface OpaqueCommand {
   /** The command's length as stored, in bytes. */
@@ -10,7 +10,7 @@ export interface OpaqueCommand {
 
 const beginningBytes = 64;
 
-export const opaqueCommands: CommandReading<OpaqueCommand> = {
+export const opaqueCommands: CommandDecoder<OpaqueCommand> = {
   decode: (bytes) => ({
     length: bytes.length,
     beginning: new Uint8Array(bytes.subarray(0, beginningBytes)),

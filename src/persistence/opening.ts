@@ -14,7 +14,7 @@ import {
   readIdentity,
   seedOf,
 } from './identity.ts';
-import type { LogReading, SegmentReading } from './log-reading.ts';
+import type { LogReadResult, SegmentReadResult } from './log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log-record.ts';
 import type { StoredLog } from './log-store.ts';
 import { headerBytes, RecordBatch } from './record.ts';
@@ -155,8 +155,8 @@ async function removeUnusedFiles(disk: Disk, snapshotFile: string | null): Promi
 /** Cuts off a torn tail, and makes what was read durable, because the log now depends on it. */
 async function openCurrentSegment<Command>(
   options: OpeningOptions<Command>,
-  { segments }: LogReading,
-  current: SegmentReading,
+  { segments }: LogReadResult,
+  current: SegmentReadResult,
   sizes: SegmentSizes,
 ): Promise<DiskFile> {
   const { disk, onRepair } = options;
@@ -172,7 +172,7 @@ async function openCurrentSegment<Command>(
   return await closingOnFailure([file], async () => {
     if (ending.kind === 'open' && ending.tornBytes > 0) {
       const { offset, tornBytes: bytes } = ending;
-      await cutTail(file, offset, Math.max(fileBytes, offset + bytes));
+      await zeroTornTail(file, offset, Math.max(fileBytes, offset + bytes));
       onRepair({ kind: 'tornTail', file: name, offset, bytes });
     }
     if (fileBytes < segmentBytes)
@@ -188,7 +188,7 @@ async function openCurrentSegment<Command>(
  * another sync would not bring the data to the disk, but another write does. (Rebello and others, "Can Applications
  * Recover from fsync Failures?", 2020) The bytes are not read again, because the system may drop such data at any time.
  */
-async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReading): Promise<void> {
+async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReadResult): Promise<void> {
   await file.write(lastWrite.bytes, lastWrite.from);
   await file.sync();
 }
@@ -198,7 +198,7 @@ async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReading): Promi
  * interrupts this. The last byte of the first record's header is zeroed before its first byte, and
  * missing data after it stays missing. See segment-scan.ts.
  */
-async function cutTail(file: DiskFile, from: number, to: number): Promise<void> {
+async function zeroTornTail(file: DiskFile, from: number, to: number): Promise<void> {
   const lastOfHeader = from + headerBytes - 1;
   if (lastOfHeader < to) await fillWithZeros(file, lastOfHeader, to);
   await fillWithZeros(file, from, Math.min(lastOfHeader, to));

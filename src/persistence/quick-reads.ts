@@ -21,7 +21,7 @@ const maxQuickBytes = 64 * 1024;
 export class QuickReads {
   readonly #now: () => number;
   /** The time at which the slow reads so far are back within `slowShare`. */
-  #evenAtMs = 0;
+  #budgetRestoredAtMs = 0;
 
   constructor(now: () => number = () => performance.now()) {
     this.#now = now;
@@ -30,10 +30,12 @@ export class QuickReads {
   /** Calls `read`, or returns null if it may be slow. */
   attempt<Result>(bytes: number, read: () => Result): Result | null {
     const startMs = this.#now();
-    if (bytes > maxQuickBytes || this.#evenAtMs - startMs > burstMs / slowShare) return null;
+    if (bytes > maxQuickBytes || this.#budgetRestoredAtMs - startMs > burstMs / slowShare)
+      return null;
     const result = read();
     const tookMs = this.#now() - startMs;
-    if (tookMs > quickMs) this.#evenAtMs = Math.max(this.#evenAtMs, startMs) + tookMs / slowShare;
+    if (tookMs > quickMs)
+      this.#budgetRestoredAtMs = Math.max(this.#budgetRestoredAtMs, startMs) + tookMs / slowShare;
     return result;
   }
 }

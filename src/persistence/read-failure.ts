@@ -5,7 +5,7 @@ import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
 
 /** Error codes for limits, permissions and wrong paths. They say nothing about the file or its disk. */
-const ofSetup: readonly string[] = [
+const configurationErrorCodes: readonly string[] = [
   'EMFILE',
   'ENFILE',
   'EACCES',
@@ -15,9 +15,9 @@ const ofSetup: readonly string[] = [
   'ELOOP',
 ];
 
-export function isOfDisk(error: unknown): boolean {
+export function isDiskError(error: unknown): boolean {
   const code = systemCodeOf(error);
-  return code !== null && !ofSetup.includes(code);
+  return code !== null && !configurationErrorCodes.includes(code);
 }
 
 export class ReadFailure extends Error {
@@ -40,7 +40,7 @@ export function readFailureOf(error: unknown): ReadFailure | null {
   if (!isError(error)) return null;
   // A readdir error already contains the directory's path, so callers do not need to wrap it.
   const { syscall, path } = error as NodeJS.ErrnoException;
-  if (syscall === 'scandir' && path !== undefined && isOfDisk(error))
+  if (syscall === 'scandir' && path !== undefined && isDiskError(error))
     return new ReadFailure(path, error);
   return readFailureOf(error.cause);
 }

@@ -3,7 +3,7 @@
 import { either, joined, phrase, raftwright, rejoinSetting, type Text } from '../common/phrase.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
 import { type DiskReading, pathIn } from './disk.ts';
-import { problemText, readingOrDamage } from './file-damage.ts';
+import { problemText, readWithRetries } from './file-damage.ts';
 
 /** The kind of problem that prevents a store from being opened or written. */
 export type StoreProblem =
@@ -59,7 +59,7 @@ export class StoreRefusal extends Error {
  * Whether a read failed for a reason unrelated to the file's contents, such as a resource limit or an I/O error. The
  * file is then not known to be corrupt, and a repair must not discard it.
  */
-export function isSystemRefusal(error: unknown): boolean {
+export function isSystemError(error: unknown): boolean {
   const { code, syscall } = error as NodeJS.ErrnoException;
   return syscall !== undefined && code !== 'ENOENT' && code !== 'EISDIR';
 }
@@ -70,22 +70,22 @@ export function isSystemRefusal(error: unknown): boolean {
  * @throws StoreRefusal when it is missing
  * @throws ReadFailure
  */
-export function readOrRefuse(
+export function readRequiredFile(
   disk: DiskReading,
   name: string,
   offset?: number,
   length?: number,
 ): Promise<Uint8Array> {
-  return orRefusal(disk, name, () => disk.read(name, offset, length));
+  return withReadErrors(disk, name, () => disk.read(name, offset, length));
 }
 
 /** Like `readRequiredFile`, for any way to open or read the file. */
-export function orRefusal<Result>(
+export function withReadErrors<Result>(
   disk: DiskReading,
   name: string,
   read: () => Promise<Result>,
 ): Promise<Result> {
-  return readingOrDamage(
+  return readWithRetries(
     pathIn(disk, name),
     read,
     (problem, what) => new StoreRefusal(problem, pathIn(disk, name), what, disk.path),

@@ -6,7 +6,7 @@
 import type { HardState } from '../raft/index.ts';
 import { examineStore } from './examine.ts';
 import { seedOf } from './identity.ts';
-import type { BreakingPoint, Range } from './later-records.ts';
+import type { CorruptionPoint, Range } from './later-records.ts';
 import {
   addHardState,
   addSegmentStart,
@@ -16,13 +16,13 @@ import {
 import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
 import { type Change, plannedDisk } from './planned-disk.ts';
 import { type ChainEnd, RecordBatch } from './record.ts';
-import { type Found, filledUp, type Loss, type RepairStep } from './repair-step.ts';
+import { type Loss, type RepairContext, type RepairStep, zeroPadded } from './repair-step.ts';
 import { Replay } from './replay.ts';
 import { segmentName } from './segment-file.ts';
 import { readStore } from './store-reading.ts';
 
 /** The contents of the log up to the truncation point. */
-interface Kept {
+interface RetainedLog {
   readonly replay: Replay<OpaqueCommand>;
   /** Null when nothing is left of the log. */
   readonly chainEnd: ChainEnd | null;
@@ -31,7 +31,7 @@ interface Kept {
 }
 
 /** The records that the repair appends after the truncation point. */
-interface Added {
+interface AppendedRecords {
   readonly hardState: HardState;
   /** A snapshot that contains more than the log does. */
   readonly snapshot: SnapshotReference | null;
@@ -40,7 +40,10 @@ interface Added {
 }
 
 /** Plans the truncation, or returns the reason why it is impossible. */
-export async function cutLog(found: Found, point: BreakingPoint): Promise<RepairStep | string> {
+export async function planTruncation(
+  found: RepairContext,
+  point: CorruptionPoint,
+): Promise<RepairStep | string> {
   const { disk, examination } = found;
   const file = segmentName(point.segment);
   const old = examination.segments.find(({ number }) => number === point.segment);
@@ -49,17 +52,17 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   const length = old === undefined ? 0 : Math.max(old.fileBytes, point.offset + 1);
   const bytes = oldBytes?.subarray(0, point.offset) ?? Buffer.alloc(0);
   const later = examination.segments.filter(({ number }) => number > point.segment);
-  const asides = later.reverse().map(({ file }): Change => ({ kind: 'setAside', file }));
+  const quarantines = later.reverse().map(({ file }): Change => ({ kind: 'setAside', file }));
 
   const kept = await readKept(found, bytes, [
-    { kind: 'write', file, bytes: filledUp([bytes], length) },
-    ...asides,
+    { kind: 'write', file, bytes: zeroPadded([bytes], length) },
+    ...quarantines,
   ]);
   const added = missingRecords(found, kept);
   if (kept.chainEnd === null && added.snapshot === null) {
     return 'no part of the log can be read before the damage, and there is no snapshot';
   }
-  const newBytes = filledUp(
+  const newBytes = zeroPadded(
     [bytes, recordsFor(found, point, kept, added), Buffer.alloc(1)],
     length,
   );
@@ -67,7 +70,7 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   // lost.
   const writes: Change[] =
     oldBytes?.equals(newBytes) === true ? [] : [{ kind: 'write', file, bytes: newBytes }];
-  const changes = [...writes, ...asides, ...unusedSnapshots(found, kept, added)];
+  const changes = [...writes, ...quarantines, ...unusedSnapshots(found, kept, added)];
   const { findings } = await examineStore(plannedDisk(disk, changes));
   const [finding] = findings;
   if (finding !== undefined)
@@ -76,16 +79,16 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
 }
 
 async function readKept(
-  { disk, identity }: Found,
+  { disk, identity }: RepairContext,
   bytes: Uint8Array,
   changes: readonly Change[],
-): Promise<Kept> {
+): Promise<RetainedLog> {
   const { log, replay } = await readStore(plannedDisk(disk, changes), identity, opaqueCommands);
   if (log.chainEnd === null) return { replay: new Replay(), chainEnd: null, bytes };
   return { replay, chainEnd: log.chainEnd, bytes };
 }
 
-function missingRecords({ examination }: Found, { replay }: Kept): Added {
+function missingRecords({ examination }: RepairContext, { replay }: RetainedLog): AppendedRecords {
   const newest = examination.snapshots
     .flatMap(({ reference }) => reference ?? [])
     .reduce<SnapshotReference | null>(newerOf, null);
@@ -108,10 +111,10 @@ function newerOf(one: SnapshotReference | null, other: SnapshotReference): Snaps
 }
 
 function recordsFor(
-  { identity }: Found,
-  { segment, offset }: BreakingPoint,
-  { replay, chainEnd }: Kept,
-  { hardState, snapshot, keepsEntries }: Added,
+  { identity }: RepairContext,
+  { segment, offset }: CorruptionPoint,
+  { replay, chainEnd }: RetainedLog,
+  { hardState, snapshot, keepsEntries }: AppendedRecords,
 ): Buffer {
   const batch = new RecordBatch(seedOf(identity));
   batch.begin(chainEnd ?? { number: 0, checksum: 0 }, offset);
@@ -130,7 +133,11 @@ function recordsFor(
 }
 
 /** Quarantines the snapshots that the next startup would remove. */
-function unusedSnapshots({ examination }: Found, { replay }: Kept, added: Added): Change[] {
+function unusedSnapshots(
+  { examination }: RepairContext,
+  { replay }: RetainedLog,
+  added: AppendedRecords,
+): Change[] {
   const used = added.snapshot ?? replay.snapshot;
   return examination.snapshots
     .filter(({ file }) => file !== used?.file)
@@ -138,10 +145,10 @@ function unusedSnapshots({ examination }: Found, { replay }: Kept, added: Added)
 }
 
 function lossOf(
-  { examination }: Found,
-  { segment, offset }: BreakingPoint,
-  { replay, chainEnd }: Kept,
-  { hardState, snapshot, keepsEntries }: Added,
+  { examination }: RepairContext,
+  { segment, offset }: CorruptionPoint,
+  { replay, chainEnd }: RetainedLog,
+  { hardState, snapshot, keepsEntries }: AppendedRecords,
 ): Loss {
   const covered = (snapshot ?? replay.snapshot)?.meta.index ?? 0;
   const lastIndex = Math.max(covered, keepsEntries ? replay.lastIndex : 0);

@@ -5,14 +5,14 @@
 
 import type { DiskReading } from './disk.ts';
 import { type Examination, examineStore } from './examine.ts';
-import { formatVersion, identityFile, seedOf, writtenIdentity } from './identity.ts';
-import type { BreakingPoint } from './later-records.ts';
+import { encodeIdentity, formatVersion, identityFile, seedOf } from './identity.ts';
+import type { CorruptionPoint } from './later-records.ts';
 import { addSegmentEnd, addSegmentStart, readRecord } from './log-record.ts';
 import { opaqueCommands } from './opaque-command.ts';
 import { type Change, plannedDisk } from './planned-disk.ts';
 import { headerBytes, isBodyIntact, RecordBatch, readHeader } from './record.ts';
-import { cutLog } from './repair-cut.ts';
-import { changesOf, type Found, filledUp, type RepairStep } from './repair-step.ts';
+import { planTruncation } from './repair-cut.ts';
+import { changesOf, type RepairContext, type RepairStep, zeroPadded } from './repair-step.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { snapshotFileSuffix } from './snapshot-file.ts';
 import { readStore } from './store-reading.ts';
@@ -51,7 +51,7 @@ async function stepFor(disk: DiskReading, examination: Examination): Promise<Rep
   if (finding?.problem === 'newerFormat') return 'a newer version of this program has written it';
   if (identity === null) return 'no remaining segment identifies the owner of this store';
   if (finding?.file === identityFile) {
-    const bytes = writtenIdentity(identity);
+    const bytes = encodeIdentity(identity);
     return {
       kind: 'identity',
       changes: [{ kind: 'write', file: identityFile, bytes }],
@@ -59,15 +59,15 @@ async function stepFor(disk: DiskReading, examination: Examination): Promise<Rep
     };
   }
   const found = { disk, examination, identity };
-  const harmless = (await clearAfterEnd(found)) ?? (await setOldSegmentsAside(found));
-  if (harmless !== null) return harmless;
+  const lossless = (await clearAfterEnd(found)) ?? (await quarantineOldSegments(found));
+  if (lossless !== null) return lossless;
   if (point !== null) {
     const isFromNewer = await isIntactAt(found, point);
-    return isFromNewer ? newerRecord : cutLog(found, point);
+    return isFromNewer ? newerRecord : planTruncation(found, point);
   }
   const lostEnd = findLostEnd(found);
-  if (lostEnd !== null) return cutLog(found, lostEnd);
-  return (await doWithoutSnapshot(found)) ?? explainUnrepairable(found);
+  if (lostEnd !== null) return planTruncation(found, lostEnd);
+  return (await dropSnapshot(found)) ?? explainUnrepairable(found);
 }
 
 /**
@@ -75,7 +75,7 @@ async function stepFor(disk: DiskReading, examination: Examination): Promise<Rep
  * removed only after the log refers to a newer one. So if the log's snapshot is missing and a newer
  * one exists, the log once continued.
  */
-function findLostEnd({ examination }: Found): BreakingPoint | null {
+function findLostEnd({ examination }: RepairContext): CorruptionPoint | null {
   const { replay, log, snapshots } = examination;
   if (replay === null || log === null || log.current === null) return null;
   const { snapshot, hardState } = replay;
@@ -90,7 +90,7 @@ function findLostEnd({ examination }: Found): BreakingPoint | null {
 const hasGap = ({ point, replay }: Examination): boolean =>
   point === null && Boolean(replay?.gap());
 
-function explainUnrepairable({ examination }: Found): string {
+function explainUnrepairable({ examination }: RepairContext): string {
   const { replay } = examination;
   if (hasGap(examination)) return 'no remaining segment or snapshot contains the missing entries';
   const [first] = replay?.entries ?? [];
@@ -102,7 +102,10 @@ const newerRecord =
   'the record there is intact, but cannot be decoded; a newer version may have written it';
 
 /** Whether there is an intact record that still cannot be used. */
-async function isIntactAt({ disk, identity }: Found, point: BreakingPoint): Promise<boolean> {
+async function isIntactAt(
+  { disk, identity }: RepairContext,
+  point: CorruptionPoint,
+): Promise<boolean> {
   const file = segmentName(point.segment);
   if (!(await disk.list()).includes(file)) return false;
   const bytes = Buffer.from(await disk.read(file));
@@ -119,13 +122,13 @@ async function isIntactAt({ disk, identity }: Found, point: BreakingPoint): Prom
 }
 
 /** Clears data after the record that ends a segment, because nothing is ever written there. */
-async function clearAfterEnd({ disk, examination }: Found): Promise<RepairStep | null> {
+async function clearAfterEnd({ disk, examination }: RepairContext): Promise<RepairStep | null> {
   const { point, segments } = examination;
   const segment = segments.find(({ number }) => number === point?.segment);
   if (point === null || segment?.ending?.kind !== 'damaged' || !segment.hasEndRecord) return null;
   const { file, fileBytes } = segment;
   const kept = (await disk.read(file)).subarray(0, point.offset);
-  const changes: Change[] = [{ kind: 'write', file, bytes: filledUp([kept], fileBytes) }];
+  const changes: Change[] = [{ kind: 'write', file, bytes: zeroPadded([kept], fileBytes) }];
   return { kind: 'afterEnd', changes, loss: null };
 }
 
@@ -134,12 +137,12 @@ async function clearAfterEnd({ disk, examination }: Found): Promise<RepairStep |
  * segment and the later ones have all entries that the snapshot does not cover, the earlier
  * segments are not needed.
  */
-async function setOldSegmentsAside(found: Found): Promise<RepairStep | null> {
+async function quarantineOldSegments(found: RepairContext): Promise<RepairStep | null> {
   const { disk, identity, examination } = found;
   const { segments, point } = examination;
-  let lastAside = hasGap(examination) ? segments[0]?.number : point?.segment;
-  while (lastAside !== undefined) {
-    const last = lastAside;
+  let lastQuarantined = hasGap(examination) ? segments[0]?.number : point?.segment;
+  while (lastQuarantined !== undefined) {
+    const last = lastQuarantined;
     if (!segments.some(({ number }) => number > last)) return null;
     const changes = segments
       .filter(({ number }) => number <= last)
@@ -147,17 +150,19 @@ async function setOldSegmentsAside(found: Found): Promise<RepairStep | null> {
     const reading = await readStore(plannedDisk(disk, changes), identity, opaqueCommands);
     if (reading.kind === 'sound') return { kind: 'oldSegments', changes, loss: null };
     // If entries are missing already, fewer segments cannot help.
-    lastAside = segmentNumbers([reading.log.damage?.file ?? '']).find((number) => number > last);
+    lastQuarantined = segmentNumbers([reading.log.damage?.file ?? '']).find(
+      (number) => number > last,
+    );
   }
   return null;
 }
 
 /** If the log begins with the first entry, it needs no snapshot. A new segment can record that. */
-async function doWithoutSnapshot({
+async function dropSnapshot({
   disk,
   examination,
   identity,
-}: Found): Promise<RepairStep | null> {
+}: RepairContext): Promise<RepairStep | null> {
   const { findings, replay, log } = examination;
   const file = findings[0]?.file ?? '';
   if (replay === null || log === null || log.current === null) return null;
@@ -173,13 +178,13 @@ async function doWithoutSnapshot({
   if (ending.offset > 0) {
     const kept = (await disk.read(segmentName(number))).subarray(0, ending.offset);
     addSegmentEnd(batch);
-    const bytes = filledUp([kept, batch.bytes], fileBytes);
+    const bytes = zeroPadded([kept, batch.bytes], fileBytes);
     changes.push({ kind: 'write', file: segmentName(number), bytes });
     batch.begin(batch.end, 0);
     segment++;
   }
   addSegmentStart(batch, { ...identity, segment, hardState, lastIndex, snapshot: null });
-  const bytes = filledUp([batch.bytes], fileBytes);
+  const bytes = zeroPadded([batch.bytes], fileBytes);
   // Write the next segment first, and then the end of this one, which refers to it.
   changes.unshift({ kind: 'write', file: segmentName(segment), bytes });
   const isThere = examination.snapshots.some((snapshot) => snapshot.file === file);

@@ -34,14 +34,14 @@ export interface Loss {
 }
 
 /** The information from which a step is planned. */
-export interface Found {
+export interface RepairContext {
   readonly disk: DiskReading;
   readonly examination: Examination;
   readonly identity: Identity;
 }
 
 /** The parts, followed by zeros up to a length. */
-export function filledUp(parts: readonly Uint8Array[], length: number): Buffer {
+export function zeroPadded(parts: readonly Uint8Array[], length: number): Buffer {
   const bytes = Buffer.concat(parts);
   return Buffer.concat([bytes, Buffer.alloc(Math.max(0, length - bytes.length))]);
 }

@@ -10,10 +10,10 @@ import type { Change } from './planned-disk.ts';
 import { changesOf, type RepairStep } from './repair-step.ts';
 import { temporarySuffix } from './snapshot-files.ts';
 
-export const asideSuffix = '.damaged';
+export const quarantineSuffix = '.damaged';
 
 /** A file, and the name under which its old contents are kept. */
-export interface KeptAside {
+export interface QuarantinedFile {
   readonly file: string;
   readonly aside: string;
 }
@@ -25,10 +25,10 @@ export interface KeptAside {
 export async function repairStore(
   disk: Disk,
   repairSteps: readonly RepairStep[],
-): Promise<readonly KeptAside[]> {
-  const kept: KeptAside[] = [];
+): Promise<readonly QuarantinedFile[]> {
+  const kept: QuarantinedFile[] = [];
   for (const change of changesOf(repairSteps)) {
-    const aside = await carryOut(disk, change);
+    const aside = await applyChange(disk, change);
     if (aside !== null) kept.push({ file: change.file, aside });
   }
   const [finding] = (await examineStore(disk)).findings;
@@ -37,7 +37,7 @@ export async function repairStore(
 }
 
 /** Makes one change. Returns the name under which the old file is kept; null when it was empty. */
-async function carryOut(disk: Disk, change: Change): Promise<string | null> {
+async function applyChange(disk: Disk, change: Change): Promise<string | null> {
   const { file } = change;
   const names = await disk.list();
   if (change.kind === 'setAside') {
@@ -48,19 +48,19 @@ async function carryOut(disk: Disk, change: Change): Promise<string | null> {
   }
   const old = names.includes(file) ? await disk.read(file) : new Uint8Array();
   const isBlank = old.every((byte) => byte === 0);
-  const aside = isBlank ? null : await copyAside(disk, names, file, old);
+  const aside = isBlank ? null : await copyToQuarantine(disk, names, file, old);
   await replace(disk, file, change.bytes);
   return aside;
 }
 
-async function copyAside(
+async function copyToQuarantine(
   disk: Disk,
   names: readonly string[],
   file: string,
   bytes: Uint8Array,
 ): Promise<string> {
   // An earlier attempt may already have kept the file.
-  for (const name of names.filter((name) => name.startsWith(`${file}${asideSuffix}`))) {
+  for (const name of names.filter((name) => name.startsWith(`${file}${quarantineSuffix}`))) {
     if (Buffer.from(await disk.read(name)).equals(bytes)) return name;
   }
   const aside = freeName(names, file);
@@ -79,7 +79,8 @@ async function replace(disk: Disk, name: string, bytes: Uint8Array): Promise<voi
 }
 
 function freeName(names: readonly string[], file: string): string {
-  let aside = `${file}${asideSuffix}`;
-  for (let number = 2; names.includes(aside); number++) aside = `${file}${asideSuffix}.${number}`;
+  let aside = `${file}${quarantineSuffix}`;
+  for (let number = 2; names.includes(aside); number++)
+    aside = `${file}${quarantineSuffix}.${number}`;
   return aside;
 }

@@ -2,7 +2,7 @@
 
 import type { Disk } from './disk.ts';
 import type { ScrubStep } from './file-damage.ts';
-import { type Identity, identityFile, seedOf, writtenIdentity } from './identity.ts';
+import { encodeIdentity, type Identity, identityFile, seedOf } from './identity.ts';
 import { type ChainEnd, headerBytes } from './record.ts';
 import { SegmentCheck } from './segment-check.ts';
 import type { SegmentedLog } from './segmented-log.ts';
@@ -38,5 +38,5 @@ export async function* scrubStore(
   }
   yield* snapshots.scrub(stepBytes);
   // The identity file comes last, so that nothing is written into a directory that was emptied or replaced.
-  yield await scrubSmallFile(disk, identityFile, writtenIdentity(identity));
+  yield await scrubSmallFile(disk, identityFile, encodeIdentity(identity));
 }

@@ -5,7 +5,7 @@ import { type Disk, openToRead, pathIn } from './disk.ts';
 import type { ScrubStep } from './file-damage.ts';
 import { endsSegment } from './log-record.ts';
 import { type ChainEnd, endMark, headerBytes, type RecordHeader, readHeader } from './record.ts';
-import { orRefusal, StoreRefusal } from './refusal.ts';
+import { StoreRefusal, withReadErrors } from './refusal.ts';
 import { segmentName } from './segment-file.ts';
 import { isNext } from './segment-scan.ts';
 import type { SegmentExtent } from './segmented-log.ts';
@@ -35,7 +35,7 @@ type Read = (length: number) => Promise<Buffer>;
 const zeros = Buffer.alloc(64 * 1024);
 
 export class SegmentCheck {
-  readonly #of: CheckedSegment;
+  readonly #target: CheckedSegment;
   /** The next byte to check. */
   #offset = 0;
   #record: OpenRecord | null = null;
@@ -43,7 +43,7 @@ export class SegmentCheck {
   #isComplete = false;
 
   constructor(segment: CheckedSegment) {
-    this.#of = segment;
+    this.#target = segment;
     this.#last = segment.after;
   }
 
@@ -57,14 +57,16 @@ export class SegmentCheck {
    * @throws StoreRefusal when the segment is damaged
    */
   async *steps(memory: Uint8Array): AsyncIterable<ScrubStep> {
-    const { disk, segment } = this.#of;
+    const { disk, segment } = this.#target;
     const name = segmentName(segment);
-    const extent = this.#of.extent();
+    const extent = this.#target.extent();
     if (extent === null) return;
     try {
-      const file = await orRefusal(disk, name, () => openToRead(disk, name));
+      const file = await withReadErrors(disk, name, () => openToRead(disk, name));
       const read: Read = async (length) => {
-        const bytes = await orRefusal(disk, name, () => file.read(this.#offset, length, memory));
+        const bytes = await withReadErrors(disk, name, () =>
+          file.read(this.#offset, length, memory),
+        );
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       };
       try {
@@ -75,7 +77,7 @@ export class SegmentCheck {
       }
     } catch (error) {
       // Ignore the error if the segment was removed meanwhile.
-      if (this.#of.extent() !== null) throw error;
+      if (this.#target.extent() !== null) throw error;
     }
   }
 
@@ -106,7 +108,7 @@ export class SegmentCheck {
 
   #checkHeader(bytes: Buffer, at: number): void {
     const offset = this.#offset;
-    const header = readHeader(bytes, at, this.#of.seed);
+    const header = readHeader(bytes, at, this.#target.seed);
     if (header === null) throw this.#changed(offset);
     if (this.#last !== null && !isNext(header, this.#last)) {
       const what = `record ${header.number} does not follow record ${this.#last.number}`;
@@ -135,7 +137,7 @@ export class SegmentCheck {
       const start = this.#offset;
       const bytes = await read(stepBytes);
       // The log may have written here since the check began. The next pass checks those records.
-      const now = this.#of.extent();
+      const now = this.#target.extent();
       if (now === null || (now.durableBytes === null && !this.#isComplete)) return;
       const changed = firstNonZero(bytes, Math.max(0, now.touchedBytes - start));
       if (changed !== null) throw this.#damaged(start + changed, 'its unused space has changed');
@@ -152,7 +154,7 @@ export class SegmentCheck {
   }
 
   #damaged(offset: number, what: string): StoreRefusal {
-    const { disk, segment } = this.#of;
+    const { disk, segment } = this.#target;
     const where = `${pathIn(disk, segmentName(segment))}, byte ${offset}`;
     return new StoreRefusal('damaged', where, what, disk.path);
   }

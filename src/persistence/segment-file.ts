@@ -1,7 +1,7 @@
 /** The names of segments, and their preparation: segments are filled with zeros before use. */
 
 import { closingOnFailure } from './closing.ts';
-import { type Disk, type DiskFile, isDiskFull, syncedBytes } from './disk.ts';
+import { bytesPerSync, type Disk, type DiskFile, isDiskFull } from './disk.ts';
 
 const suffix = '.wal';
 
@@ -32,7 +32,7 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number): P
   for (let at = from; at < to; at += zeros.length) {
     await file.write(zeros.subarray(0, Math.min(zeros.length, to - at)), at);
     const end = at + zeros.length;
-    if (end < to && (end - from) % syncedBytes === 0) await file.sync();
+    if (end < to && (end - from) % bytesPerSync === 0) await file.sync();
   }
   await file.sync();
 }

@@ -97,9 +97,9 @@ function endingAt(
 ): SegmentEnding {
   const last = lastNonZero(bytes, offset);
   if (last === -1) return { kind: 'open', offset, tornBytes: 0 };
-  const witness = findLaterSync(bytes, offset, last, seed);
-  if (witness !== null) {
-    const problem = `a record cannot be read, although it was durable when record ${witness} was written`;
+  const laterRecord = findLaterSync(bytes, offset, last, seed);
+  if (laterRecord !== null) {
+    const problem = `a record cannot be read, although it was durable when record ${laterRecord} was written`;
     return { kind: 'damaged', offset, problem };
   }
   const isTorn =

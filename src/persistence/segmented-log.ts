@@ -150,8 +150,8 @@ export class SegmentedLog<Command> {
       return done(error as Error);
     }
     // Leave room for the record that ends the segment.
-    const mostBytes = Math.min(this.#plannedBytes, segmentBytesOf(this.#options));
-    const isFull = this.#offset + batch.length + overheadBytes > mostBytes;
+    const maxBytes = Math.min(this.#plannedBytes, segmentBytesOf(this.#options));
+    const isFull = this.#offset + batch.length + overheadBytes > maxBytes;
     if (isFirst || !isFull) return this.#persist(batch, writes, done);
     this.#completeSegment((failure) => {
       if (failure !== null) done(failure);

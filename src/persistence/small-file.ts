@@ -3,7 +3,7 @@
 import { writeAndClose } from './closing.ts';
 import { type Disk, type DiskReading, pathIn } from './disk.ts';
 import { changedText, damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
-import { readOrRefuse } from './refusal.ts';
+import { readRequiredFile } from './refusal.ts';
 
 /**
  * How a file differs from what was written, or null.
@@ -16,7 +16,7 @@ export async function differenceOf(
   written: Uint8Array,
 ): Promise<FileDamage | null> {
   try {
-    const found = await readOrRefuse(disk, name, 0, written.length + 1);
+    const found = await readRequiredFile(disk, name, 0, written.length + 1);
     if (Buffer.compare(found, written) === 0) return null;
     return { where: pathIn(disk, name), what: changedText };
   } catch (error) {
@@ -45,12 +45,12 @@ export async function replaceSmallFile(
   disk: Disk,
   name: string,
   contents: Uint8Array,
-  draft: string,
+  temporaryName: string,
 ): Promise<void> {
   // Opening does not truncate, so a longer leftover file would keep its trailing bytes.
-  if ((await disk.list()).includes(draft)) await disk.remove(draft);
-  await writeAndClose(disk, draft, contents);
-  await disk.rename(draft, name);
+  if ((await disk.list()).includes(temporaryName)) await disk.remove(temporaryName);
+  await writeAndClose(disk, temporaryName, contents);
+  await disk.rename(temporaryName, name);
   await disk.syncNames();
 }
 

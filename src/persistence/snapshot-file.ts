@@ -10,7 +10,7 @@ import type { SnapshotMeta } from '../raft/index.ts';
 import { crc32c } from './crc32c.ts';
 import type { DiskFile, DiskReading } from './disk.ts';
 import type { SnapshotReference } from './log-record.ts';
-import { isSystemRefusal, readOrRefuse } from './refusal.ts';
+import { isSystemError, readRequiredFile } from './refusal.ts';
 
 export const snapshotFileSuffix = '.snapshot';
 
@@ -106,7 +106,7 @@ export class SnapshotReader {
   /** @throws Error saying how the file differs from the snapshot that the log refers to */
   static async open(disk: DiskReading, reference: SnapshotReference): Promise<SnapshotReader> {
     const { file, bytes, checksum } = reference;
-    const json = footerIn(Buffer.from(await readOrRefuse(disk, file, bytes)));
+    const json = footerIn(Buffer.from(await readRequiredFile(disk, file, bytes)));
     if (json === null) throw new Error('its footer cannot be read');
     if (crc32c(json) !== checksum) throw new Error('it is not the snapshot that the log refers to');
     return new SnapshotReader(disk, reference, JSON.parse(json.toString()) as Footer);
@@ -125,7 +125,7 @@ export class SnapshotReader {
     const firstBlock = Math.floor(start / blockBytes);
     const from = firstBlock * blockBytes;
     const to = Math.min(bytes, Math.ceil(end / blockBytes) * blockBytes);
-    const data = await readOrRefuse(this.#disk, this.reference.file, from, to - from);
+    const data = await readRequiredFile(this.#disk, this.reference.file, from, to - from);
     if (data.length !== to - from) throw new Error('it is shorter than its footer says');
     for (let block = firstBlock, at = 0; at < data.length; block++, at += blockBytes) {
       const blockEnd = Math.min(data.length, at + blockBytes);
@@ -175,7 +175,7 @@ export async function findSnapshot(
     await (await SnapshotReader.open(disk, reference)).verify();
     return reference;
   } catch (error) {
-    if (isSystemRefusal(error)) throw error;
+    if (isSystemError(error)) throw error;
     return null;
   }
 }

@@ -10,7 +10,7 @@ import type { Disk, DiskReading } from './disk.ts';
 import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import type { SnapshotReference } from './log-record.ts';
 import type { OpenSnapshot, SnapshotPart } from './log-store.ts';
-import { isSystemRefusal, StoreRefusal } from './refusal.ts';
+import { isSystemError, StoreRefusal } from './refusal.ts';
 import { partBytes, SnapshotReader, SnapshotWriter, snapshotFileSuffix } from './snapshot-file.ts';
 
 export const temporarySuffix = '.tmp';
@@ -131,7 +131,7 @@ export class SnapshotFiles {
         } catch (error) {
           // The next read may succeed.
           current.reader = null;
-          if (isSystemRefusal(error)) throw error;
+          if (isSystemError(error)) throw error;
           const refusal = damagedSnapshot(this.#disk, reference, error as Error);
           this.#onDamage({ where: refusal.where, what: refusal.what });
           throw refusal;
@@ -162,7 +162,7 @@ export class SnapshotFiles {
       }
     } catch (error) {
       if (!isInUse()) return;
-      throw isSystemRefusal(error) ? error : damagedSnapshot(this.#disk, reference, error as Error);
+      throw isSystemError(error) ? error : damagedSnapshot(this.#disk, reference, error as Error);
     }
   }
 

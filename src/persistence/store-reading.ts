@@ -6,13 +6,13 @@ import { type DiskReading, pathIn } from './disk.ts';
 import { type Identity, identityDraft, identityFile } from './identity.ts';
 import {
   type Damage,
-  type LogReading,
+  type LogReadResult,
   type OnRecord,
   readLog,
-  type SegmentReading,
+  type SegmentReadResult,
 } from './log-reading.ts';
-import type { CommandReading } from './log-record.ts';
-import { isSystemRefusal, StoreRefusal } from './refusal.ts';
+import type { CommandDecoder } from './log-record.ts';
+import { isSystemError, StoreRefusal } from './refusal.ts';
 import { Replay } from './replay.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { SnapshotReader, snapshotFileSuffix } from './snapshot-file.ts';
@@ -44,15 +44,15 @@ export const missingIdentity: Damage = {
   what: 'this file is missing',
 };
 
-export type StoreReading<Command> = {
-  readonly log: LogReading;
+export type StoreReadResult<Command> = {
+  readonly log: LogReadResult;
   /** The contents of the log, up to the first corruption. */
   readonly replay: Replay<Command>;
 } & (
   | {
       readonly kind: 'sound';
       /** The segment for the next write. */
-      readonly current: SegmentReading;
+      readonly current: SegmentReadResult;
     }
   | { readonly kind: 'damaged'; readonly damage: Damage }
 );
@@ -61,15 +61,15 @@ export type StoreReading<Command> = {
 export async function readStore<Command>(
   disk: DiskReading,
   identity: Identity,
-  format: CommandReading<Command>,
+  format: CommandDecoder<Command>,
   onRecord: OnRecord<Command> = () => {},
-): Promise<StoreReading<Command>> {
+): Promise<StoreReadResult<Command>> {
   const replay = new Replay<Command>();
   const log = await readLog(disk, identity, format, (record, place) => {
     replay.apply(record);
     onRecord(record, place);
   });
-  const damaged = (damage: Damage): StoreReading<Command> => ({
+  const damaged = (damage: Damage): StoreReadResult<Command> => ({
     kind: 'damaged',
     log,
     replay,
@@ -87,7 +87,7 @@ export async function readStore<Command>(
     await (await SnapshotReader.open(disk, reference)).verify();
     return { kind: 'sound', log, replay, current };
   } catch (error) {
-    if (isSystemRefusal(error)) throw error;
+    if (isSystemError(error)) throw error;
     const { problem, what } = damagedSnapshot(disk, reference, error as Error);
     return damaged({ problem, file: reference.file, offset: null, what });
   }

@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from './disk.ts';
-import { nodeDisk, writeAllNow } from './node-disk.ts';
+import { nodeDisk, writeAllSync } from './node-disk.ts';
 
 /**
  * A disk that never syncs. Use it only for data that nothing reads after a crash of the machine, such as that of a test
@@ -32,7 +32,7 @@ class UnsyncedFile implements DiskFile {
 
   persist(data: Uint8Array, position: number, done: (failure: Error | null) => void): void {
     try {
-      writeAllNow(this.#file.fd, data, position);
+      writeAllSync(this.#file.fd, data, position);
     } catch (error) {
       return done(error as Error);
     }
@@ -40,7 +40,7 @@ class UnsyncedFile implements DiskFile {
   }
 
   async write(data: Uint8Array, position: number): Promise<void> {
-    writeAllNow(this.#file.fd, data, position);
+    writeAllSync(this.#file.fd, data, position);
   }
 
   async sync(): Promise<void> {}

@@ -15,7 +15,7 @@ export const syncFlags = (): string => (isWindows() ? 'r+' : 'r');
  * which the user may not create files, such as C:\, and on some file systems. The durability of directory entries then
  * depends on the NTFS journal.
  */
-export function unlessDeclined(error: unknown): void {
+export function ignoreUnsupportedSync(error: unknown): void {
   if (!isOnWindows(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;
 }
 

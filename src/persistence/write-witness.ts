@@ -15,7 +15,7 @@ import { StoreRefusal } from './refusal.ts';
 /** Enough to recognise the write: the last byte of a record is never 0, but missing data is. */
 const maxEndBytes = 64;
 
-export class WriteWitness {
+export class WriteVerifier {
   readonly #directory: string;
   readonly #file: string;
   readonly #lock: () => DirectoryLock | null;

@@ -40,7 +40,7 @@ export function commitByQuorum(state: RaftState<unknown>, leader: Leader): void 
 }
 
 /** Whether an entry of the leader's own term is committed. */
-export function knowsCommitted(state: RaftState<unknown>, leader: Leader): boolean {
+export function hasCommittedInTerm(state: RaftState<unknown>, leader: Leader): boolean {
   return state.commitIndex >= leader.termStart;
 }
 
@@ -73,7 +73,7 @@ export function takeApply<Command>(
 }
 
 /** The driver reports that its state machine has applied everything up to `index`. */
-export function noteApplied(state: RaftState<unknown>, index: LogIndex): void {
+export function recordApplied(state: RaftState<unknown>, index: LogIndex): void {
   if (index < state.appliedIndex || index > state.applyingIndex) {
     violated(
       `the driver reported index ${index} as applied, but was given entries up to ${state.applyingIndex}`,

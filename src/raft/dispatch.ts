@@ -7,20 +7,26 @@
 
 import type { RoleKind } from './contract.ts';
 import { sendWhenDurable } from './durability.ts';
-import { acceptPreVote, acceptVote, answerPreVote, answerVote, takeOver } from './elections.ts';
-import { acceptAppend, acceptCommitHint, acceptHeartbeat } from './following.ts';
+import {
+  handlePreVoteRequest,
+  handlePreVoteResponse,
+  handleTimeoutNow,
+  handleVoteRequest,
+  handleVoteResponse,
+} from './elections.ts';
+import { handleAppend, handleCommitHint, handleHeartbeat } from './following.ts';
 import type { Message, MessageKind, VoteRequest } from './messages.ts';
 import { drop } from './outbox.ts';
-import { acceptReadIndex, answerReadIndex } from './reads.ts';
+import { handleReadIndexRequest, handleReadIndexResponse } from './reads.ts';
 import {
-  acceptAppendResponse,
-  acceptHeartbeatResponse,
-  acceptSnapshotResponse,
+  handleAppendResponse,
+  handleHeartbeatResponse,
+  handleSnapshotResponse,
 } from './replication.ts';
 import { adoptTerm, isBoundByLease, protectsLeaderFrom } from './roles.ts';
-import { acceptSnapshot } from './snapshots.ts';
+import { handleSnapshot } from './snapshots.ts';
 import type { RaftState, Role } from './state.ts';
-import { noteFalseAlarm } from './timing/adaptive-timeout.ts';
+import { recordFalseAlarm } from './timing/adaptive-timeout.ts';
 
 type RoleOf<R extends RoleKind> = Extract<Role, { kind: R }>;
 type MessageOf<Command, M extends MessageKind> = Extract<Message<Command>, { kind: M }>;
@@ -47,46 +53,46 @@ const common: {
     message: MessageOf<Command, M>,
   ) => void;
 } = {
-  preVoteRequest: (state, _role, message) => answerPreVote(state, message),
+  preVoteRequest: (state, _role, message) => handlePreVoteRequest(state, message),
   preVoteResponse: stale,
-  voteRequest: (state, _role, message) => answerVote(state, message),
+  voteRequest: (state, _role, message) => handleVoteRequest(state, message),
   voteResponse: stale,
   newerTerm: stale,
-  appendRequest: (state, _role, message) => acceptAppend(state, message),
+  appendRequest: (state, _role, message) => handleAppend(state, message),
   appendResponse: stale,
-  heartbeatRequest: (state, _role, message) => acceptHeartbeat(state, message),
+  heartbeatRequest: (state, _role, message) => handleHeartbeat(state, message),
   heartbeatResponse: stale,
-  commitHint: (state, _role, message) => acceptCommitHint(state, message),
-  snapshotRequest: (state, _role, message) => acceptSnapshot(state, message),
+  commitHint: (state, _role, message) => handleCommitHint(state, message),
+  snapshotRequest: (state, _role, message) => handleSnapshot(state, message),
   snapshotResponse: stale,
   readIndexRequest: stale,
-  readIndexResponse: (state, _role, message) => acceptReadIndex(state, message),
+  readIndexResponse: (state, _role, message) => handleReadIndexResponse(state, message),
   timeoutNow: stale,
 };
 
 const handlers: {
   readonly [R in RoleKind]: { readonly [M in MessageKind]: Handler<R, M> };
 } = {
-  follower: { ...common, timeoutNow: takeOver },
-  preCandidate: { ...common, preVoteResponse: acceptPreVote },
-  candidate: { ...common, voteResponse: acceptVote },
+  follower: { ...common, timeoutNow: handleTimeoutNow },
+  preCandidate: { ...common, preVoteResponse: handlePreVoteResponse },
+  candidate: { ...common, voteResponse: handleVoteResponse },
   leader: {
     preVoteRequest: (state, leader, message) => {
-      noteFalseAlarm(state, leader, message);
-      answerPreVote(state, message);
+      recordFalseAlarm(state, leader, message);
+      handlePreVoteRequest(state, message);
     },
     preVoteResponse: stale,
-    voteRequest: (state, _role, message) => answerVote(state, message),
+    voteRequest: (state, _role, message) => handleVoteRequest(state, message),
     voteResponse: stale,
     newerTerm: stale,
     appendRequest: impossible,
-    appendResponse: acceptAppendResponse,
+    appendResponse: handleAppendResponse,
     heartbeatRequest: impossible,
-    heartbeatResponse: acceptHeartbeatResponse,
+    heartbeatResponse: handleHeartbeatResponse,
     commitHint: impossible,
     snapshotRequest: impossible,
-    snapshotResponse: acceptSnapshotResponse,
-    readIndexRequest: answerReadIndex,
+    snapshotResponse: handleSnapshotResponse,
+    readIndexRequest: handleReadIndexRequest,
     readIndexResponse: impossible,
     timeoutNow: impossible,
   },
@@ -114,7 +120,7 @@ export function receive<Command>(state: RaftState<Command>, message: Message<Com
   // Figure 2, step 1 of each RPC: reject an older term. Only a pre-vote may be granted by a node
   // of an older term.
   if (kind === 'preVoteResponse') return dispatch(state, message, kind);
-  refuseOldTerm(state, message);
+  rejectOldTerm(state, message);
   drop(state, message, 'stale');
 }
 
@@ -125,7 +131,7 @@ function protectsLeader(state: RaftState<unknown>, request: VoteRequest): boolea
 }
 
 /** Replies to a request from an older term with the current term. (Paper 5.1) */
-function refuseOldTerm(state: RaftState<unknown>, message: Message<unknown>): void {
+function rejectOldTerm(state: RaftState<unknown>, message: Message<unknown>): void {
   switch (message.kind) {
     case 'voteRequest':
     case 'appendRequest':

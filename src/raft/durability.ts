@@ -24,10 +24,10 @@ import {
   asLogIndex,
   asTerm,
   asWriteToken,
-  earlier,
   type HardState,
   type LogIndex,
-  later,
+  maxIndex,
+  minIndex,
   type SnapshotChunk,
   type SnapshotMeta,
   type WriteToken,
@@ -49,13 +49,13 @@ export function createDurability(hardState: HardState, durableIndex: LogIndex): 
 
 export const initialHardState: HardState = { currentTerm: asTerm(0), votedFor: null };
 
-function isHardState(state: RaftState<unknown>, hardState: HardState): boolean {
+function matchesHardState(state: RaftState<unknown>, hardState: HardState): boolean {
   return hardState.currentTerm === state.currentTerm && hardState.votedFor === state.votedFor;
 }
 
 /** Whether the current term and vote would survive a crash now. */
 export function isHardStateDurable(state: RaftState<unknown>): boolean {
-  return isHardState(state, state.durability.durableHardState);
+  return matchesHardState(state, state.durability.durableHardState);
 }
 
 /**
@@ -107,15 +107,15 @@ export function truncate(state: RaftState<unknown>, from: LogIndex): void {
     durability.truncateFrom = from;
     durability.submittedIndex = kept;
   }
-  distrustAfter(durability, kept);
+  capDurableIndex(durability, kept);
   withdrawAcknowledgements(state, kept);
 }
 
 /** Records that, beyond this index, the disk and the writes in flight differ from the log. */
-function distrustAfter(durability: Durability, index: LogIndex): void {
-  durability.durableIndex = earlier(durability.durableIndex, index);
+function capDurableIndex(durability: Durability, index: LogIndex): void {
+  durability.durableIndex = minIndex(durability.durableIndex, index);
   for (const write of durability.inFlight) {
-    write.lastIndex = earlier(write.lastIndex, index);
+    write.lastIndex = minIndex(write.lastIndex, index);
   }
 }
 
@@ -124,10 +124,10 @@ function distrustAfter(durability: Durability, index: LogIndex): void {
  * of an older term, although they would be harmless.
  */
 function withdrawAcknowledgements({ outbox }: RaftState<unknown>, kept: LogIndex): void {
-  outbox.gated = outbox.gated.filter((message) => acknowledged(message) <= kept);
+  outbox.gated = outbox.gated.filter((message) => acknowledgedIndex(message) <= kept);
 }
 
-function acknowledged(message: Message<unknown>): number {
+function acknowledgedIndex(message: Message<unknown>): number {
   if (message.kind === 'heartbeatResponse') return message.matchIndex;
   if (message.kind !== 'appendResponse' || message.result.kind !== 'accepted') return 0;
   return message.result.matchIndex;
@@ -140,7 +140,7 @@ function acknowledged(message: Message<unknown>): number {
 export function installInLog(state: RaftState<unknown>, chunk: SnapshotChunk): void {
   const { durability } = state;
   const { index, term, membership } = chunk.snapshot;
-  distrustAfter(durability, later(state.commitIndex, state.verifiedIndex));
+  capDurableIndex(durability, maxIndex(state.commitIndex, state.verifiedIndex));
   replaceBySnapshot(state.log, index, term);
   withdrawAcknowledgements(state, index);
   state.memberships.splice(0, Number.POSITIVE_INFINITY, membership);
@@ -153,7 +153,7 @@ export function installInLog(state: RaftState<unknown>, chunk: SnapshotChunk): v
 export function takePersist<Command>(state: RaftState<Command>): PersistEffect<Command> | null {
   const { durability, log, outbox } = state;
   const last = lastIndex(log);
-  const isHardStateNew = !isHardState(state, durability.handedHardState);
+  const isHardStateNew = !matchesHardState(state, durability.handedHardState);
   const { snapshotChunk } = durability;
   const hasWrite =
     isHardStateNew ||
@@ -190,7 +190,7 @@ export function takePersist<Command>(state: RaftState<Command>): PersistEffect<C
 }
 
 /** Records that a received snapshot is durable, so that it can be restored. */
-function noteInstalled(state: RaftState<unknown>, snapshot: SnapshotMeta): void {
+function recordInstalled(state: RaftState<unknown>, snapshot: SnapshotMeta): void {
   const { snapshots } = state;
   snapshots.latest = snapshot;
   if (snapshots.installing?.snapshot.index === snapshot.index)
@@ -203,7 +203,7 @@ function isInFlight({ inFlight }: Durability, token: WriteToken): boolean {
 }
 
 /** Records that all writes up to `token` are durable. */
-export function notePersisted(state: RaftState<unknown>, token: WriteToken): void {
+export function recordPersisted(state: RaftState<unknown>, token: WriteToken): void {
   const { durability } = state;
   if (!isInFlight(durability, token)) {
     violated(`write ${token} was never issued, or was already reported as persisted`);
@@ -213,7 +213,7 @@ export function notePersisted(state: RaftState<unknown>, token: WriteToken): voi
     durability.inFlightBytes -= write.bytes;
     durability.durableHardState = write.hardState ?? durability.durableHardState;
     durability.durableIndex = write.lastIndex;
-    if (write.installs !== null) noteInstalled(state, write.installs);
+    if (write.installs !== null) recordInstalled(state, write.installs);
     if (write.token === token) break;
     write = durability.inFlight.shift();
   }

@@ -12,7 +12,7 @@
 
 import { assert } from './assert.ts';
 import { isHardStateDurable, sendWhenDurable } from './durability.ts';
-import { startLeading } from './leadership.ts';
+import { becomeLeader } from './leadership.ts';
 import { isUpToDate, lastIndex, lastTerm, lastWithTermAtMost } from './log.ts';
 import { mayCampaign, membershipInEffect } from './membership.ts';
 import type {
@@ -23,32 +23,32 @@ import type {
   VoteResponse,
 } from './messages.ts';
 import { drop } from './outbox.ts';
-import { hasQuorum, isSameGroup, membersThatDecide } from './quorum.ts';
+import { allVoters, hasQuorum, isSameGroup } from './quorum.ts';
 import {
   becomeFollower,
   changeRole,
   enterTerm,
-  hearsLeader,
+  hasLiveLeader,
   isBoundByLease,
   protectsLeaderFrom,
 } from './roles.ts';
 import type { Candidate, Follower, PreCandidate, RaftState, Role } from './state.ts';
-import { notePreVoteAnswered } from './timing/adaptive-timeout.ts';
+import { adaptToPreVoteLatency } from './timing/adaptive-timeout.ts';
 import {
+  detectLeaderStepDown,
   hasPreVotePriority,
-  noteResignation,
   tickVoteRequests,
   yieldFirstCampaign,
 } from './timing/campaigns.ts';
 import { resetElectionTimer, tickElectionTimer } from './timing/election-timer.ts';
 import { startPreVoteRound } from './timing/round-trips.ts';
-import { beginsAsTrial, chooseVoters, noteAnswerInTime } from './timing/trials.ts';
+import { chooseVoters, recordTimelyResponse, startsWithProbing } from './timing/trials.ts';
 import { asTerm, type NodeId } from './types.ts';
 
 // ---- Figure 2: RequestVote RPC ----
 
 /** Handles a request for this node's vote, in the two steps of Figure 2. (Paper 5.2, 5.4.1) */
-export function answerVote(state: RaftState<unknown>, message: VoteRequest): void {
+export function handleVoteRequest(state: RaftState<unknown>, message: VoteRequest): void {
   // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
   assert(message.term === state.currentTerm, 'a vote belongs to the current term');
 
@@ -95,8 +95,8 @@ export function tickElection(
 
 /** A sole voter need not wait for its election timeout, unless a leader is still live or may hold a lease. */
 function canWinAlone(state: RaftState<unknown>, role: Role): boolean {
-  const isFree = role.kind === 'follower' && !hearsLeader(state) && !isBoundByLease(state);
-  return isFree && isSameGroup(membersThatDecide(membershipInEffect(state)), [state.id]);
+  const isFree = role.kind === 'follower' && !hasLiveLeader(state) && !isBoundByLease(state);
+  return isFree && isSameGroup(allVoters(membershipInEffect(state)), [state.id]);
 }
 
 /** Becomes a candidate and starts an election, in the steps of Figure 2. (Paper 5.2) */
@@ -124,9 +124,9 @@ function createCandidate(isTransfer: boolean): Candidate {
 
 /** Sends RequestVote to all voters that have not responded yet. */
 function requestVotes(state: RaftState<unknown>, role: Candidate): void {
-  for (const voter of membersThatDecide(membershipInEffect(state))) {
-    const hasAnswered = role.granted.includes(voter) || role.refused.includes(voter);
-    if (voter === state.id || hasAnswered) continue;
+  for (const voter of allVoters(membershipInEffect(state))) {
+    const hasResponded = role.granted.includes(voter) || role.refused.includes(voter);
+    if (voter === state.id || hasResponded) continue;
     sendWhenDurable(state, {
       kind: 'voteRequest',
       term: state.currentTerm,
@@ -140,12 +140,12 @@ function requestVotes(state: RaftState<unknown>, role: Candidate): void {
 }
 
 /** Counts a voter's response. With the votes of a majority, the candidate becomes leader. */
-export function acceptVote(
+export function handleVoteResponse(
   state: RaftState<unknown>,
   role: Candidate,
   message: VoteResponse,
 ): void {
-  noteMatchHint(state, role, message);
+  recordMatchHint(state, role, message);
 
   addOnce(message.granted ? role.granted : role.refused, message.from);
   countVotes(state, role);
@@ -161,7 +161,7 @@ export function countOwnVote(state: RaftState<unknown>, role: Candidate): void {
 
 function countVotes(state: RaftState<unknown>, role: Candidate): void {
   if (hasQuorum(membershipInEffect(state), (voter) => role.granted.includes(voter)))
-    startLeading(state, role);
+    becomeLeader(state, role);
 }
 
 /** Adds a node to a set, so that a duplicate response counts once. */
@@ -172,7 +172,7 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
 // ---- Beyond Figure 2: match hints and leadership transfer ----
 
 /** Records how far a voter's log can agree with this one. A new leader starts to replicate there. */
-function noteMatchHint(state: RaftState<unknown>, role: Candidate, message: VoteResponse): void {
+function recordMatchHint(state: RaftState<unknown>, role: Candidate, message: VoteResponse): void {
   const { from, lastLogIndex, lastLogTerm } = message;
   if (role.matchHints.some(({ peer }) => peer === from)) return;
   const { index } = lastWithTermAtMost(state.log, lastLogIndex, lastLogTerm);
@@ -180,7 +180,11 @@ function noteMatchHint(state: RaftState<unknown>, role: Candidate, message: Vote
 }
 
 /** Handles a leadership transfer to this node by starting an election immediately. (Dissertation 3.10) */
-export function takeOver(state: RaftState<unknown>, role: Follower, message: TimeoutNow): void {
+export function handleTimeoutNow(
+  state: RaftState<unknown>,
+  role: Follower,
+  message: TimeoutNow,
+): void {
   const mayVote = membershipInEffect(state).voters.includes(state.id);
   if (mayVote && role.leader === message.from) startCampaign(state, true);
   else drop(state, message, 'stale');
@@ -196,7 +200,7 @@ function startPreVote(state: RaftState<unknown>): void {
     kind: 'preCandidate',
     firstRound: state.preVoteRound + 1,
     granted: [state.id],
-    isTrial: beginsAsTrial(state),
+    isTrial: startsWithProbing(state),
     ticksSinceRequest: 0,
   };
   changeRole(state, role, 'electionTimeout');
@@ -225,7 +229,7 @@ function requestPreVotes(state: RaftState<unknown>, role: PreCandidate): void {
  * addition, this node must have no live leader, unless that leader is the sender. The response carries the current
  * term, so a node with an older term catches up, and two nodes in different terms cannot reject each other forever.
  */
-export function answerPreVote(state: RaftState<unknown>, message: PreVoteRequest): void {
+export function handlePreVoteRequest(state: RaftState<unknown>, message: PreVoteRequest): void {
   const granted =
     message.term > state.currentTerm &&
     !protectsLeaderFrom(state, message.from) &&
@@ -233,7 +237,7 @@ export function answerPreVote(state: RaftState<unknown>, message: PreVoteRequest
     isUpToDate(state.log, message.lastLogTerm, message.lastLogIndex) &&
     !hasPreVotePriority(state, message);
   if (granted) yieldFirstCampaign(state);
-  noteResignation(state, message);
+  detectLeaderStepDown(state, message);
   sendWhenDurable(state, {
     kind: 'preVoteResponse',
     from: state.id,
@@ -245,19 +249,19 @@ export function answerPreVote(state: RaftState<unknown>, message: PreVoteRequest
 }
 
 /** Counts a voter's response. With the pre-votes of a majority, the real election starts. */
-export function acceptPreVote(
+export function handlePreVoteResponse(
   state: RaftState<unknown>,
   role: PreCandidate,
   message: PreVoteResponse,
 ): void {
-  notePreVoteAnswered(state, message.round);
+  adaptToPreVoteLatency(state, message.round);
   // A round number outside this range comes from before a restart of this node.
   const isAwaited = message.round >= role.firstRound && message.round <= state.preVoteRound;
   if (!isAwaited) return drop(state, message, 'stale');
   if (message.granted) addOnce(role.granted, message.from);
-  const isTrialOver = noteAnswerInTime(state, role, message.round);
+  const isProbingOver = recordTimelyResponse(state, role, message.round);
   countPreVotes(state, role);
-  if (isTrialOver && state.role === role) requestPreVotes(state, role);
+  if (isProbingOver && state.role === role) requestPreVotes(state, role);
 }
 
 function countPreVotes(state: RaftState<unknown>, role: PreCandidate): void {

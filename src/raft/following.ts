@@ -9,26 +9,27 @@ import { append, countKnown, type Log, lastIndex, lastWithTermAtMost, termAt } f
 import { adoptMemberships } from './membership.ts';
 import type { AppendRequest, AppendResult, CommitHint, HeartbeatRequest } from './messages.ts';
 import { drop } from './outbox.ts';
-import { hearLeader } from './roles.ts';
+import { recordLeaderContact } from './roles.ts';
 import type { RaftState } from './state.ts';
-import { followElectionTicks } from './timing/adaptive-timeout.ts';
-import { asLogIndex, type Entry, earlier, type LogIndex, later, type NodeId } from './types.ts';
+import { adoptElectionTicks } from './timing/adaptive-timeout.ts';
+import { asLogIndex, type Entry, type LogIndex, maxIndex, minIndex, type NodeId } from './types.ts';
 
 /** Handles entries from the current term's leader, in the five steps of Figure 2. */
-export function acceptAppend<Command>(
+export function handleAppend<Command>(
   state: RaftState<Command>,
   message: AppendRequest<Command>,
 ): void {
   const { log } = state;
   if (isImpossibleAppend(state, message)) return drop(state, message, 'impossible');
-  followElectionTicks(state, message);
+  adoptElectionTicks(state, message);
 
   // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
   // So the sender leads this term: follow it, and reset the election timer. (Paper 5.2)
-  hearLeader(state, message.from);
+  recordLeaderContact(state, message.from);
 
   // 2. Reject if the log has no entry at `prevIndex` whose term is `prevTerm`.
-  if (!hasPrevEntry(log, message)) return answerAppend(state, message, refusalOf(log, message));
+  if (!hasPrevEntry(log, message))
+    return sendAppendResponse(state, message, rejectionOf(log, message));
 
   // 3. If an entry conflicts with a new one, delete it and all that follow it. Delete only on a
   // conflict, because entries beyond this message may be from a later message that overtook it.
@@ -43,7 +44,7 @@ export function acceptAppend<Command>(
   // 5. Raise the commit index to the leader's, but not beyond the entries known to match.
   const matchIndex = asLogIndex(message.prevIndex + message.entries.length);
   verifyTo(state, matchIndex, message.commitIndex);
-  answerAppend(state, message, { kind: 'accepted', matchIndex });
+  sendAppendResponse(state, message, { kind: 'accepted', matchIndex });
 }
 
 /** Whether no correct leader can have sent this append. Figure 2 does not have these checks. */
@@ -51,7 +52,7 @@ function isImpossibleAppend(state: RaftState<unknown>, message: AppendRequest<un
   const { log } = state;
   if (isSecondLeader(state, message.from) || conflictsWithBase(log, message)) return true;
   // Committed entries never change, and a leader never replaces an entry it has sent. (Figure 3)
-  const settled = later(state.commitIndex, state.verifiedIndex);
+  const settled = maxIndex(state.commitIndex, state.verifiedIndex);
   const conflictIndex = firstConflict(log, message.entries);
   return conflictIndex !== null && conflictIndex <= settled && hasPrevEntry(log, message);
 }
@@ -62,7 +63,7 @@ function hasPrevEntry(log: Log<unknown>, message: AppendRequest<unknown>): boole
 }
 
 /** The result of a failed consistency check, with a conflict hint: where the logs may agree. */
-function refusalOf(log: Log<unknown>, message: AppendRequest<unknown>): AppendResult {
+function rejectionOf(log: Log<unknown>, message: AppendRequest<unknown>): AppendResult {
   const { prevIndex, prevTerm } = message;
   const hint = lastWithTermAtMost(log, prevIndex, prevTerm);
   return { kind: 'inconsistent', prevIndex, hintIndex: hint.index, hintTerm: hint.term };
@@ -98,12 +99,12 @@ function conflictsWithBase(
  * further than the verified prefix. It advances again as later messages verify more of the log.
  */
 export function verifyTo(state: RaftState<unknown>, index: LogIndex, leaderCommit: LogIndex): void {
-  state.leaderCommit = later(state.leaderCommit, leaderCommit);
-  state.verifiedIndex = later(state.verifiedIndex, index);
-  commitTo(state, earlier(state.leaderCommit, state.verifiedIndex));
+  state.leaderCommit = maxIndex(state.leaderCommit, leaderCommit);
+  state.verifiedIndex = maxIndex(state.verifiedIndex, index);
+  commitTo(state, minIndex(state.leaderCommit, state.verifiedIndex));
 }
 
-function answerAppend(
+function sendAppendResponse(
   state: RaftState<unknown>,
   message: AppendRequest<unknown>,
   result: AppendResult,
@@ -124,10 +125,10 @@ function answerAppend(
 }
 
 /** Records contact with the leader, advances the commit index, and responds. (Paper 5.2) */
-export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatRequest): void {
+export function handleHeartbeat(state: RaftState<unknown>, message: HeartbeatRequest): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
-  followElectionTicks(state, message);
-  hearLeader(state, message.from);
+  adoptElectionTicks(state, message);
+  recordLeaderContact(state, message.from);
   verifyTo(state, state.verifiedIndex, message.commitIndex);
   sendWhenDurable(state, {
     kind: 'heartbeatResponse',
@@ -135,16 +136,16 @@ export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatReq
     to: message.from,
     term: state.currentTerm,
     round: message.round,
-    matchIndex: earlier(state.verifiedIndex, state.durability.durableIndex),
+    matchIndex: minIndex(state.verifiedIndex, state.durability.durableIndex),
     priority: state.settings.priority,
   });
 }
 
 /** Records contact with the leader and advances the commit index. Sends no response. */
-export function acceptCommitHint(state: RaftState<unknown>, message: CommitHint): void {
+export function handleCommitHint(state: RaftState<unknown>, message: CommitHint): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
-  followElectionTicks(state, message);
-  hearLeader(state, message.from);
+  adoptElectionTicks(state, message);
+  recordLeaderContact(state, message.from);
   verifyTo(state, state.verifiedIndex, message.commitIndex);
 }
 

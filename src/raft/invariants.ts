@@ -12,7 +12,7 @@ import type { RaftState } from './state.ts';
 import type { LogIndex, NodeId, Term } from './types.ts';
 
 /** Values from before a step, to compare with the state after it. A core reuses one object. */
-export interface Marks {
+export interface PreviousState {
   currentTerm: Term;
   votedFor: NodeId | null;
   termLeader: NodeId | null;
@@ -24,7 +24,7 @@ export interface Marks {
   isLeader: boolean;
 }
 
-export function createMarks(state: RaftState<unknown>): Marks {
+export function capturePreviousState(state: RaftState<unknown>): PreviousState {
   const { currentTerm, votedFor, termLeader, commitIndex, applyingIndex, appliedIndex } = state;
   return {
     currentTerm,
@@ -44,21 +44,21 @@ export function createMarks(state: RaftState<unknown>): Marks {
  *
  * @throws InvariantViolation naming the rule that does not hold.
  */
-export function checkStep(state: RaftState<unknown>, marks: Marks): void {
-  checkInvariants(state, marks);
-  marks.currentTerm = state.currentTerm;
-  marks.votedFor = state.votedFor;
-  marks.termLeader = state.termLeader;
-  marks.commitIndex = state.commitIndex;
-  marks.applyingIndex = state.applyingIndex;
-  marks.appliedIndex = state.appliedIndex;
-  marks.durableIndex = state.durability.durableIndex;
-  marks.lastIndex = lastIndex(state.log);
-  marks.isLeader = state.role.kind === 'leader';
+export function checkStep(state: RaftState<unknown>, previous: PreviousState): void {
+  checkInvariants(state, previous);
+  previous.currentTerm = state.currentTerm;
+  previous.votedFor = state.votedFor;
+  previous.termLeader = state.termLeader;
+  previous.commitIndex = state.commitIndex;
+  previous.applyingIndex = state.applyingIndex;
+  previous.appliedIndex = state.appliedIndex;
+  previous.durableIndex = state.durability.durableIndex;
+  previous.lastIndex = lastIndex(state.log);
+  previous.isLeader = state.role.kind === 'leader';
 }
 
 /** All checks are in one function that reads each field once, because they run after every step. */
-function checkInvariants(state: RaftState<unknown>, before: Marks): void {
+function checkInvariants(state: RaftState<unknown>, before: PreviousState): void {
   const { currentTerm, votedFor, termLeader, commitIndex, applyingIndex, appliedIndex } = state;
   const { durability, snapshots, role, log } = state;
   const { durableIndex } = durability;

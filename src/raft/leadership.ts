@@ -22,7 +22,7 @@ import { advanceTransfer, readySuccessor, tickTransfer } from './transfer.ts';
 import { asLogIndex, type LogIndex, type NodeId, type RequestId } from './types.ts';
 
 /** Becomes leader, after a majority has voted for this node. (Paper 5.2) */
-export function startLeading(state: RaftState<unknown>, candidate: Candidate): void {
+export function becomeLeader(state: RaftState<unknown>, candidate: Candidate): void {
   assert(state.votedFor === state.id, 'a leader has voted for itself');
   assert(state.termLeader === null, 'a term has one leader');
   state.termLeader = state.id;
@@ -138,7 +138,7 @@ export function advanceLeader(state: RaftState<unknown>, leader: Leader): void {
  * election, so that waiting requests can be part of its first append. A leader whose removal is
  * committed sends the commit index to its followers, transfers leadership and steps down.
  */
-export function lead<Command>(state: RaftState<Command>, leader: Leader): void {
+export function drainLeader<Command>(state: RaftState<Command>, leader: Leader): void {
   if (!leader.isAnnounced) {
     leader.isAnnounced = true;
     return;

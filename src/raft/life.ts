@@ -6,9 +6,9 @@
 
 import { nextInteger, type Random } from './random.ts';
 
-export const numbersPerLife: number = 2 ** 20;
+export const sequencesPerIncarnation: number = 2 ** 20;
 
 /** Picks a random incarnation number below 2 ** 29, so that sequence numbers have at most 15 digits. */
-export function drawLife(random: Random): number {
+export function randomIncarnation(random: Random): number {
   return nextInteger(random, 0, 2 ** 29);
 }

@@ -12,7 +12,7 @@
  */
 
 import { assert } from './assert.ts';
-import { asLogIndex, asTerm, type Entry, earlier, type LogIndex, type Term } from './types.ts';
+import { asLogIndex, asTerm, type Entry, type LogIndex, minIndex, type Term } from './types.ts';
 
 /** The log in memory: entries without gaps, the first at `baseIndex` + 1. (Paper 5.3) */
 export interface Log<Command> {
@@ -63,11 +63,15 @@ export function entriesBetween<Command>(
   to: LogIndex,
 ): Entry<Command>[] {
   assert(from > log.baseIndex && to <= lastIndex(log), 'only entries that exist can be read');
-  return stretch(log, from - log.baseIndex - 1, to - log.baseIndex);
+  return sliceEntries(log, from - log.baseIndex - 1, to - log.baseIndex);
 }
 
 /** Copies a range of entries. Most copies are of one entry, for which `slice` is slow. */
-function stretch<Command>({ entries }: Log<Command>, start: number, end: number): Entry<Command>[] {
+function sliceEntries<Command>(
+  { entries }: Log<Command>,
+  start: number,
+  end: number,
+): Entry<Command>[] {
   const first = entries[start];
   return end - start === 1 && first !== undefined ? [first] : entries.slice(start, end);
 }
@@ -91,7 +95,7 @@ export function entriesFrom<Command>(
     bytes += log.entries[end]?.bytes ?? 0;
     if (bytes > maxBytes && end > start) break;
   }
-  return stretch(log, start, end);
+  return sliceEntries(log, start, end);
 }
 
 export function appendOne<Command>(log: Log<Command>, entry: Entry<Command>): void {
@@ -210,7 +214,7 @@ export function lastWithTermAtMost(
   term: Term,
 ): { readonly index: LogIndex; readonly term: Term } {
   let low = log.baseIndex;
-  let high = earlier(index, lastIndex(log));
+  let high = minIndex(index, lastIndex(log));
   // Terms never decrease along the log, so a binary search finds the boundary.
   while (low < high) {
     const middle = asLogIndex(Math.ceil((low + high) / 2));

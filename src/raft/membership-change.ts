@@ -15,15 +15,15 @@
  * "bug in single-server membership changes", raft-dev, July 2015; it applies here too.)
  */
 
-import { knowsCommitted } from './commitment.ts';
+import { hasCommittedInTerm } from './commitment.ts';
 import { lastIndex } from './log.ts';
 import { latestMembership, membershipInEffect } from './membership.ts';
 import { refuse } from './outbox.ts';
 import { type Progress, progressOf } from './progress.ts';
 import { admit, appendMembership, trackProposal } from './proposals.ts';
-import { isJoint, isSameGroup, membershipFault } from './quorum.ts';
+import { isJoint, isSameGroup, membershipProblem } from './quorum.ts';
 import type { CatchUp, Leader, MembershipChange, RaftState } from './state.ts';
-import { linkTicks, patienceFor } from './timing/links.ts';
+import { linkTicks, responseTimeoutFor } from './timing/links.ts';
 import type { NodeId, RequestId } from './types.ts';
 
 /** Starts a membership change, or rejects it. */
@@ -35,11 +35,11 @@ export function changeMembership(
 ): void {
   const leader = admit(state, requestId);
   if (leader === null) return;
-  const problem = membershipFault(voters, learners);
+  const problem = membershipProblem(voters, learners);
   if (problem !== null) {
     return refuse(state, requestId, { kind: 'invalid', definite: true, problem });
   }
-  if (!knowsCommitted(state, leader)) {
+  if (!hasCommittedInTerm(state, leader)) {
     return refuse(state, requestId, { kind: 'termNotCommitted', definite: true });
   }
   if (leader.change !== null || !isSettled(state)) {
@@ -47,11 +47,11 @@ export function changeMembership(
   }
   const current = membershipInEffect(state);
   const joining = voters.filter((voter) => !current.voters.includes(voter));
-  const strangers = joining.filter((voter) => !current.learners.includes(voter));
+  const newMembers = joining.filter((voter) => !current.learners.includes(voter));
   const catchUps = joining.map((peer) => startCatchUp(state, peer));
   leader.change = { requestId, voters, learners, catchUps };
-  if (strangers.length > 0) {
-    appendMembership(state, leader, { ...current, learners: [...current.learners, ...strangers] });
+  if (newMembers.length > 0) {
+    appendMembership(state, leader, { ...current, learners: [...current.learners, ...newMembers] });
   }
   advanceChange(state, leader);
 }
@@ -70,18 +70,18 @@ function startCatchUp(state: RaftState<unknown>, peer: NodeId): CatchUp {
 /** Takes the next possible step: leaves a joint membership, or appends the waiting change. */
 export function advanceChange(state: RaftState<unknown>, leader: Leader): void {
   const { index, membership } = latestMembership(state);
-  if (isJoint(membership) && index <= state.commitIndex && knowsCommitted(state, leader)) {
+  if (isJoint(membership) && index <= state.commitIndex && hasCommittedInTerm(state, leader)) {
     appendMembership(state, leader, { ...membership, outgoing: [] });
   }
   const { change } = leader;
   if (change === null) return;
   const waiting = change.catchUps.filter((catchUp) => !isCaughtUp(state, leader, catchUp));
   change.catchUps.splice(0, change.catchUps.length, ...waiting);
-  if (waiting.length === 0 && isSettled(state)) decide(state, leader, change);
+  if (waiting.length === 0 && isSettled(state)) appendChange(state, leader, change);
 }
 
 /** Appends the new membership. Its request is answered when the entry is committed. */
-function decide(state: RaftState<unknown>, leader: Leader, change: MembershipChange): void {
+function appendChange(state: RaftState<unknown>, leader: Leader, change: MembershipChange): void {
   const { voters, learners, requestId } = change;
   const current = membershipInEffect(state);
   const outgoing = isSameGroup(voters, current.voters) ? [] : current.voters;
@@ -97,7 +97,7 @@ function decide(state: RaftState<unknown>, leader: Leader, change: MembershipCha
 function isCaughtUp(state: RaftState<unknown>, leader: Leader, catchUp: CatchUp): boolean {
   const progress = progressOf(leader, catchUp.peer);
   if (progress === null || progress.matchIndex < catchUp.roundEnd) return false;
-  if (catchUp.roundTicks < patienceFor(state, catchUp.peer)) return true;
+  if (catchUp.roundTicks < responseTimeoutFor(state, catchUp.peer)) return true;
   catchUp.round++;
   catchUp.roundEnd = lastIndex(state.log);
   catchUp.roundTicks = 0;
@@ -112,12 +112,12 @@ export function tickChange(state: RaftState<unknown>, leader: Leader): void {
   for (const catchUp of change.catchUps) {
     catchUp.roundTicks++;
     const progress = progressOf(leader, catchUp.peer);
-    if (progress !== null) noteReached(catchUp, progress);
+    if (progress !== null) recordCatchUpProgress(catchUp, progress);
     // A learner may have been silent long before the change began.
     const silence = Math.min(progress?.ticksSinceContact ?? 0, catchUp.roundTicks);
     const isAlive = silence < electionTimeoutTicks.max + linkTicks(state, catchUp.peer);
-    const isMoving = catchUp.idleTicks < maxCatchUpRounds * electionTimeoutTicks.max;
-    if (catchUp.round <= maxCatchUpRounds && isAlive && isMoving) continue;
+    const isProgressing = catchUp.idleTicks < maxCatchUpRounds * electionTimeoutTicks.max;
+    if (catchUp.round <= maxCatchUpRounds && isAlive && isProgressing) continue;
     leader.change = null;
     const refusal = { kind: 'learnerTooSlow', definite: true, learner: catchUp.peer } as const;
     return refuse(state, change.requestId, refusal);
@@ -125,14 +125,14 @@ export function tickChange(state: RaftState<unknown>, leader: Leader): void {
 }
 
 /** Detects a learner that is alive but makes no progress, for example because its disk is stuck. */
-function noteReached(catchUp: CatchUp, { matchIndex, mode }: Progress): void {
+function recordCatchUpProgress(catchUp: CatchUp, { matchIndex, mode }: Progress): void {
   const reached = matchIndex + (mode.kind === 'snapshot' ? mode.offset : 0);
   catchUp.idleTicks = reached === catchUp.reached ? catchUp.idleTicks + 1 : 0;
   catchUp.reached = reached;
 }
 
 /** Rejects the waiting change of a leader that steps down. */
-export function refuseChange(state: RaftState<unknown>, leader: Leader): void {
+export function rejectPendingChange(state: RaftState<unknown>, leader: Leader): void {
   if (leader.change === null) return;
   refuse(state, leader.change.requestId, { kind: 'leadershipLost', definite: true });
 }

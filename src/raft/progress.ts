@@ -9,16 +9,16 @@
 
 import { assert } from './assert.ts';
 import type { Settings } from './settings.ts';
-import { asLogIndex, type LogIndex, later, type NodeId, type SnapshotMeta } from './types.ts';
+import { asLogIndex, type LogIndex, maxIndex, type NodeId, type SnapshotMeta } from './types.ts';
 
 /** Appends and snapshot chunks up to this size, in bytes, are cheap to retransmit. */
-export const lightBytes = 4096;
+export const smallPayloadBytes = 4096;
 
 /**
  * The initial size of the in-flight window. It grows by the size of each large append that is accepted, as in TCP slow
  * start. This keeps queues short on a low-bandwidth link, where queued data is wasted after a leader change.
  */
-const firstWindowBytes = 256 * 1024;
+const initialWindowBytes = 256 * 1024;
 
 /** An append that was sent but not yet acknowledged. */
 export interface InflightAppend {
@@ -149,18 +149,18 @@ export function progressOf(
 }
 
 /** Whether flow control allows another append now. */
-export function hasRoom(progress: Progress, settings: Settings): boolean {
+export function canSendAppend(progress: Progress, settings: Settings): boolean {
   const { mode } = progress;
   if (mode.kind === 'probe') return mode.sentRound === null;
   if (mode.kind === 'snapshot') return false;
   return (
     mode.inflight.length < settings.maxInflightAppends &&
-    mode.inflightBytes < Math.min(firstWindowBytes + mode.grownBytes, settings.maxInflightBytes)
+    mode.inflightBytes < Math.min(initialWindowBytes + mode.grownBytes, settings.maxInflightBytes)
   );
 }
 
 /** Records an append. Unlike in Figure 2, `nextIndex` advances at once, unless this is a probe. */
-export function noteSent(progress: Progress, sent: InflightAppend, round: number): void {
+export function recordSent(progress: Progress, sent: InflightAppend, round: number): void {
   const { mode } = progress;
   assert(sent.prevIndex === progress.nextIndex - 1, 'appends are sent in the order of the log');
   if (mode.kind === 'probe') {
@@ -176,7 +176,7 @@ export function noteSent(progress: Progress, sent: InflightAppend, round: number
 }
 
 /** Whether an append or a snapshot chunk still waits for its response. */
-export function hasUnanswered({ mode }: Progress): boolean {
+export function hasUnacknowledged({ mode }: Progress): boolean {
   switch (mode.kind) {
     case 'probe':
       return mode.sentRound !== null;
@@ -188,11 +188,11 @@ export function hasUnanswered({ mode }: Progress): boolean {
 }
 
 /** Records that the follower's log matches up to `matchIndex`. `round` is the round echoed in its response. */
-export function noteMatch(progress: Progress, matchIndex: LogIndex, round: number): void {
+export function recordMatch(progress: Progress, matchIndex: LogIndex, round: number): void {
   if (matchIndex < progress.matchIndex) return; // a stale, reordered response
   if (matchIndex > progress.matchIndex) progress.ticksSinceAccept = 0;
   progress.matchIndex = matchIndex;
-  progress.nextIndex = later(progress.nextIndex, asLogIndex(matchIndex + 1));
+  progress.nextIndex = maxIndex(progress.nextIndex, asLogIndex(matchIndex + 1));
 
   if (round > progress.matchRound) progress.matchRound = round;
   if (progress.mode.kind === 'replicate') dropInflight(progress.mode, matchIndex);
@@ -202,7 +202,7 @@ export function noteMatch(progress: Progress, matchIndex: LogIndex, round: numbe
 export function becomeReplicate(progress: Progress, matchIndex: LogIndex): void {
   if (progress.mode.kind === 'replicate') return;
   progress.mode = { kind: 'replicate', inflight: [], inflightBytes: 0, grownBytes: 0 };
-  progress.nextIndex = asLogIndex(later(progress.matchIndex, matchIndex) + 1);
+  progress.nextIndex = asLogIndex(maxIndex(progress.matchIndex, matchIndex) + 1);
 }
 
 /** Switches to probing, which searches backwards from `nextIndex` for the last matching entry. */
@@ -217,10 +217,10 @@ export function becomeProbe(progress: Progress, nextIndex: LogIndex, isBare = fa
  * Handles unacknowledged appends, which may be lost or merely delayed. Small ones are retransmitted immediately.
  * Retransmitting large ones would congest a slow link further, so an empty probe first checks whether they arrived.
  */
-export function doubtWindow(progress: Progress): void {
+export function probeAfterSuspectedLoss(progress: Progress): void {
   const { mode, nextIndex, matchIndex } = progress;
   if (mode.kind !== 'replicate' || mode.inflight.length === 0) return;
-  if (mode.inflightBytes > lightBytes) becomeProbe(progress, nextIndex, true);
+  if (mode.inflightBytes > smallPayloadBytes) becomeProbe(progress, nextIndex, true);
   else becomeProbe(progress, asLogIndex(matchIndex + 1));
 }
 
@@ -271,7 +271,7 @@ function dropInflight(mode: ReplicateMode, matchIndex: LogIndex): void {
   for (let first = inflight[0]; first !== undefined; first = inflight[0]) {
     if (first.lastIndex > matchIndex) break;
     mode.inflightBytes -= first.bytes;
-    if (first.bytes > lightBytes) mode.grownBytes += first.bytes;
+    if (first.bytes > smallPayloadBytes) mode.grownBytes += first.bytes;
     inflight.shift();
   }
 }

@@ -70,7 +70,7 @@ export function settleProposals(
       index = asLogIndex(index + 1);
     }
   }
-  refuseOutdated(state, termAt(state.log, to) ?? asTerm(0));
+  rejectOutdated(state, termAt(state.log, to) ?? asTerm(0));
   dropDecided(state);
   return settled;
 }
@@ -99,7 +99,7 @@ function takeUpTo(run: ProposalRun, to: LogIndex): readonly RequestId[] {
 }
 
 /** Rejects the proposals of terms before `committedTerm`. They cannot follow an entry of that term. */
-function refuseOutdated(state: RaftState<unknown>, committedTerm: Term): void {
+function rejectOutdated(state: RaftState<unknown>, committedTerm: Term): void {
   for (const { term, requestIds } of state.proposals) {
     if (term >= committedTerm) continue;
     for (const requestId of requestIds.splice(0)) {
@@ -126,7 +126,7 @@ export function abandonProposals(
       refuse(state, requestId, { kind: 'outcomeUnknown', definite: false });
     }
   }
-  refuseOutdated(state, term);
+  rejectOutdated(state, term);
   dropDecided(state);
 }
 
@@ -170,7 +170,7 @@ export function appendMembership(
   };
   appendOwn(state, leader, entry);
   adoptMemberships(state, [entry]);
-  followMembers(state, leader, membership);
+  updateTrackedMembers(state, leader, membership);
   // Waiting reads need a new round, because the quorum has changed.
   if (leader.reads.length > 0) leader.broadcastDue = true;
 }
@@ -179,7 +179,11 @@ export function appendMembership(
  * Tracks the progress of every other member. A removed member still receives the log until it has
  * been notified of its removal; see replication.ts.
  */
-function followMembers(state: RaftState<unknown>, leader: Leader, membership: Membership): void {
+function updateTrackedMembers(
+  state: RaftState<unknown>,
+  leader: Leader,
+  membership: Membership,
+): void {
   const members = membersOf(membership);
   // A removed id that is added again may belong to a node with another log, so its progress resets.
   const kept = leader.progress.filter(

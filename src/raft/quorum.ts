@@ -28,7 +28,7 @@ export function isVoter(membership: Membership, node: NodeId): boolean {
 }
 
 /** The union of the old and the new voters. */
-export function membersThatDecide(membership: Membership): readonly NodeId[] {
+export function allVoters(membership: Membership): readonly NodeId[] {
   return isJoint(membership)
     ? [...new Set([...membership.voters, ...membership.outgoing])]
     : membership.voters;
@@ -45,7 +45,7 @@ export function isSameGroup(a: readonly NodeId[], b: readonly NodeId[]): boolean
 }
 
 /** Describes what is wrong with the requested voters and learners, or returns null. */
-export function membershipFault(
+export function membershipProblem(
   voters: readonly NodeId[],
   learners: readonly NodeId[],
 ): string | null {

@@ -23,21 +23,21 @@
  */
 
 import { assert, violated } from './assert.ts';
-import { commitByQuorum, noteApplied, takeApply } from './commitment.ts';
+import { commitByQuorum, recordApplied, takeApply } from './commitment.ts';
 import type { Effect, Input } from './contract.ts';
 import { receive } from './dispatch.ts';
-import { createDurability, initialHardState, notePersisted, takePersist } from './durability.ts';
+import { createDurability, initialHardState, recordPersisted, takePersist } from './durability.ts';
 import { countOwnVote, tickElection } from './elections.ts';
 import { explain } from './explaining/explain.ts';
 import { type RaftStatus, statusOf } from './explaining/status.ts';
-import { checkStep, createMarks, type Marks } from './invariants.ts';
-import { advanceLeader, lead, propose, tickLeader } from './leadership.ts';
-import { drawLife, numbersPerLife } from './life.ts';
+import { capturePreviousState, checkStep, type PreviousState } from './invariants.ts';
+import { advanceLeader, drainLeader, propose, tickLeader } from './leadership.ts';
+import { randomIncarnation, sequencesPerIncarnation } from './life.ts';
 import { createLog, type Log, lastIndex, lastTerm, termAt } from './log.ts';
 import { adoptMemberships } from './membership.ts';
 import { changeMembership } from './membership-change.ts';
 import { refuse, takeEffects } from './outbox.ts';
-import { membershipFault, membersOf } from './quorum.ts';
+import { membershipProblem, membersOf } from './quorum.ts';
 import { createRandom } from './random.ts';
 import {
   requestReadIndex,
@@ -46,25 +46,25 @@ import {
   tickFollowerReads,
   ticksToReadRequest,
 } from './reads.ts';
-import { notePeerUnreachable } from './replication.ts';
+import { handlePeerUnreachable } from './replication.ts';
 import { createFollower } from './roles.ts';
 import { checkSettings, defaultSettings, type Settings } from './settings.ts';
 import {
   createSnapshots,
-  noteSnapshotFailed,
-  noteSnapshotTaken,
+  markSnapshotDue,
   preferSnapshot,
+  recordSnapshotFailed,
+  recordSnapshotTaken,
   restartSnapshot,
-  sendPart,
+  sendChunk,
   skipKnown,
   takeRestore,
   takeSnapshot,
-  wantSnapshot,
 } from './snapshots.ts';
 import type { Follower, RaftState, RaftView } from './state.ts';
-import { followLink, noteStall } from './timing/adaptive-timeout.ts';
+import { adaptToLeaderLink, recordStall } from './timing/adaptive-timeout.ts';
 import { resetElectionTimer } from './timing/election-timer.ts';
-import { noteAlive, noteLink } from './timing/links.ts';
+import { recordLinkTimeout, recordPeerAlive } from './timing/links.ts';
 import { transferLeadership } from './transfer.ts';
 import {
   asLogIndex,
@@ -107,11 +107,11 @@ export interface RaftOptions<Command> {
 export class Raft<Command> {
   readonly #state: RaftState<Command>;
   /** Values saved after the last step or drain, for the invariant checks. */
-  readonly #marks: Marks;
+  readonly #previous: PreviousState;
 
   private constructor(state: RaftState<Command>) {
     this.#state = state;
-    this.#marks = createMarks(state);
+    this.#previous = capturePreviousState(state);
   }
 
   /**
@@ -147,10 +147,10 @@ export class Raft<Command> {
    */
   step(input: Input<Command>): void {
     const state = this.#state;
-    if (state.haltReason !== null) return refuseAfterHalt(state, input);
-    act(state, input);
+    if (state.haltReason !== null) return rejectAfterHalt(state, input);
+    handleInput(state, input);
     if (state.role.kind === 'leader') advanceLeader(state, state.role);
-    checkStep(state, this.#marks);
+    checkStep(state, this.#previous);
   }
 
   /**
@@ -163,7 +163,7 @@ export class Raft<Command> {
     const state = this.#state;
     if (state.haltReason !== null) return takeEffects(state);
     const { role } = state;
-    if (role.kind === 'leader') lead(state, role);
+    if (role.kind === 'leader') drainLeader(state, role);
     if (role.kind === 'follower') requestReadIndex(state, role);
     const persist = takePersist(state);
     const restore = takeRestore(state);
@@ -179,7 +179,7 @@ export class Raft<Command> {
         effects.push({ kind: 'readReady', requestId, index });
       }
     }
-    checkStep(state, this.#marks);
+    checkStep(state, this.#previous);
     return effects;
   }
 
@@ -220,7 +220,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   const hardState = options.hardState ?? initialHardState;
   const snapshot = options.snapshot ?? null;
   checkSettings(settings);
-  const problem = membershipFault(membership.voters, membership.learners);
+  const problem = membershipProblem(membership.voters, membership.learners);
   assert(problem === null || membersOf(membership).length === 0, problem ?? '');
   const log = createLogAfter(snapshot, options.entries ?? []);
   assert(
@@ -229,7 +229,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   );
   const appliedIndex = snapshot?.index ?? asLogIndex(0);
   const random = createRandom(seed);
-  const firstNumber = drawLife(random) * numbersPerLife;
+  const firstSequence = randomIncarnation(random) * sequencesPerIncarnation;
 
   const state: RaftState<Command> = {
     id,
@@ -260,8 +260,8 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     ticks: 0,
     // A node that has never seen a term has never answered a leader, so no lease depends on it.
     leaderHeardTicks: hardState.currentTerm === 0 ? -settings.electionTimeoutTicks.min : 0,
-    preVoteRound: firstNumber,
-    readSequence: firstNumber,
+    preVoteRound: firstSequence,
+    readSequence: firstSequence,
     random,
     proposals: [],
     outbox: { effects: [], gated: [], readsReady: [] },
@@ -284,8 +284,8 @@ function createLogAfter<Command>(
   if (snapshot === null) return createLog(entries);
   const [first, ...rest] = entries;
   const last = entries.at(-1);
-  const endsAlike = last?.index === snapshot.index && last.term === snapshot.term;
-  const isCovered = !endsAlike && (last?.index ?? 0) <= snapshot.index;
+  const endsAtSnapshot = last?.index === snapshot.index && last.term === snapshot.term;
+  const isCovered = !endsAtSnapshot && (last?.index ?? 0) <= snapshot.index;
   if (first === undefined || isCovered || first.index > snapshot.index) {
     return createLog(isCovered ? [] : entries, snapshot);
   }
@@ -295,7 +295,7 @@ function createLogAfter<Command>(
   return log;
 }
 
-function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
+function handleInput<Command>(state: RaftState<Command>, input: Input<Command>): void {
   switch (input.kind) {
     case 'tick':
       tick(state, input.lateTicks ?? 0);
@@ -310,7 +310,7 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       startRead(state, input.requestId, input.consistency);
       break;
     case 'persisted':
-      notePersisted(state, input.token);
+      recordPersisted(state, input.token);
       if (state.role.kind === 'leader') commitByQuorum(state, state.role);
       if (state.role.kind === 'candidate') countOwnVote(state, state.role);
       break;
@@ -318,7 +318,7 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       halt(state, input.reason);
       break;
     case 'applied':
-      noteApplied(state, input.index);
+      recordApplied(state, input.index);
       break;
     case 'changeMembership':
       changeMembership(state, input.requestId, input.voters, input.learners);
@@ -327,7 +327,7 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       transferLeadership(state, input.requestId, input.target);
       break;
     case 'snapshotWanted':
-      wantSnapshot(state, input.isUrgent === true);
+      markSnapshotDue(state, input.isUrgent === true);
       break;
     case 'snapshotPreferred':
       if (state.role.kind === 'leader') preferSnapshot(state, state.role, input.peer);
@@ -336,27 +336,27 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       skipKnown(state, input);
       break;
     case 'snapshotTaken':
-      noteSnapshotTaken(state, input.index);
+      recordSnapshotTaken(state, input.index);
       break;
     case 'snapshotFailed':
-      noteSnapshotFailed(state, input.index);
+      recordSnapshotFailed(state, input.index);
       break;
     case 'snapshotRead':
-      if (state.role.kind === 'leader') sendPart(state, state.role, input);
+      if (state.role.kind === 'leader') sendChunk(state, state.role, input);
       break;
     case 'snapshotLost':
       if (state.role.kind !== 'leader') break;
       restartSnapshot(state, state.role, input.peer, input.snapshotIndex);
       break;
     case 'peerUnreachable':
-      if (state.role.kind === 'leader') notePeerUnreachable(state.role, input.peer);
+      if (state.role.kind === 'leader') handlePeerUnreachable(state.role, input.peer);
       break;
     case 'peerAlive':
-      noteAlive(state, input.peer);
+      recordPeerAlive(state, input.peer);
       break;
     case 'linkMeasured':
-      noteLink(state, input.peer, input.ticks);
-      followLink(state, input.peer);
+      recordLinkTimeout(state, input.peer, input.ticks);
+      adaptToLeaderLink(state, input.peer);
       break;
   }
 }
@@ -364,7 +364,7 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
 function tick(state: RaftState<unknown>, lateTicks: number): void {
   if (!(lateTicks >= 0)) violated(`lateTicks must be a non-negative number: ${lateTicks}`);
   state.ticks++;
-  noteStall(state, lateTicks);
+  recordStall(state, lateTicks);
   if (state.role.kind === 'follower') tickFollowerReads(state, state.role);
   if (state.role.kind === 'leader') tickLeader(state, state.role, lateTicks);
   else tickElection(state, state.role);
@@ -384,7 +384,7 @@ function halt(state: RaftState<unknown>, reason: string): void {
   state.outbox.effects = [{ kind: 'halt', reason }];
 }
 
-function refuseAfterHalt(state: RaftState<unknown>, input: Input<unknown>): void {
+function rejectAfterHalt(state: RaftState<unknown>, input: Input<unknown>): void {
   if (!('requestId' in input)) return;
   refuse(state, input.requestId, { kind: 'halted', definite: true });
 }

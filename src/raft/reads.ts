@@ -27,7 +27,7 @@
  * drift. It is invalid once the leader has told another node to campaign. (6.4.1)
  */
 
-import { knowsCommitted } from './commitment.ts';
+import { hasCommittedInTerm } from './commitment.ts';
 import type { ReadConsistency } from './contract.ts';
 import { isSecondLeader, verifyTo } from './following.ts';
 import { membershipInEffect } from './membership.ts';
@@ -35,15 +35,15 @@ import type { ReadIndexRequest, ReadIndexResponse } from './messages.ts';
 import { drop, refuse, send } from './outbox.ts';
 import { progressOf } from './progress.ts';
 import { quorumValue } from './quorum.ts';
-import { hearLeader } from './roles.ts';
+import { recordLeaderContact } from './roles.ts';
 import type { Follower, Leader, PendingRead, RaftState, ReadOrigin } from './state.ts';
 import { retryInterval } from './timing/adaptive-timeout.ts';
-import { ticksToRepeat } from './timing/backoff.ts';
+import { ticksUntilRetry } from './timing/backoff.ts';
 import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
 
 /** A lease lasts this fraction of the time for which a voter withholds its vote, to allow for clock drift. */
-const leaseShare = 7 / 8;
+const leaseFraction = 7 / 8;
 
 /** Starts a read that this node's driver requested. */
 export function startRead(
@@ -89,15 +89,15 @@ function startOwnRead(
 function enqueueRead(state: RaftState<unknown>, leader: Leader, origin: ReadOrigin): void {
   const read = {
     origin,
-    index: knowsCommitted(state, leader) ? state.commitIndex : null,
+    index: hasCommittedInTerm(state, leader) ? state.commitIndex : null,
     round: leader.round + 1,
   };
   leader.reads.push(read);
-  if (read.round > confirmedRound(state, leader, askerOf(read))) leader.broadcastDue = true;
+  if (read.round > confirmedRound(state, leader, requesterOf(read))) leader.broadcastDue = true;
 }
 
 /** The follower that sent this request, or null for a read of the leader's own driver. */
-function askerOf({ origin }: PendingRead): NodeId | null {
+function requesterOf({ origin }: PendingRead): NodeId | null {
   return origin.kind === 'follower' ? origin.peer : null;
 }
 
@@ -105,23 +105,27 @@ function askerOf({ origin }: PendingRead): NodeId | null {
 function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   const { leaseReads, electionTimeoutTicks } = state.settings;
   const isPossible = leaseReads && !leader.isLeaseVoid && leader.transfer === null;
-  if (!isPossible || !knowsCommitted(state, leader)) return false;
+  if (!isPossible || !hasCommittedInTerm(state, leader)) return false;
   const start = roundStart(leader, confirmedRound(state, leader, null));
   if (start === null) return false;
   // Allow for tick granularity. Up to one more tick may have elapsed on this node. A voter may have counted two ticks
   // that took almost no time: a delayed one, and the one during which it heard from the leader.
-  const mostPassed = state.ticks - start + 1;
-  const leastBound = electionTimeoutTicks.min - 2;
-  return mostPassed <= leaseShare * leastBound;
+  const maxElapsedTicks = state.ticks - start + 1;
+  const minPromisedTicks = electionTimeoutTicks.min - 2;
+  return maxElapsedTicks <= leaseFraction * minPromisedTicks;
 }
 
 /**
  * The latest round that a quorum has answered. The leader itself, and the follower that sent the
  * read request, count as having answered even the next round.
  */
-function confirmedRound(state: RaftState<unknown>, leader: Leader, asker: NodeId | null): number {
+function confirmedRound(
+  state: RaftState<unknown>,
+  leader: Leader,
+  requester: NodeId | null,
+): number {
   return quorumValue(membershipInEffect(state), (voter) =>
-    voter === state.id || voter === asker
+    voter === state.id || voter === requester
       ? leader.round + 1
       : (progressOf(leader, voter)?.ackedRound ?? 0),
   );
@@ -131,12 +135,12 @@ function confirmedRound(state: RaftState<unknown>, leader: Leader, asker: NodeId
 export function confirmReads(state: RaftState<unknown>, leader: Leader): void {
   const { reads } = leader;
   if (reads.length === 0) return;
-  const knownIndex = knowsCommitted(state, leader) ? state.commitIndex : null;
+  const knownIndex = hasCommittedInTerm(state, leader) ? state.commitIndex : null;
   const ownRound = confirmedRound(state, leader, null);
   let waiting = 0;
   for (const read of reads) {
-    const asker = askerOf(read);
-    const round = asker === null ? ownRound : confirmedRound(state, leader, asker);
+    const requester = requesterOf(read);
+    const round = requester === null ? ownRound : confirmedRound(state, leader, requester);
     // The read arrived before this leader had committed an entry of its own.
     read.index ??= knownIndex;
     if (read.index !== null && read.round <= round) completeRead(state, leader, read, read.index);
@@ -154,11 +158,11 @@ function completeRead(
   if (origin.kind === 'own') {
     state.outbox.readsReady.push({ requestId: origin.requestId, index });
   } else {
-    answer(state, leader, origin, index);
+    sendReadIndexResponse(state, leader, origin, index);
   }
 }
 
-function answer(
+function sendReadIndexResponse(
   state: RaftState<unknown>,
   leader: Leader,
   { peer, sequence }: Extract<ReadOrigin, { kind: 'follower' }>,
@@ -172,7 +176,7 @@ function answer(
 }
 
 /** Handles a follower's read index request, which also counts as contact for check-quorum. */
-export function answerReadIndex(
+export function handleReadIndexRequest(
   state: RaftState<unknown>,
   leader: Leader,
   message: ReadIndexRequest,
@@ -188,7 +192,8 @@ export function answerReadIndex(
       read.origin.sequence === sequence,
   );
   if (isKnown) return;
-  if (leader.reads.length >= state.settings.maxPendingReads) answer(state, leader, origin, null);
+  if (leader.reads.length >= state.settings.maxPendingReads)
+    sendReadIndexResponse(state, leader, origin, null);
   else enqueueRead(state, leader, origin);
 }
 
@@ -239,14 +244,17 @@ export function tickFollowerReads(state: RaftState<unknown>, follower: Follower)
 /** The number of ticks until `tickFollowerReads` may send a request. */
 export function ticksToReadRequest(state: RaftState<unknown>, follower: Follower): number {
   if (follower.reads.length === 0) return Number.POSITIVE_INFINITY;
-  return ticksToRepeat(follower.ticksSinceReadRequest, retryInterval(state));
+  return ticksUntilRetry(follower.ticksSinceReadRequest, retryInterval(state));
 }
 
 /** Handles the leader's read index. It is valid for the reads of the echoed request and of all earlier requests. */
-export function acceptReadIndex(state: RaftState<unknown>, message: ReadIndexResponse): void {
+export function handleReadIndexResponse(
+  state: RaftState<unknown>,
+  message: ReadIndexResponse,
+): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
   const reads = state.role.kind === 'follower' ? state.role.reads : [];
-  hearLeader(state, message.from);
+  recordLeaderContact(state, message.from);
   // A read index is always committed, so advance the commit index without waiting for another message.
   if (message.index !== null) verifyTo(state, state.verifiedIndex, message.index);
   const answered = reads.filter(

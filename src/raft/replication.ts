@@ -20,33 +20,33 @@ import {
   becomeProbe,
   becomeReplicate,
   becomeSnapshot,
-  doubtWindow,
-  hasRoom,
+  canSendAppend,
   isAwaited,
-  lightBytes,
-  noteMatch,
-  noteSent,
   type Progress,
+  probeAfterSuspectedLoss,
   progressOf,
+  recordMatch,
+  recordSent,
   rewindToMatch,
+  smallPayloadBytes,
 } from './progress.ts';
 import { confirmReads } from './reads.ts';
-import { notePartAnswered, requestPart, tickSnapshot } from './snapshots.ts';
+import { recordChunkResponse, requestChunk, tickSnapshot } from './snapshots.ts';
 import type { Leader, RaftState } from './state.ts';
 import {
   isAnyHeartbeatDue,
   isCommitHintDue,
   isHeartbeatDue,
-  noteAppendSent,
-  noteCommitSent,
-  noteRequestSent,
+  recordAppendSent,
+  recordCommitSent,
+  recordRequestSent,
   silenceLimit,
 } from './timing/heartbeats.ts';
-import { linkTicks, patienceFor } from './timing/links.ts';
+import { linkTicks, responseTimeoutFor } from './timing/links.ts';
 import {
-  noteAppendAnswered,
-  noteRoundStart,
-  noteRoundTrip,
+  recordAppendRoundTrip,
+  recordRoundStart,
+  recordRoundTrip,
   timeAppend,
 } from './timing/round-trips.ts';
 import { asLogIndex, type Entry, type LogIndex, type NodeId, unboxed } from './types.ts';
@@ -75,12 +75,12 @@ function replicateTo<Command>(
 ): void {
   // If the entry at `nextIndex` was compacted, send a snapshot first. (Paper 7)
   if (progress.nextIndex <= state.log.baseIndex) sendSnapshot(state, progress);
-  requestPart(state, progress);
+  requestChunk(state, progress);
 
   // If the log has an entry at `nextIndex`, send the entries from there on. A probe is sent even
   // without entries. Otherwise send a heartbeat, or a commit hint, so that no election starts.
   const needsAppend = lastIndex(state.log) >= progress.nextIndex || progress.mode.kind === 'probe';
-  if (needsAppend && hasRoom(progress, state.settings)) {
+  if (needsAppend && canSendAppend(progress, state.settings)) {
     sendAppend(state, leader, progress);
   } else if (isBroadcast || isHeartbeatDue(state, leader, progress)) {
     sendHeartbeat(state, leader, progress);
@@ -107,10 +107,10 @@ function sendAppend<Command>(state: RaftState<Command>, leader: Leader, progress
     electionTicks: state.electionTicks,
   });
   const last = asLogIndex(prevIndex + entries.length);
-  noteSent(progress, { prevIndex, lastIndex: last, bytes: bytesOf(entries) }, leader.round);
+  recordSent(progress, { prevIndex, lastIndex: last, bytes: bytesOf(entries) }, leader.round);
 
   if (entries.length > 0) timeAppend(state, progress, last);
-  noteAppendSent(state, leader, progress);
+  recordAppendSent(state, leader, progress);
 }
 
 function sendHeartbeat(state: RaftState<unknown>, leader: Leader, progress: Progress): void {
@@ -123,11 +123,11 @@ function sendHeartbeat(state: RaftState<unknown>, leader: Leader, progress: Prog
     round: leader.round,
     electionTicks: state.electionTicks,
   });
-  noteRequestSent(state, progress);
+  recordRequestSent(state, progress);
 }
 
 /** Handles a follower's response to an append, by the rules of Figure 2 for leaders. */
-export function acceptAppendResponse(
+export function handleAppendResponse(
   state: RaftState<unknown>,
   leader: Leader,
   message: AppendResponse,
@@ -136,14 +136,14 @@ export function acceptAppendResponse(
   if (isImpossibleResponse(state, leader, message)) return drop(state, message, 'impossible');
   const progress = progressOf(leader, message.from);
   if (progress === null) return drop(state, message, 'stale');
-  noteContact(state, leader, progress, message.round);
-  noteAppendAnswered(state, progress, result);
+  recordContact(state, leader, progress, message.round);
+  recordAppendRoundTrip(state, progress, result);
 
   if (result.kind === 'accepted') {
     // If successful, update `nextIndex` and `matchIndex`. Then advance the commit index.
-    noteMatch(progress, result.matchIndex, message.round);
+    recordMatch(progress, result.matchIndex, message.round);
     commitByQuorum(state, leader);
-    foundMatch(state, progress, result.matchIndex);
+    maybeBecomeReplicate(state, progress, result.matchIndex);
   } else if (isAwaited(progress, result.prevIndex, message.round)) {
     // If the logs differ, move `nextIndex` back. The next drain tries again.
     backtrack(state, leader, progress, result);
@@ -194,9 +194,9 @@ function nextEntries<Command>(
     log,
     nextIndex,
     maxAppendEntries,
-    Math.min(maxAppendBytes, lightBytes),
+    Math.min(maxAppendBytes, smallPayloadBytes),
   );
-  return bytesOf(entries) <= lightBytes ? entries : [];
+  return bytesOf(entries) <= smallPayloadBytes ? entries : [];
 }
 
 function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
@@ -209,7 +209,7 @@ function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
     commitIndex,
     electionTicks: state.electionTicks,
   });
-  noteCommitSent(state, progress);
+  recordCommitSent(state, progress);
 }
 
 /**
@@ -219,7 +219,7 @@ function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
  */
 function beginRound(state: RaftState<unknown>, leader: Leader, isBroadcast: boolean): void {
   leader.round++;
-  noteRoundStart(state, leader);
+  recordRoundStart(state, leader);
   if (!isBroadcast) return;
   leader.broadcastDue = false;
   leader.ticksSinceBroadcast = 0;
@@ -259,7 +259,7 @@ function isImpossibleResponse(
 }
 
 /** Records a response in the current term, which proves that the follower accepts this leader. */
-function noteContact(
+function recordContact(
   state: RaftState<unknown>,
   leader: Leader,
   progress: Progress,
@@ -268,7 +268,7 @@ function noteContact(
   progress.ticksSinceContact = 0;
   progress.ticksSinceAnswer = 0;
   if (round > progress.ackedRound) {
-    noteRoundTrip(state, leader, progress, round);
+    recordRoundTrip(state, leader, progress, round);
     progress.ackedRound = unboxed(round);
   }
   confirmReads(state, leader);
@@ -279,10 +279,14 @@ function noteContact(
  * the following entries are compacted, or if an empty probe for a higher index is pending: a response to an earlier
  * append does not reveal how many entries the follower has by now.
  */
-function foundMatch(state: RaftState<unknown>, progress: Progress, matchIndex: LogIndex): void {
+function maybeBecomeReplicate(
+  state: RaftState<unknown>,
+  progress: Progress,
+  matchIndex: LogIndex,
+): void {
   const { mode, nextIndex } = progress;
-  const isAsked = mode.kind === 'probe' && mode.isBare && matchIndex < nextIndex - 1;
-  if (matchIndex >= state.log.baseIndex && !isAsked) becomeReplicate(progress, matchIndex);
+  const isProbePending = mode.kind === 'probe' && mode.isBare && matchIndex < nextIndex - 1;
+  if (matchIndex >= state.log.baseIndex && !isProbePending) becomeReplicate(progress, matchIndex);
 }
 
 /**
@@ -290,7 +294,7 @@ function foundMatch(state: RaftState<unknown>, progress: Progress, matchIndex: L
  * append responses were lost, and to detect a lost probe. It also detects a restarted follower, which no longer knows
  * how much of its log is verified and must be probed again.
  */
-export function acceptHeartbeatResponse(
+export function handleHeartbeatResponse(
   state: RaftState<unknown>,
   leader: Leader,
   message: HeartbeatResponse,
@@ -302,11 +306,11 @@ export function acceptHeartbeatResponse(
   const progress = progressOf(leader, message.from);
   if (progress === null) return drop(state, message, 'stale');
 
-  noteContact(state, leader, progress, round);
+  recordContact(state, leader, progress, round);
   progress.priority = priority;
-  if (matchIndex > progress.matchIndex) foundMatch(state, progress, matchIndex);
+  if (matchIndex > progress.matchIndex) maybeBecomeReplicate(state, progress, matchIndex);
   if (matchIndex >= progress.matchIndex) {
-    noteMatch(progress, matchIndex, round);
+    recordMatch(progress, matchIndex, round);
     commitByQuorum(state, leader);
   }
   const { mode } = progress;
@@ -325,7 +329,7 @@ export function acceptHeartbeatResponse(
 }
 
 /** Handles a follower's acknowledgement of a snapshot chunk or of the whole snapshot. (Paper 7) */
-export function acceptSnapshotResponse(
+export function handleSnapshotResponse(
   state: RaftState<unknown>,
   leader: Leader,
   message: SnapshotResponse,
@@ -336,20 +340,20 @@ export function acceptSnapshotResponse(
   const progress = progressOf(leader, message.from);
   if (progress === null) return drop(state, message, 'stale');
 
-  noteContact(state, leader, progress, round);
+  recordContact(state, leader, progress, round);
   if (result.kind === 'installed') {
-    foundMatch(state, progress, snapshotIndex);
-    noteMatch(progress, snapshotIndex, round);
+    maybeBecomeReplicate(state, progress, snapshotIndex);
+    recordMatch(progress, snapshotIndex, round);
     commitByQuorum(state, leader);
-  } else if (!notePartAnswered(progress, message)) {
+  } else if (!recordChunkResponse(progress, message)) {
     drop(state, message, 'stale');
   }
 }
 
 /** The transport reports that messages on their way to a peer may be lost. */
-export function notePeerUnreachable(leader: Leader, peer: NodeId): void {
+export function handlePeerUnreachable(leader: Leader, peer: NodeId): void {
   const progress = progressOf(leader, peer);
-  if (progress !== null) doubtWindow(progress);
+  if (progress !== null) probeAfterSuspectedLoss(progress);
 }
 
 /**
@@ -364,8 +368,8 @@ export function tickProgress(state: RaftState<unknown>, leader: Leader, lateTick
     progress.ticksSinceSent += 1 + lateTicks;
     progress.ticksSinceAsked++;
     progress.ticksSinceAccept++;
-    const patience = patienceFor(state, progress.peer);
-    if (progress.mode.kind === 'snapshot') tickSnapshot(progress, progress.mode, patience);
-    if (progress.ticksSinceAccept >= patience) doubtWindow(progress);
+    const timeoutTicks = responseTimeoutFor(state, progress.peer);
+    if (progress.mode.kind === 'snapshot') tickSnapshot(progress, progress.mode, timeoutTicks);
+    if (progress.ticksSinceAccept >= timeoutTicks) probeAfterSuspectedLoss(progress);
   }
 }

@@ -10,7 +10,7 @@
 
 import { assert } from './assert.ts';
 import type { RoleChangeReason } from './contract.ts';
-import { refuseChange } from './membership-change.ts';
+import { rejectPendingChange } from './membership-change.ts';
 import { refuse } from './outbox.ts';
 import { type Follower, knownLeader, type Leader, type RaftState, type Role } from './state.ts';
 import { resetElectionTimer } from './timing/election-timer.ts';
@@ -24,7 +24,7 @@ export function changeRole<Command>(
   reason: RoleChangeReason,
 ): void {
   const previousRole = state.role.kind;
-  if (state.role.kind === 'follower') refuseFollowerReads(state, state.role);
+  if (state.role.kind === 'follower') rejectFollowerReads(state, state.role);
   state.role = role;
   state.outbox.effects.push({
     kind: 'roleChange',
@@ -37,7 +37,7 @@ export function changeRole<Command>(
 }
 
 /** Rejects a follower's pending reads, because it no longer follows the leader that it asked for a read index. */
-function refuseFollowerReads(state: RaftState<unknown>, follower: Follower): void {
+function rejectFollowerReads(state: RaftState<unknown>, follower: Follower): void {
   for (const { requestId } of follower.reads) {
     refuse(state, requestId, { kind: 'leadershipLost', definite: true });
   }
@@ -48,7 +48,7 @@ function refuseFollowerReads(state: RaftState<unknown>, follower: Follower): voi
  * that leader. (Dissertation 4.2.3) A leader always believes this, because it steps down when it
  * loses contact with a quorum.
  */
-export function hearsLeader(state: RaftState<unknown>): boolean {
+export function hasLiveLeader(state: RaftState<unknown>): boolean {
   const { role } = state;
   if (role.kind === 'leader') return true;
   return (
@@ -62,8 +62,8 @@ export function hearsLeader(state: RaftState<unknown>): boolean {
  * Whether a live leader would be deposed if `requester` won a later term. A leader that asks for votes
  * itself has given up its term and needs no protection.
  */
-export function protectsLeaderFrom(state: RaftState<unknown>, asker: NodeId): boolean {
-  return hearsLeader(state) && knownLeader(state) !== asker;
+export function protectsLeaderFrom(state: RaftState<unknown>, requester: NodeId): boolean {
+  return hasLiveLeader(state) && knownLeader(state) !== requester;
 }
 
 /**
@@ -84,8 +84,8 @@ export function becomeFollower(
 ): void {
   const previous = state.role;
   if (previous.kind === 'leader') {
-    refusePendingReads(state, previous);
-    refuseChange(state, previous);
+    rejectPendingReads(state, previous);
+    rejectPendingChange(state, previous);
     settleTransfer(state, previous, reason === 'higherTerm');
     resetElectionTimer(state);
   }
@@ -93,7 +93,7 @@ export function becomeFollower(
 }
 
 /** A leader that steps down cannot confirm reads any more. Followers will ask the next leader. */
-function refusePendingReads(state: RaftState<unknown>, leader: Leader): void {
+function rejectPendingReads(state: RaftState<unknown>, leader: Leader): void {
   for (const { origin } of leader.reads) {
     if (origin.kind !== 'own') continue;
     refuse(state, origin.requestId, { kind: 'leadershipLost', definite: true });
@@ -131,7 +131,7 @@ export function enterTerm(state: RaftState<unknown>, term: Term, votedFor: NodeI
  * Records a message from the leader of the current term: a candidate reverts to follower, and the election timer is
  * reset. (Figure 2, followers and candidates)
  */
-export function hearLeader(state: RaftState<unknown>, leader: NodeId): void {
+export function recordLeaderContact(state: RaftState<unknown>, leader: NodeId): void {
   const { role } = state;
   const isFirst = state.termLeader === null;
   assert(

@@ -98,7 +98,7 @@ export const defaultSettings: Settings = {
 export const smallClusterSize = 7;
 
 /** The factor that scales timeouts in a large cluster: its peer count relative to `smallClusterSize`, at least 1. */
-export function crowding(size: number): number {
+export function clusterScale(size: number): number {
   return Math.max(1, (size - 1) / (smallClusterSize - 1));
 }
 
@@ -108,13 +108,13 @@ export function crowding(size: number): number {
  */
 export function settingsForSize(settings: Settings, size: number): Settings {
   if (size <= smallClusterSize) return settings;
-  const stretched = (ticks: number): number => Math.ceil(ticks * crowding(size));
-  const min = stretched(settings.electionTimeoutTicks.min);
+  const scaled = (ticks: number): number => Math.ceil(ticks * clusterScale(size));
+  const min = scaled(settings.electionTimeoutTicks.min);
   return {
     ...settings,
     electionTimeoutTicks: { min, max: Math.max(settings.electionTimeoutTicks.max, 4 * min) },
-    heartbeatTicks: stretched(settings.heartbeatTicks),
-    quietTicks: stretched(settings.quietTicks),
+    heartbeatTicks: scaled(settings.heartbeatTicks),
+    quietTicks: scaled(settings.quietTicks),
   };
 }
 

@@ -32,15 +32,15 @@ import type { SnapshotRequest, SnapshotResponse, SnapshotResult } from './messag
 import { drop, send } from './outbox.ts';
 import {
   becomeSnapshot,
-  lightBytes,
   type Progress,
   progressOf,
   type SnapshotMode,
+  smallPayloadBytes,
 } from './progress.ts';
 import { abandonProposals } from './proposals.ts';
-import { hearLeader } from './roles.ts';
+import { recordLeaderContact } from './roles.ts';
 import type { Leader, RaftState, Snapshots } from './state.ts';
-import { patienceFor } from './timing/links.ts';
+import { responseTimeoutFor } from './timing/links.ts';
 import {
   asLogIndex,
   type LogIndex,
@@ -64,7 +64,7 @@ export function createSnapshots(latest: SnapshotMeta | null): Snapshots {
  * While a snapshot is being sent, the snapshot thresholds are multiplied by this factor, because a new snapshot would
  * replace the one in transit.
  */
-const patienceWhileSending = 8;
+const thresholdFactorWhileSending = 8;
 
 /** Whether a snapshot is being sent to a reachable follower. */
 function isSending(state: RaftState<unknown>): boolean {
@@ -72,24 +72,27 @@ function isSending(state: RaftState<unknown>): boolean {
   if (role.kind !== 'leader') return false;
   return role.progress.some(
     ({ peer, mode, ticksSinceContact }) =>
-      mode.kind === 'snapshot' && ticksSinceContact < patienceFor(state, peer),
+      mode.kind === 'snapshot' && ticksSinceContact < responseTimeoutFor(state, peer),
   );
 }
 
 /** Whether the entries passed to the driver since the last snapshot reach either snapshot threshold. */
 function isDue(
   { snapshots, settings, applyingIndex }: RaftState<unknown>,
-  patience: number,
+  thresholdFactor: number,
 ): boolean {
   return (
-    applyingIndex - snapshots.askedIndex >= patience * settings.snapshotEntries ||
-    snapshots.bytesSince >= patience * settings.snapshotBytes
+    applyingIndex - snapshots.askedIndex >= thresholdFactor * settings.snapshotEntries ||
+    snapshots.bytesSince >= thresholdFactor * settings.snapshotBytes
   );
 }
 
 /** Makes a snapshot due, as if enough bytes had been applied. */
-export function wantSnapshot({ snapshots, settings }: RaftState<unknown>, isUrgent: boolean): void {
-  const dueBytes = (isUrgent ? patienceWhileSending : 1) * settings.snapshotBytes;
+export function markSnapshotDue(
+  { snapshots, settings }: RaftState<unknown>,
+  isUrgent: boolean,
+): void {
+  const dueBytes = (isUrgent ? thresholdFactorWhileSending : 1) * settings.snapshotBytes;
   snapshots.bytesSince = Math.max(snapshots.bytesSince, dueBytes);
 }
 
@@ -100,7 +103,7 @@ export function takeSnapshot(
   const { snapshots, applyingIndex } = state;
   if (!isDue(state, 1)) return null;
   if (applyingIndex <= (snapshots.latest?.index ?? 0)) return null;
-  if (isSending(state) && !isDue(state, patienceWhileSending)) return null;
+  if (isSending(state) && !isDue(state, thresholdFactorWhileSending)) return null;
   if (snapshots.taking !== null || snapshots.installing !== null) return null;
   // A snapshot must cover only entries that are durable on this node.
   if (state.durability.durableIndex < applyingIndex || !isHardStateDurable(state)) return null;
@@ -117,7 +120,7 @@ export function takeSnapshot(
 }
 
 /** Records that the requested snapshot is durable, and compacts the log except for the trailing entries. */
-export function noteSnapshotTaken(state: RaftState<unknown>, index: LogIndex): void {
+export function recordSnapshotTaken(state: RaftState<unknown>, index: LogIndex): void {
   const { snapshots, settings, log } = state;
   const { taking } = snapshots;
   assert(taking?.index === index, `a snapshot at ${index} was not asked for`);
@@ -134,7 +137,7 @@ export function noteSnapshotTaken(state: RaftState<unknown>, index: LogIndex): v
   state.outbox.effects.push({ kind: 'compact', index: base });
 }
 
-export function noteSnapshotFailed(state: RaftState<unknown>, index: LogIndex): void {
+export function recordSnapshotFailed(state: RaftState<unknown>, index: LogIndex): void {
   const { snapshots } = state;
   assert(snapshots.taking?.index === index, `a snapshot at ${index} was not asked for`);
   snapshots.taking = null;
@@ -144,7 +147,7 @@ export function noteSnapshotFailed(state: RaftState<unknown>, index: LogIndex): 
  * Handles a snapshot chunk from the current term's leader. The numbers are the steps of Figure
  * 13. Step 6 comes early here, so that a follower need not receive a snapshot of entries that it has.
  */
-export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotRequest): void {
+export function handleSnapshot(state: RaftState<unknown>, message: SnapshotRequest): void {
   const { snapshot, offset, data, isLast } = message;
   const isEmpty = data.length === 0 && !isLast;
   if (isSecondLeader(state, message.from) || isEmpty) return drop(state, message, 'impossible');
@@ -157,13 +160,13 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
   if (contradicts) return drop(state, message, 'impossible');
 
   // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
-  hearLeader(state, message.from);
+  recordLeaderContact(state, message.from);
 
   // 6. If the log has the snapshot's last entry, keep the log and respond.
   if (isCovered) {
     snapshots.receiving = null;
     verifyTo(state, snapshot.index, snapshot.index);
-    const installed = answer(state, message, { kind: 'installed' });
+    const installed = responseTo(state, message, { kind: 'installed' });
     return sendWhenDurable(state, installed, snapshot.index);
   }
 
@@ -176,7 +179,7 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
     receiving?.snapshot.index === snapshot.index && receiving.snapshot.term === snapshot.term;
   const expected = isSame ? receiving.nextOffset : 0;
   if (offset !== expected) {
-    const expects = answer(state, message, { kind: 'expects', offset: expected });
+    const expects = responseTo(state, message, { kind: 'expects', offset: expected });
     return sendWhenDurable(state, expects);
   }
 
@@ -186,13 +189,13 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
     const nextOffset = offset + data.length;
     snapshots.receiving = { snapshot, nextOffset };
     durability.snapshotChunk = chunk;
-    const expects = answer(state, message, { kind: 'expects', offset: nextOffset });
+    const expects = responseTo(state, message, { kind: 'expects', offset: nextOffset });
     return sendWithNextWrite(state, expects);
   }
 
   // 5, 7. Save the snapshot, and discard the log. Step 8, the restore, follows in `takeRestore`.
   install(state, chunk);
-  sendWithNextWrite(state, answer(state, message, { kind: 'installed' }));
+  sendWithNextWrite(state, responseTo(state, message, { kind: 'installed' }));
 }
 
 /**
@@ -217,7 +220,7 @@ function install(state: RaftState<unknown>, chunk: SnapshotChunk): void {
   verifyTo(state, snapshot.index, snapshot.index);
 }
 
-function answer(
+function responseTo(
   state: RaftState<unknown>,
   request: SnapshotRequest,
   result: SnapshotResult,
@@ -250,7 +253,7 @@ export function takeRestore(
 }
 
 /** Asks the driver to read the next chunk, if the last one was answered. */
-export function requestPart(state: RaftState<unknown>, progress: Progress): void {
+export function requestChunk(state: RaftState<unknown>, progress: Progress): void {
   const { mode, peer } = progress;
   if (mode.kind !== 'snapshot' || mode.phase !== 'idle') return;
   enter(mode, 'reading');
@@ -266,7 +269,7 @@ export function requestPart(state: RaftState<unknown>, progress: Progress): void
 }
 
 /** The driver has read a chunk. Sends it if it is still needed. */
-export function sendPart(
+export function sendChunk(
   state: RaftState<unknown>,
   leader: Leader,
   { peer, chunk }: Extract<Input<unknown>, { kind: 'snapshotRead' }>,
@@ -276,7 +279,7 @@ export function sendPart(
   const mode = modeOf(progress, snapshotIndex);
   if (progress === null || mode?.phase !== 'reading' || mode.offset !== part.offset) return;
   enter(mode, 'sent');
-  mode.isLargeSent ||= part.data.length > lightBytes;
+  mode.isLargeSent ||= part.data.length > smallPayloadBytes;
   progress.ticksSinceAccept = 0;
   progress.ticksSinceSent = 0;
   progress.ticksSinceAsked = 0;
@@ -314,7 +317,7 @@ export function preferSnapshot(state: RaftState<unknown>, leader: Leader, peer: 
 }
 
 /** Records the offset that a follower expects. False if the response is stale. */
-export function notePartAnswered(progress: Progress, message: SnapshotResponse): boolean {
+export function recordChunkResponse(progress: Progress, message: SnapshotResponse): boolean {
   const { mode } = progress;
   const isAwaited =
     mode.kind === 'snapshot' &&
@@ -338,8 +341,8 @@ export function tickSnapshot(
   timeoutTicks: number,
 ): void {
   mode.ticks++;
-  const isOnItsWay = mode.phase === 'sent' && ticksSinceAnswer >= mode.ticks / 2;
-  if (mode.phase !== 'idle' && mode.ticks >= timeoutTicks && !isOnItsWay) enter(mode, 'idle');
+  const isInTransit = mode.phase === 'sent' && ticksSinceAnswer >= mode.ticks / 2;
+  if (mode.phase !== 'idle' && mode.ticks >= timeoutTicks && !isInTransit) enter(mode, 'idle');
 }
 
 function enter(mode: SnapshotMode, phase: SnapshotMode['phase']): void {

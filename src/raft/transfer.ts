@@ -24,13 +24,13 @@ const timeoutsBetweenTransfers = 4;
 export function transferLeadership(
   state: RaftState<unknown>,
   requestId: RequestId,
-  wanted: NodeId | null,
+  requested: NodeId | null,
 ): void {
   const leader = admit(state, requestId);
   if (leader === null) return;
   const invalid = (problem: string): void =>
     refuse(state, requestId, { kind: 'invalid', definite: true, problem });
-  const target = wanted ?? bestSuccessor(state, leader);
+  const target = requested ?? bestSuccessor(state, leader);
   if (target === null) return invalid('there is no voter to transfer leadership to');
   if (target === state.id) return invalid(`${target} is the leader already`);
   const { voters } = membershipInEffect(state);

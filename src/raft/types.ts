@@ -42,16 +42,16 @@ export const asWriteToken = (value: number): WriteToken => value as WriteToken;
  * The smaller of two log indices. It and `maxIndex` avoid `Math.min` and `Math.max`, whose result V8
  * may store as a double. Once a field has held a double, every access to it costs more.
  */
-export const earlier = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
-export const later = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);
+export const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
+export const maxIndex = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);
 
 /**
  * Returns the same integer, stored as a V8 small integer if it fits. Arithmetic with large numbers boxes
  * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
  * index would spread to every entry and message.
  */
-export function unboxed(whole: number): number {
-  return Math.trunc(whole);
+export function unboxed(integer: number): number {
+  return Math.trunc(integer);
 }
 
 /** A log entry that carries a client's command. */

@@ -15,8 +15,8 @@ import { ApplyMeter } from './overload/apply-meter.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';
 
 /** The limits of one `prepare` batch. The data needed by a long run of entries might not fit in memory. */
-const preparedEntries = 50;
-const preparedBytes = 256 * 1024;
+const maxBatchEntries = 50;
+const maxBatchBytes = 256 * 1024;
 
 /** The dependencies and hooks of an `Applier`. */
 export interface ApplierOptions<Command, Query, Result> {
@@ -35,7 +35,7 @@ type OnResult<Command, Result> = (
 ) => void;
 
 /** A snapshot in progress, produced chunk by chunk. */
-interface Taking {
+interface SnapshotTask {
   readonly parts: Iterator<Uint8Array>;
   /** All parts taken so far, for a store that needs the whole snapshot at once. */
   readonly taken: Uint8Array[];
@@ -52,7 +52,7 @@ export class Applier<Command, Query, Result> {
   readonly #wantsSnapshot: (index: LogIndex) => boolean;
   readonly #onSnapshotError: (error: unknown) => void;
   readonly #onFailure: (error: unknown) => void;
-  #taking: Taking | null = null;
+  #snapshotTask: SnapshotTask | null = null;
   #waiting: (() => void)[] | null = null;
   #isStopped = false;
   readonly #meter: ApplyMeter;
@@ -99,8 +99,8 @@ export class Applier<Command, Query, Result> {
     this.#run(() => {
       if (!this.#meter.mustYield) return action();
       this.#meter.noteYield();
-      const goOn = this.#wait();
-      this.#clock.after(0, () => goOn(action));
+      const resume = this.#pause();
+      this.#clock.after(0, () => resume(action));
     });
   }
 
@@ -118,11 +118,11 @@ export class Applier<Command, Query, Result> {
 
   /** Pauses all effects until the promise settles. A rejection counts as a state machine failure. */
   #continueAfter<Value>(waiting: Promise<Value>, next: (value: Value) => void): void {
-    const goOn = this.#wait();
+    const resume = this.#pause();
     waiting.then(
-      (value) => goOn(() => next(value)),
+      (value) => resume(() => next(value)),
       (error) =>
-        goOn(() => {
+        resume(() => {
           throw error;
         }),
     );
@@ -157,9 +157,9 @@ export class Applier<Command, Query, Result> {
           ? machine.apply(entry.command)
           : machine.applyInSteps(entry.command);
       if (isNativePromise(result)) {
-        return this.#continueAfter(result, (late) => {
+        return this.#continueAfter(result, (resolved) => {
           this.#meter.noteIdle();
-          onResult(entry, late, this.#meter.noteResult());
+          onResult(entry, resolved, this.#meter.noteResult());
           end(position + 1);
         });
       }
@@ -193,40 +193,40 @@ export class Applier<Command, Query, Result> {
       if (!this.#wantsSnapshot(meta.index))
         return done(new Error('the snapshot was declined by wantsSnapshot'));
       const parts = snapshotPartsOf(this.#machine);
-      const taking = { parts, taken: [], meta, startMs: this.#clock.now(), done };
-      this.#taking = taking;
-      if (this.#store.saveSnapshotParts === undefined) return this.#takePart(taking);
-      const first = this.#nextPartOrFail(taking);
-      if (first !== null) this.#saveParts(taking, first);
+      const task = { parts, taken: [], meta, startMs: this.#clock.now(), done };
+      this.#snapshotTask = task;
+      if (this.#store.saveSnapshotParts === undefined) return this.#takePart(task);
+      const first = this.#nextPartOrFail(task);
+      if (first !== null) this.#saveParts(task, first);
     });
   }
 
   /** Streams a snapshot to the store, which pulls each chunk after writing the previous one. */
-  #saveParts(taking: Taking, first: IteratorResult<Uint8Array>): void {
+  #saveParts(task: SnapshotTask, first: IteratorResult<Uint8Array>): void {
     let bytes = 0;
     const allParts = function* (this: Applier<Command, Query, Result>): Iterable<Uint8Array> {
       // The store may start iterating later, when the snapshot has already been aborted.
-      this.#checkWanted(taking);
-      for (let part = first; part.done !== true; part = this.#nextPart(taking)) {
+      this.#throwIfAborted(task);
+      for (let part = first; part.done !== true; part = this.#nextPart(task)) {
         bytes += part.value.length;
         yield part.value;
       }
     };
-    this.#store.saveSnapshotParts?.(taking.meta, allParts.call(this), (failure) => {
-      if (this.#taking !== taking) return;
-      this.#taking = null;
-      this.#noteSaved(taking, bytes, failure);
+    this.#store.saveSnapshotParts?.(task.meta, allParts.call(this), (failure) => {
+      if (this.#snapshotTask !== task) return;
+      this.#snapshotTask = null;
+      this.#finishSnapshot(task, bytes, failure);
     });
   }
 
-  #checkWanted(taking: Taking): void {
-    if (this.#taking !== taking) throw new Error('the snapshot was aborted');
+  #throwIfAborted(task: SnapshotTask): void {
+    if (this.#snapshotTask !== task) throw new Error('the snapshot was aborted');
   }
 
-  #nextPart(taking: Taking): IteratorResult<Uint8Array> {
-    this.#checkWanted(taking);
+  #nextPart(task: SnapshotTask): IteratorResult<Uint8Array> {
+    this.#throwIfAborted(task);
     try {
-      return taking.parts.next();
+      return task.parts.next();
     } catch (error) {
       this.#try(() => this.#onSnapshotError(error));
       throw error;
@@ -234,44 +234,44 @@ export class Applier<Command, Query, Result> {
   }
 
   /** Produces a chunk before the store has started saving. On an error, fails the snapshot and returns null. */
-  #nextPartOrFail(taking: Taking): IteratorResult<Uint8Array> | null {
+  #nextPartOrFail(task: SnapshotTask): IteratorResult<Uint8Array> | null {
     try {
-      return this.#nextPart(taking);
+      return this.#nextPart(task);
     } catch (cause) {
-      this.#taking = null;
-      taking.done(new Error('the machine cannot produce a snapshot', { cause }));
+      this.#snapshotTask = null;
+      task.done(new Error('the machine cannot produce a snapshot', { cause }));
       return null;
     }
   }
 
-  #noteSaved({ startMs, done }: Taking, bytes: number, failure: Error | null): void {
+  #finishSnapshot({ startMs, done }: SnapshotTask, bytes: number, failure: Error | null): void {
     if (failure === null) this.#observer.onSnapshotTaken?.(bytes, this.#clock.now() - startMs);
     done(failure);
   }
 
   /** Produces one chunk, then yields to the event loop. Saves the snapshot after the last chunk. */
-  #takePart(taking: Taking): void {
-    if (this.#taking !== taking) return;
-    const { taken, meta } = taking;
-    const part = this.#nextPartOrFail(taking);
+  #takePart(task: SnapshotTask): void {
+    if (this.#snapshotTask !== task) return;
+    const { taken, meta } = task;
+    const part = this.#nextPartOrFail(task);
     if (part === null) return;
     if (part.done !== true) {
       taken.push(part.value);
-      this.#clock.after(0, () => this.#try(() => this.#takePart(taking)));
+      this.#clock.after(0, () => this.#try(() => this.#takePart(task)));
       return;
     }
-    this.#taking = null;
+    this.#snapshotTask = null;
     const data = Buffer.concat(taken);
     this.#store.saveSnapshot(meta, data, (failure) =>
-      this.#noteSaved(taking, data.length, failure),
+      this.#finishSnapshot(task, data.length, failure),
     );
   }
 
   /** Aborts the snapshot in progress, because a newer one has been received. */
-  #dropTaking(): void {
-    const taking = this.#taking;
-    this.#taking = null;
-    taking?.done(new Error('a newer snapshot was received'));
+  #abortSnapshot(): void {
+    const task = this.#snapshotTask;
+    this.#snapshotTask = null;
+    task?.done(new Error('a newer snapshot was received'));
   }
 
   /** Restores a snapshot from the store. `done` gets false when the store cannot read it. */
@@ -287,12 +287,12 @@ export class Applier<Command, Query, Result> {
         return snapshot !== null;
       });
       this.#continueAfter(restoring, done);
-      this.#dropTaking();
+      this.#abortSnapshot();
     });
   }
 
   /** Queues all later effects. The returned function resumes them, running its argument first. */
-  #wait(): (first: () => void) => void {
+  #pause(): (first: () => void) => void {
     this.#waiting = [];
     return (first) => {
       const waiting = this.#waiting ?? [];
@@ -304,27 +304,27 @@ export class Applier<Command, Query, Result> {
 
   #restoreWhole(index: LogIndex, done: (isRestored: boolean) => void): void {
     let whole: SnapshotPart | null | undefined;
-    let goOn: (() => void) | null = null;
+    let resume: (() => void) | null = null;
     const restore = (): void => {
-      this.#dropTaking();
+      this.#abortSnapshot();
       if (whole) this.#machine.restore(whole.data);
       done(whole !== null);
     };
     this.#store.readSnapshot(index, 0, Number.POSITIVE_INFINITY, (part) => {
       whole = part;
-      goOn?.();
+      resume?.();
     });
     this.#run(() => {
       if (whole !== undefined) return restore();
-      const endWait = this.#wait();
-      goOn = () => endWait(restore);
+      const endWait = this.#pause();
+      resume = () => endWait(restore);
     });
   }
 
   /** Stops all work on the machine, even if the store still delivers data. */
   stop(): void {
     this.#isStopped = true;
-    this.#taking = null;
+    this.#snapshotTask = null;
   }
 
   #run(action: () => void): void {
@@ -358,7 +358,7 @@ export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Co
   let bytes = 0;
   for (const entry of entries) {
     const part = parts.at(-1);
-    if (part === undefined || part.length === preparedEntries || bytes >= preparedBytes) {
+    if (part === undefined || part.length === maxBatchEntries || bytes >= maxBatchBytes) {
       parts.push([entry]);
       bytes = 0;
     } else part.push(entry);

@@ -5,7 +5,7 @@
 
 import type { MachineFiles, ReceivingFiles, StateFile } from '../machine/machine.ts';
 import type { LogIndex, SnapshotChunk } from '../raft/index.ts';
-import { dataBytesIn, headBytes, partsOf, tailOf } from './files-format.ts';
+import { dataBytesIn, headerBytes, partsOf, trailerOf } from './files-format.ts';
 
 /** A byte range of a snapshot that this node already has, so the leader can skip it. */
 export interface KnownBytes {
@@ -14,14 +14,14 @@ export interface KnownBytes {
   readonly to: number;
 }
 
-export class ArrivingFiles {
+export class IncomingSnapshot {
   /** The range after the latest chunk that holds files this node already has, or null. */
   known: KnownBytes | null = null;
   readonly #files: MachineFiles;
   /** The size of the state, manifest and trailer, or null if the incoming snapshot has no files. */
   #dataBytes: number | null = null;
   /** The bytes received so far that precede the files: header, state and manifest. */
-  #beginning: Uint8Array = new Uint8Array(0);
+  #prefix: Uint8Array = new Uint8Array(0);
   #state: Uint8Array = new Uint8Array(0);
   #receiving: ReceivingFiles | null = null;
   /** The files not fully received yet. The first may be partly received. */
@@ -43,7 +43,7 @@ export class ArrivingFiles {
    * Consumes a chunk, and returns the chunk to write to the store. If the snapshot has files, that is null until the
    * last chunk, and then all data other than the files.
    */
-  async take(chunk: SnapshotChunk): Promise<SnapshotChunk | null> {
+  async receiveChunk(chunk: SnapshotChunk): Promise<SnapshotChunk | null> {
     this.known = null;
     this.#index = chunk.snapshot.index;
     if (chunk.offset === 0) {
@@ -55,14 +55,14 @@ export class ArrivingFiles {
     this.#skipTo(chunk.offset);
     this.#offset += chunk.data.length;
     let rest = chunk.data;
-    if (this.#receiving === null) rest = await this.#takeData(rest, this.#dataBytes);
-    while (rest.length > 0) rest = await this.#takeFile(rest);
-    this.known = this.#knownIn(chunk.snapshot.index);
+    if (this.#receiving === null) rest = await this.#consumeData(rest, this.#dataBytes);
+    while (rest.length > 0) rest = await this.#consumeFile(rest);
+    this.known = this.#skippableRange(chunk.snapshot.index);
     if (!chunk.isLast) return null;
     if (this.#receiving === null || this.#expected.length > 0) {
       throw new Error('a snapshot from the leader ends before its last file');
     }
-    const tail = tailOf(await this.#receiving.keep());
+    const tail = trailerOf(await this.#receiving.keep());
     const data = Buffer.concat([this.#state, tail]);
     await this.close();
     return { ...chunk, offset: 0, data };
@@ -71,7 +71,7 @@ export class ArrivingFiles {
   /**
    * Finds the range that the leader can skip. The last file is always sent, because its last chunk ends the snapshot.
    */
-  #knownIn(index: LogIndex): KnownBytes | null {
+  #skippableRange(index: LogIndex): KnownBytes | null {
     let to = this.#offset - this.#received;
     for (const { name, bytes } of this.#expected.slice(0, -1)) {
       if (this.#needed.has(name)) break;
@@ -91,12 +91,12 @@ export class ArrivingFiles {
   }
 
   /** Consumes the state and the manifest, and returns the remaining bytes. */
-  async #takeData(part: Uint8Array, dataBytes: number): Promise<Uint8Array> {
-    const end = headBytes + dataBytes;
-    const taken = part.subarray(0, end - this.#beginning.length);
-    this.#beginning = Buffer.concat([this.#beginning, taken]);
-    if (this.#beginning.length < end) return part.subarray(taken.length);
-    const data = this.#beginning.subarray(headBytes);
+  async #consumeData(part: Uint8Array, dataBytes: number): Promise<Uint8Array> {
+    const end = headerBytes + dataBytes;
+    const taken = part.subarray(0, end - this.#prefix.length);
+    this.#prefix = Buffer.concat([this.#prefix, taken]);
+    if (this.#prefix.length < end) return part.subarray(taken.length);
+    const data = this.#prefix.subarray(headerBytes);
     const read = async (at: number, bytes: number): Promise<Uint8Array> =>
       data.subarray(at, at + bytes);
     const { stateBytes, manifest } = await partsOf({ bytes: data.length, read });
@@ -109,7 +109,7 @@ export class ArrivingFiles {
   }
 
   /** Consumes the bytes that belong to the current file, and returns the remaining bytes. */
-  async #takeFile(part: Uint8Array): Promise<Uint8Array> {
+  async #consumeFile(part: Uint8Array): Promise<Uint8Array> {
     const [file] = this.#expected;
     if (file === undefined)
       throw new Error('a snapshot from the leader has data after its last file');
@@ -141,7 +141,7 @@ export class ArrivingFiles {
     this.#expected = [];
     this.#received = 0;
     this.#offset = 0;
-    this.#beginning = new Uint8Array(0);
+    this.#prefix = new Uint8Array(0);
     this.#state = new Uint8Array(0);
     await receiving?.close();
   }

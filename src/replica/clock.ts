@@ -2,7 +2,7 @@
 
 import { fakeTimers } from '../common/fake-timers.ts';
 import { suspendedMs } from '../common/suspend.ts';
-import { after, delayOf, inMicrotask, longestMs, monotonicMs } from '../common/timers.ts';
+import { after, delayOf, inMicrotask, maxTimerMs, monotonicMs } from '../common/timers.ts';
 
 /** Cancels a timer. Does nothing if the timer has already run. */
 export type Cancel = () => void;
@@ -50,7 +50,7 @@ function createClock(now: Clock['now'], after: Clock['after']): Clock {
       let cancel: Cancel;
       const run = (): void => {
         const nowMs = now();
-        if (ms > longestMs && nowMs < dueMs) return wait(dueMs - nowMs);
+        if (ms > maxTimerMs && nowMs < dueMs) return wait(dueMs - nowMs);
         dueMs += ms;
         if (dueMs <= nowMs) dueMs = nowMs + ms;
         wait(dueMs - nowMs);

@@ -6,11 +6,11 @@ import { asRequestId, type Refusal, type RequestId } from '../raft/index.ts';
 import type { Outcome } from './operation.ts';
 
 /** Receives the outcome of a request to the core. */
-export type Answer<Result> = (outcome: Outcome<SessionResult<Result>>) => void;
+export type OutcomeCallback<Result> = (outcome: Outcome<SessionResult<Result>>) => void;
 
 type CoreRequest<Query, Result> =
-  | { readonly answer: Answer<Result> }
-  | { readonly answer: Answer<Result>; readonly query: Query };
+  | { readonly answer: OutcomeCallback<Result> }
+  | { readonly answer: OutcomeCallback<Result>; readonly query: Query };
 
 /** Keeps each request until the core has answered it. */
 export class CoreRequests<Query, Result> {

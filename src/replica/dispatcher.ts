@@ -12,30 +12,30 @@
 
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { CommandEntry, LogIndex, NodeId } from '../raft/index.ts';
-import { numbersPerLife } from '../raft/life.ts';
+import { sequencesPerIncarnation } from '../raft/life.ts';
 import type { Clock } from './clock.ts';
-import type { Answer } from './core-requests.ts';
+import type { OutcomeCallback } from './core-requests.ts';
 import type { Outcome } from './operation.ts';
 import { OwnSession } from './own-session.ts';
 import {
   type Attempt,
   beginAttempt,
+  definitelyHadNoEffect,
   endAttempt,
-  hasSurelyNotHappened,
   type NewRequest,
   type Request,
   Requests,
 } from './requests.ts';
-import { lightBytes, SendQueues } from './send-queues.ts';
+import { SendQueues, smallCommandBytes } from './send-queues.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
 
 export interface DispatcherOptions<Command, Query, Result> {
   readonly id: NodeId;
   readonly clock: Clock;
   /** The node's incarnation number: see raft/incarnation.ts. */
-  readonly life: number;
+  readonly incarnation: number;
   /** How long a leader has to answer a command before a retry, in milliseconds. */
-  readonly patienceMs: () => number;
+  readonly retryTimeoutMs: () => number;
   /** See `Replica.slowUntilMs`. */
   readonly slowUntilMs: () => number;
   /** False if the leader is unreachable or cannot reach a quorum. No requests are sent to it then. */
@@ -45,10 +45,10 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly propose: (
     command: SessionCommand<Command>,
     bytes: number,
-    answer: Answer<Result>,
+    answer: OutcomeCallback<Result>,
   ) => void;
   /** Asks the local core to answer a query. */
-  readonly read: (query: Query, answer: Answer<Result>) => void;
+  readonly read: (query: Query, answer: OutcomeCallback<Result>) => void;
   readonly onForwarded: (outcome: Outcome<SessionResult<Result>>) => void;
   /** See `ReplicaOptions`. */
   readonly isLargeResult?: ((result: Result) => boolean) | undefined;
@@ -57,14 +57,14 @@ export interface DispatcherOptions<Command, Query, Result> {
 }
 
 /** The retry timeout backs off to at most this multiple of its initial value. */
-const maxPatienceFactor = 4;
+const maxBackoffFactor = 4;
 
 /** The backoff step after a rejection. A former leader rejects every attempt immediately until a new one is elected. */
-const refusalStepMs = 20;
+const rejectionBackoffStepMs = 20;
 
 export class Dispatcher<Command, Query, Result> {
   readonly #options: DispatcherOptions<Command, Query, Result>;
-  readonly #requests = new Requests<Command, Query, Result>((request) => this.#ended(request));
+  readonly #requests = new Requests<Command, Query, Result>((request) => this.#release(request));
   readonly #session = new OwnSession();
   readonly #sendQueues = new SendQueues<Request<Command, Query, Result>>();
   #opening: Request<Command, Query, Result> | null = null;
@@ -81,7 +81,7 @@ export class Dispatcher<Command, Query, Result> {
 
   constructor(options: DispatcherOptions<Command, Query, Result>) {
     this.#options = options;
-    this.#nextAttempt = options.life * numbersPerLife;
+    this.#nextAttempt = options.incarnation * sequencesPerIncarnation;
   }
 
   /** The leader as far as this node knows, or null. */
@@ -112,12 +112,12 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /** Records that a slow transfer to or from `node` is in progress. */
-  noteSlow(node: NodeId): void {
+  recordSlowTransfer(node: NodeId): void {
     if (node === this.#leader) this.#slowAtMs = this.#options.clock.now();
   }
 
   /** Handles a leader change by sending all pending requests to the new leader, even those already sent elsewhere. */
-  follow(leader: NodeId | null): void {
+  setLeader(leader: NodeId | null): void {
     this.#leader = leader;
     if (leader === null) return;
     // Open the session now, so that no client has to wait for it.
@@ -131,7 +131,7 @@ export class Dispatcher<Command, Query, Result> {
 
   /** Retries all pending requests if `node`, which is reachable but may have lost messages, is the leader. */
   retry(node: NodeId): void {
-    if (node === this.#leader) this.follow(node);
+    if (node === this.#leader) this.setLeader(node);
   }
 
   /** Retries requests that have waited long enough, and ends those whose deadline has passed. */
@@ -168,27 +168,27 @@ export class Dispatcher<Command, Query, Result> {
     if (leader === null || !canServe(leader)) return;
     const { operation, bytes } = request;
     if (operation?.kind === 'query') {
-      return this.#giveToCore(request, (answer) => read(operation.query, answer));
+      return this.#submitToCore(request, (answer) => read(operation.query, answer));
     }
     if (!this.#finalize(request)) return;
-    if (!this.#sendQueues.take(request)) return;
+    if (!this.#sendQueues.tryAcquire(request)) return;
     const command = this.#toSessionCommand(request);
     if (command === null) return;
     if (leader !== id) return this.#forward(request, leader, command);
-    this.#giveToCore(request, (answer) => propose(command, bytes, answer));
+    this.#submitToCore(request, (answer) => propose(command, bytes, answer));
   }
 
   /** Submits a request to the local core unless it is already pending there. The core never loses a request. */
-  #giveToCore(
+  #submitToCore(
     request: Request<Command, Query, Result>,
-    give: (answer: Answer<Result>) => void,
+    callCore: (answer: OutcomeCallback<Result>) => void,
   ): void {
     const { id } = this.#options;
     request.retryAtMs = Number.POSITIVE_INFINITY;
     if (request.attempts.some(({ to }) => to === id)) return;
     const attempt = { to: id, number: this.#nextAttempt++ };
     beginAttempt(request, attempt);
-    give((outcome) => this.#answered(request, attempt, outcome));
+    callCore((outcome) => this.#handleOutcome(request, attempt, outcome));
   }
 
   #forward(
@@ -196,10 +196,10 @@ export class Dispatcher<Command, Query, Result> {
     to: NodeId,
     command: SessionCommand<Command>,
   ): void {
-    const { id, clock, send, patienceMs } = this.#options;
+    const { id, clock, send, retryTimeoutMs: patienceMs } = this.#options;
     const nowMs = clock.now();
-    const given = request.attempts.findLast((attempt) => attempt.to === to);
-    const isOverdue = given !== undefined && request.retryDelayMs > 0;
+    const lastAttempt = request.attempts.findLast((attempt) => attempt.to === to);
+    const isOverdue = lastAttempt !== undefined && request.retryDelayMs > 0;
     request.retryDelayMs = this.#nextDelay(request);
     request.retryAtMs = nowMs + request.retryDelayMs;
     // Skip this retry during a slow transfer: the command or its result may be that transfer, or be queued behind it.
@@ -208,9 +208,13 @@ export class Dispatcher<Command, Query, Result> {
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
     const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;
     const timeoutMs = Math.max(0, Math.ceil(untilMs - nowMs));
-    if (given !== undefined && request.bytes > lightBytes && command.kind === 'command') {
+    if (
+      lastAttempt !== undefined &&
+      request.bytes > smallCommandBytes &&
+      command.kind === 'command'
+    ) {
       const { session, sequence } = command;
-      const asked = { id: request.id, attempt: given.number, session, sequence, timeoutMs };
+      const asked = { id: request.id, attempt: lastAttempt.number, session, sequence, timeoutMs };
       return send({ kind: 'forwardQuestion', from: id, to, ...asked });
     }
     const attempt = { to, number: this.#nextAttempt++ };
@@ -229,9 +233,9 @@ export class Dispatcher<Command, Query, Result> {
 
   /** How long the leader has to answer the next attempt. */
   #nextDelay({ retryDelayMs }: Request<Command, Query, Result>): number {
-    const patienceMs = this.#options.patienceMs();
+    const patienceMs = this.#options.retryTimeoutMs();
     if (retryDelayMs === 0) return patienceMs;
-    return Math.min(2 * retryDelayMs, maxPatienceFactor * patienceMs);
+    return Math.min(2 * retryDelayMs, maxBackoffFactor * patienceMs);
   }
 
   /**
@@ -241,8 +245,9 @@ export class Dispatcher<Command, Query, Result> {
   #toSessionCommand(request: Request<Command, Query, Result>): SessionCommand<Command> | null {
     const { operation, command } = request;
     const isOfOldSession = command?.kind === 'command' && command.session !== this.#session.id;
-    if (isOfOldSession && hasSurelyNotHappened(request)) this.#releaseNumber(request);
-    if (operation?.kind === 'command') request.command ??= this.#session.number(operation.command);
+    if (isOfOldSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);
+    if (operation?.kind === 'command')
+      request.command ??= this.#session.assignSequence(operation.command);
     return request.command;
   }
 
@@ -257,14 +262,14 @@ export class Dispatcher<Command, Query, Result> {
     return command !== null;
   }
 
-  #releaseNumber(request: Request<Command, Query, Result>): void {
+  #releaseSequence(request: Request<Command, Query, Result>): void {
     if (request.command !== null) this.#session.release(request.command);
     request.command = null;
   }
 
   #openSession(): void {
     if (this.#session.id !== null || this.#opening !== null) return;
-    const { id, life } = this.#options;
+    const { id, incarnation: life } = this.#options;
     this.#opening = this.#requests.open({
       operation: null,
       command: { kind: 'openSession', owner: { node: id, life } },
@@ -281,8 +286,8 @@ export class Dispatcher<Command, Query, Result> {
     const { from, id, attempt, outcome } = message;
     const request = this.#requests.get(id);
     if (request === null) return;
-    if (outcome.kind === 'done' && this.#isDecidedHere(request, outcome.result)) return;
-    const isAwaited = this.#answered(request, { to: from, number: attempt }, outcome);
+    if (outcome.kind === 'done' && this.#usesLocalResult(request, outcome.result)) return;
+    const isAwaited = this.#handleOutcome(request, { to: from, number: attempt }, outcome);
     if (isAwaited) this.#options.onForwarded(outcome);
   }
 
@@ -291,8 +296,8 @@ export class Dispatcher<Command, Query, Result> {
    * command as `forgotten`, because large results are evicted first. The local machine then produces the result when it
    * applies the first attempt.
    */
-  #isDecidedHere(
-    { attempts, isDoubtful }: Request<Command, Query, Result>,
+  #usesLocalResult(
+    { attempts, hasUnknownAttempt: isDoubtful }: Request<Command, Query, Result>,
     result: SessionResult<Result>,
   ): boolean {
     const { isLargeResult } = this.#options;
@@ -302,7 +307,7 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /** Completes the requests that were waiting for the local state machine to apply this command. */
-  noteResult(
+  handleApplied(
     { command, index }: CommandEntry<SessionCommand<Command>>,
     result: SessionResult<Result>,
   ): void {
@@ -312,16 +317,17 @@ export class Dispatcher<Command, Query, Result> {
     if (result.kind === 'applied' && !isLargeResult(result.result)) return;
     if (command.kind !== 'command') return;
     const { session, sequence } = command;
-    const isMeant = (request: Request<Command, Query, Result>): boolean =>
+    const matches = (request: Request<Command, Query, Result>): boolean =>
       request.command?.kind === 'command' &&
       request.command.session === session &&
       request.command.sequence === sequence &&
-      this.#isDecidedHere(request, result);
-    for (const request of this.#requests.all.filter(isMeant)) this.#decided(request, result, index);
+      this.#usesLocalResult(request, result);
+    for (const request of this.#requests.all.filter(matches))
+      this.#handleResult(request, result, index);
   }
 
   /** Handles the outcome of an attempt. Returns false if the attempt is not pending. */
-  #answered(
+  #handleOutcome(
     request: Request<Command, Query, Result>,
     attempt: Attempt,
     outcome: Outcome<SessionResult<Result>>,
@@ -330,14 +336,14 @@ export class Dispatcher<Command, Query, Result> {
     if (!endAttempt(request, attempt)) return false;
     switch (outcome.kind) {
       case 'done':
-        this.#decided(request, outcome.result, outcome.index);
+        this.#handleResult(request, outcome.result, outcome.index);
         break;
       case 'refused':
-        this.#refused(request, attempt, outcome);
+        this.#handleRejection(request, attempt, outcome);
         break;
       case 'unknown':
         // A retry may still obtain the result from the session.
-        request.isDoubtful = true;
+        request.hasUnknownAttempt = true;
         this.#retrySoon(request);
         break;
     }
@@ -345,34 +351,37 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /** Handles a rejected attempt, which definitely had no effect. */
-  #refused(
+  #handleRejection(
     request: Request<Command, Query, Result>,
     { to }: Attempt,
     outcome: Extract<Outcome<never>, { kind: 'refused' }>,
   ): void {
     const isOverloaded = outcome.reason === 'overloaded';
     // Do not resend a large command immediately: a leader that is transferring leadership would reject it again.
-    const isFutile = to === this.#leader && request.bytes > lightBytes;
+    const isFutile = to === this.#leader && request.bytes > smallCommandBytes;
     if (!isOverloaded && !isFutile) return this.#retrySoon(request);
     const isOwn = request.operation === null;
-    if (isOverloaded && !isOwn && hasSurelyNotHappened(request)) {
+    if (isOverloaded && !isOwn && definitelyHadNoEffect(request)) {
       return this.#requests.settle(request, outcome);
     }
-    const { clock, patienceMs } = this.#options;
+    const { clock, retryTimeoutMs: patienceMs } = this.#options;
     this.#retryAt(request, clock.now() + patienceMs());
   }
 
   /** Retries with backoff, unless an attempt is already pending at the current leader. */
   #retrySoon(request: Request<Command, Query, Result>): void {
     if (request.attempts.some(({ to }) => to === this.#leader)) return;
-    const { clock, patienceMs } = this.#options;
+    const { clock, retryTimeoutMs: patienceMs } = this.#options;
     request.retryDelayMs = 0;
     this.#retryAt(request, clock.now() + request.refusalDelayMs);
-    request.refusalDelayMs = Math.min(2 * request.refusalDelayMs + refusalStepMs, patienceMs());
+    request.refusalDelayMs = Math.min(
+      2 * request.refusalDelayMs + rejectionBackoffStepMs,
+      patienceMs(),
+    );
   }
 
   /** Handles the result of an attempt that was applied. */
-  #decided(
+  #handleResult(
     request: Request<Command, Query, Result>,
     result: SessionResult<Result>,
     index: LogIndex,
@@ -383,19 +392,25 @@ export class Dispatcher<Command, Query, Result> {
         if (request === this.#opening) return;
         return this.#requests.settle(request, { kind: 'done', result: result.result, index });
       case 'opened':
-        if (request === this.#opening) return this.#opened(request, result.session, index);
+        if (request === this.#opening)
+          return this.#handleSessionOpened(request, result.session, index);
         // No correct leader returns this.
-        request.isDoubtful = true;
+        request.hasUnknownAttempt = true;
         return;
       case 'sessionExpired':
-        if (request.command?.kind === 'command') this.#expired(request.command.session);
-        return this.#hadNoEffect(request);
+        if (request.command?.kind === 'command')
+          this.#handleSessionExpired(request.command.session);
+        return this.#handleNoEffect(request);
       case 'forgotten':
-        return this.#hadNoEffect(request);
+        return this.#handleNoEffect(request);
     }
   }
 
-  #opened(request: Request<Command, Query, Result>, session: number, index: LogIndex): void {
+  #handleSessionOpened(
+    request: Request<Command, Query, Result>,
+    session: number,
+    index: LogIndex,
+  ): void {
     this.firstSessionIndex = Math.min(this.firstSessionIndex, index);
     this.#session.opened(session);
     this.#requests.end(request);
@@ -404,22 +419,22 @@ export class Dispatcher<Command, Query, Result> {
     for (const waiting of this.#requests.all.filter(isWaiting)) this.#dispatch(waiting);
   }
 
-  #expired(session: number): void {
+  #handleSessionExpired(session: number): void {
     this.#session.expired(session);
     this.#openSession();
   }
 
   /** This attempt had no effect. If an earlier one may have had one, the outcome is unknown. */
-  #hadNoEffect(request: Request<Command, Query, Result>): void {
-    if (!hasSurelyNotHappened(request)) {
+  #handleNoEffect(request: Request<Command, Query, Result>): void {
+    if (!definitelyHadNoEffect(request)) {
       return this.#requests.settle(request, { kind: 'unknown', reason: 'forgotten' });
     }
-    this.#releaseNumber(request);
+    this.#releaseSequence(request);
     this.#retryAt(request, 0);
   }
 
-  #ended(request: Request<Command, Query, Result>): void {
-    this.#releaseNumber(request);
+  #release(request: Request<Command, Query, Result>): void {
+    this.#releaseSequence(request);
     this.#sendQueues.end(request);
     if (request === this.#opening) this.#opening = null;
   }

@@ -16,7 +16,7 @@ import type {
 } from '../raft/index.ts';
 import { Applier, reasonOf } from './applier.ts';
 import { type ControlOutcome, Controls } from './controls.ts';
-import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
+import { CoreRequests, type OutcomeCallback, outcomeOf } from './core-requests.ts';
 import { StoreWithFiles } from './log-store-with-files.ts';
 import type { MachineLoad } from './observer.ts';
 import { ApplySpeed } from './overload/apply-speed.ts';
@@ -57,7 +57,7 @@ export class Effects<Command, Query, Result> {
     return { delayMs: this.#applier.delayMs, ownBytesPerMs: this.#ownSpeed.bytesPerMs };
   }
 
-  carryOut(effect: Effect<SessionCommand<Command>>): void {
+  execute(effect: Effect<SessionCommand<Command>>): void {
     switch (effect.kind) {
       case 'send':
         return this.send(effect.message);
@@ -78,7 +78,7 @@ export class Effects<Command, Query, Result> {
       case 'transferred':
         return this.#controls.settle(effect.requestId, { kind: 'done' });
       case 'refuse':
-        return this.#refused(effect.requestId, effect.refusal);
+        return this.#handleRejection(effect.requestId, effect.refusal);
       case 'roleChange':
         this.#options.observer?.onRoleChange?.(effect);
         return this.#owner.onLeader(effect.leader);
@@ -126,8 +126,8 @@ export class Effects<Command, Query, Result> {
     });
   }
 
-  #readSnapshot(wanted: Extract<Effect<SessionCommand<Command>>, { kind: 'readSnapshot' }>): void {
-    const { peer, snapshotIndex, offset, maxBytes } = wanted;
+  #readSnapshot(effect: Extract<Effect<SessionCommand<Command>>, { kind: 'readSnapshot' }>): void {
+    const { peer, snapshotIndex, offset, maxBytes } = effect;
     this.#options.store.readSnapshot(snapshotIndex, offset, maxBytes, (part) => {
       if (part === null) this.#owner.step({ kind: 'snapshotLost', peer, snapshotIndex });
       else
@@ -170,19 +170,19 @@ export class Effects<Command, Query, Result> {
     });
   }
 
-  #refused(requestId: RequestId, refusal: Refusal): void {
+  #handleRejection(requestId: RequestId, refusal: Refusal): void {
     const request = this.#coreRequests.take(requestId);
     if (request === null) return this.#controls.settle(requestId, { kind: 'refused', refusal });
     request.answer(outcomeOf(refusal));
   }
 
-  read(query: Query, answer: Answer<Result>): void {
+  read(query: Query, answer: OutcomeCallback<Result>): void {
     const { readConsistency: consistency = 'linearizable' } = this.#options;
     const requestId = this.#coreRequests.open({ answer, query });
     this.#owner.step({ kind: 'read', requestId, consistency });
   }
 
-  propose(command: SessionCommand<Command>, bytes: number, answer: Answer<Result>): void {
+  propose(command: SessionCommand<Command>, bytes: number, answer: OutcomeCallback<Result>): void {
     const { beforeAppend } = this.#options;
     if (!beforeAppend || command.kind !== 'command') return this.#propose(command, bytes, answer);
     const final = beforeAppend(command.command);
@@ -194,7 +194,7 @@ export class Effects<Command, Query, Result> {
     );
   }
 
-  #propose(command: SessionCommand<Command>, bytes: number, answer: Answer<Result>): void {
+  #propose(command: SessionCommand<Command>, bytes: number, answer: OutcomeCallback<Result>): void {
     const requestId = this.#coreRequests.open({ answer });
     const input = { kind: 'propose', requestId, command, bytes: sessionBytes + bytes } as const;
     if (!this.#options.gather || command.kind !== 'command') return this.#owner.step(input);

@@ -9,17 +9,17 @@
 
 import type { OpenSnapshot } from '../persistence/log-store.ts';
 
-const mark = Uint8Array.from('rwfiles1', (character) => character.charCodeAt(0));
-export const headBytes: number = mark.length + 4;
-const tailBytes = headBytes;
+const magic = Uint8Array.from('rwfiles1', (character) => character.charCodeAt(0));
+export const headerBytes: number = magic.length + 4;
+const trailerBytes = headerBytes;
 
 /** Encodes the trailer that follows the machine's state in the store. */
-export function tailOf(manifest: Uint8Array): Uint8Array {
-  const tail = new Uint8Array(manifest.length + tailBytes);
-  tail.set(manifest);
-  new DataView(tail.buffer).setUint32(manifest.length, manifest.length, true);
-  tail.set(mark, manifest.length + 4);
-  return tail;
+export function trailerOf(manifest: Uint8Array): Uint8Array {
+  const trailer = new Uint8Array(manifest.length + trailerBytes);
+  trailer.set(manifest);
+  new DataView(trailer.buffer).setUint32(manifest.length, manifest.length, true);
+  trailer.set(magic, manifest.length + 4);
+  return trailer;
 }
 
 export interface StoredParts {
@@ -34,28 +34,28 @@ export async function partsOf(
 ): Promise<StoredParts> {
   const { bytes } = snapshot;
   const none = { stateBytes: bytes, manifest: null };
-  if (bytes < tailBytes) return none;
-  const tail = await snapshot.read(bytes - tailBytes, tailBytes);
-  if (!hasMark(tail, 4)) return none;
-  const stateBytes = bytes - tailBytes - numberAt(tail, 0);
+  if (bytes < trailerBytes) return none;
+  const trailer = await snapshot.read(bytes - trailerBytes, trailerBytes);
+  if (!hasMagic(trailer, 4)) return none;
+  const stateBytes = bytes - trailerBytes - numberAt(trailer, 0);
   if (stateBytes < 0) return none;
-  return { stateBytes, manifest: await snapshot.read(stateBytes, numberAt(tail, 0)) };
+  return { stateBytes, manifest: await snapshot.read(stateBytes, numberAt(trailer, 0)) };
 }
 
 /** Encodes the header that is sent before a snapshot with files. */
-export function headOf(dataBytes: number): Uint8Array {
-  const head = new Uint8Array(headBytes);
-  head.set(mark);
-  new DataView(head.buffer).setUint32(mark.length, dataBytes, true);
-  return head;
+export function headerOf(dataBytes: number): Uint8Array {
+  const header = new Uint8Array(headerBytes);
+  header.set(magic);
+  new DataView(header.buffer).setUint32(magic.length, dataBytes, true);
+  return header;
 }
 
 /** Reads the data length from a header. Returns null if there is no header, as in a snapshot without files. */
-export const dataBytesIn = (head: Uint8Array): number | null =>
-  head.length >= headBytes && hasMark(head, 0) ? numberAt(head, mark.length) : null;
+export const dataBytesIn = (header: Uint8Array): number | null =>
+  header.length >= headerBytes && hasMagic(header, 0) ? numberAt(header, magic.length) : null;
 
-const hasMark = (bytes: Uint8Array, at: number): boolean =>
-  mark.every((byte, place) => bytes[at + place] === byte);
+const hasMagic = (bytes: Uint8Array, at: number): boolean =>
+  magic.every((byte, offset) => bytes[at + offset] === byte);
 
 const numberAt = (bytes: Uint8Array, at: number): number =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(at, true);

@@ -3,7 +3,7 @@
 import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
 /** Trims an append to the entries that fit. Applying them may free space for the rest, which the leader retransmits. */
-export function fittingPart<Command>(
+export function trimAppend<Command>(
   append: AppendRequest<Command>,
   fits: (part: AppendRequest<Command>) => boolean,
   core: RaftView,
@@ -11,7 +11,7 @@ export function fittingPart<Command>(
   const { entries } = append;
   if (entries.length === 0 || fits(append)) return append;
   if (entries.length === 1) return withoutEntries(append, core);
-  return fittingPart({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits, core);
+  return trimAppend({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits, core);
 }
 
 /** Strips all entries but keeps the commit index. A commit hint has no response, so it triggers no further appends. */

@@ -10,9 +10,9 @@ import { TransientMap } from '../common/transient-map.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { NodeId } from '../raft/index.ts';
 import type { Clock } from './clock.ts';
-import type { Answer } from './core-requests.ts';
+import type { OutcomeCallback } from './core-requests.ts';
 import type { Outcome } from './operation.ts';
-import { lightBytes } from './send-queues.ts';
+import { smallCommandBytes } from './send-queues.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
 
 export interface ForwardedRequestsOptions<Command, Result> {
@@ -20,7 +20,7 @@ export interface ForwardedRequestsOptions<Command, Result> {
   readonly send: (response: ForwardResponse<SessionResult<Result>>) => void;
   readonly clock: Pick<Clock, 'now'>;
   /** How long a response may be in transit to a node, in milliseconds. */
-  readonly patienceMs: (node: NodeId) => number;
+  readonly responseTimeoutMs: (node: NodeId) => number;
   /** The size of a client's command, in bytes. */
   readonly sizeOf: (command: Command) => number;
   /** See `ReplicaOptions`. */
@@ -29,7 +29,7 @@ export interface ForwardedRequestsOptions<Command, Result> {
   readonly propose: (
     command: SessionCommand<Command>,
     bytes: number,
-    answer: Answer<Result>,
+    answer: OutcomeCallback<Result>,
   ) => void;
 }
 
@@ -50,7 +50,7 @@ const maxForwardMs = 60_000;
 const maxAttempts = 8;
 
 /** A response may be large or delayed by packet loss. It is assumed to arrive within this many response timeouts. */
-const answerPatiences = 2;
+const responseTransitFactor = 2;
 
 export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
@@ -95,11 +95,11 @@ export class ForwardedRequests<Command, Result> {
       known.deadlineMs = Math.max(known.deadlineMs, deadlineMs);
       return;
     }
-    const bytes = this.#weightOf(message);
+    const bytes = this.#sizeOf(message);
     const request = {
       from,
       key,
-      isLarge: bytes > lightBytes,
+      isLarge: bytes > smallCommandBytes,
       attempts: [{ id, attempt }],
       deadlineMs,
     };
@@ -110,7 +110,7 @@ export class ForwardedRequests<Command, Result> {
     this.#options.propose(command, bytes, (outcome) => this.#end(request, outcome));
   }
 
-  #weightOf({ command, bytes }: ForwardRequest<SessionCommand<Command>>): number {
+  #sizeOf({ command, bytes }: ForwardRequest<SessionCommand<Command>>): number {
     if (command.kind === 'openSession') return 0;
     return bytes ?? this.#options.sizeOf(command.command);
   }
@@ -121,13 +121,13 @@ export class ForwardedRequests<Command, Result> {
    */
   receiveQuestion(message: ForwardQuestion, nowMs: number): void {
     const { from, to, id, attempt } = message;
-    const known = this.#commands.get(numberOf(message));
+    const known = this.#commands.get(sequenceKeyOf(message));
     if (known?.from === from) {
       known.deadlineMs = Math.max(known.deadlineMs, deadlineOf(message, nowMs));
       return;
     }
     // The real response may still be in transit. An `unknown` could overtake it and cause a needless retransmission.
-    if (nowMs < (this.#answered.get(numberOf(message)) ?? 0)) return;
+    if (nowMs < (this.#answered.get(sequenceKeyOf(message)) ?? 0)) return;
     const outcome = { kind: 'unknown', reason: 'compacted' } as const;
     this.#options.send({ kind: 'forwardResponse', from: to, to: from, id, attempt, outcome });
   }
@@ -156,18 +156,18 @@ export class ForwardedRequests<Command, Result> {
     if (!this.#open.delete(request)) return;
     const { key } = request;
     if (this.#commands.get(key) === request) this.#commands.delete(key);
-    if (request.isLarge && outcome.kind === 'done') this.#noteAnswered(request);
+    if (request.isLarge && outcome.kind === 'done') this.#recordAnswered(request);
     this.#respond(request, outcome);
   }
 
-  #noteAnswered({ from, key }: ForwardedRequest): void {
-    const { clock, patienceMs } = this.#options;
+  #recordAnswered({ from, key }: ForwardedRequest): void {
+    const { clock, responseTimeoutMs: patienceMs } = this.#options;
     const nowMs = clock.now();
     for (const [old, untilMs] of this.#answered) {
       if (untilMs > nowMs) break;
       this.#answered.delete(old);
     }
-    this.#answered.set(key, nowMs + answerPatiences * patienceMs(from));
+    this.#answered.set(key, nowMs + responseTransitFactor * patienceMs(from));
   }
 
   #respond({ from, attempts }: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
@@ -186,10 +186,13 @@ function deadlineOf({ timeoutMs }: { readonly timeoutMs: number }, nowMs: number
 
 /** A key for a command, the same in every attempt. */
 function keyOf(command: SessionCommand<unknown>): string {
-  if (command.kind === 'command') return numberOf(command);
+  if (command.kind === 'command') return sequenceKeyOf(command);
   return `${command.owner.life} of ${command.owner.node}`;
 }
 
-function numberOf({ session, sequence }: Pick<ForwardQuestion, 'session' | 'sequence'>): string {
+function sequenceKeyOf({
+  session,
+  sequence,
+}: Pick<ForwardQuestion, 'session' | 'sequence'>): string {
   return `${session}/${sequence}`;
 }

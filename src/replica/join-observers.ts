@@ -3,7 +3,7 @@
 import type { Observer } from './observer.ts';
 
 type Hook = keyof Observer;
-type AnyHook = (...told: readonly unknown[]) => void;
+type AnyHook = (...args: readonly unknown[]) => void;
 
 /** Every hook. The compiler checks that none is missing. */
 const hooks: { readonly [H in Hook]-?: true } = {
@@ -28,19 +28,19 @@ const hooks: { readonly [H in Hook]-?: true } = {
 export function joinObservers(...observers: readonly Observer[]): Observer {
   const joined: { [H in Hook]?: AnyHook } = {};
   for (const hook of Object.keys(hooks) as Hook[]) {
-    const told = observers.flatMap((observer) => {
-      const tell = observer[hook] as AnyHook | undefined;
-      return tell === undefined ? [] : [tell.bind(observer)];
+    const callbacks = observers.flatMap((observer) => {
+      const callback = observer[hook] as AnyHook | undefined;
+      return callback === undefined ? [] : [callback.bind(observer)];
     });
-    const [only, ...others] = told;
+    const [only, ...others] = callbacks;
     if (only === undefined) continue;
-    joined[hook] = others.length === 0 ? only : callingEach(told);
+    joined[hook] = others.length === 0 ? only : callingEach(callbacks);
   }
   return joined as Observer;
 }
 
-function callingEach(told: readonly AnyHook[]): AnyHook {
+function callingEach(callbacks: readonly AnyHook[]): AnyHook {
   return (first, second, third) => {
-    for (const tell of told) tell(first, second, third);
+    for (const callback of callbacks) callback(first, second, third);
   };
 }

@@ -16,13 +16,13 @@ import type {
   StoreWrite,
 } from '../persistence/log-store.ts';
 import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
-import { ArrivingFiles, type KnownBytes } from './arriving-files.ts';
-import { headBytes, headOf, partsOf, tailOf } from './files-format.ts';
+import { IncomingSnapshot, type KnownBytes } from './arriving-files.ts';
+import { headerBytes, headerOf, partsOf, trailerOf } from './files-format.ts';
 
 type Done = (failure: Error | null) => void;
 
 /** A snapshot that can be restored and sent. */
-interface Current {
+interface CurrentSnapshot {
   readonly index: LogIndex;
   /** The size of the data in the wrapped store, in bytes. */
   readonly dataBytes: number;
@@ -39,10 +39,10 @@ export interface RestorableSnapshot extends OpenSnapshot {
 export class StoreWithFiles<Command> implements LogStore<Command> {
   readonly #store: LogStore<Command>;
   readonly #files: MachineFiles;
-  readonly #arriving: ArrivingFiles;
-  #current: Current | null = null;
+  readonly #incoming: IncomingSnapshot;
+  #current: CurrentSnapshot | null = null;
   /** The files of fully written snapshots whose save failed. After a failed fsync, a restart may still load one. */
-  readonly #doubtful: StateFiles[] = [];
+  readonly #possiblySaved: StateFiles[] = [];
   /** Writes queued until the preceding snapshot chunk has been passed to the state machine. */
   #waiting: (() => void)[] | null = null;
   #failure: Error | null = null;
@@ -50,12 +50,12 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   constructor(store: LogStore<Command>, files: MachineFiles) {
     this.#store = store;
     this.#files = files;
-    this.#arriving = new ArrivingFiles(files);
+    this.#incoming = new IncomingSnapshot(files);
   }
 
   /** See `IncomingSnapshot.known`. */
   get known(): KnownBytes | null {
-    return this.#arriving.known;
+    return this.#incoming.known;
   }
 
   async load(): Promise<StoredState<Command>> {
@@ -85,7 +85,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
       close: () => stored.close(),
       openFiles: async () => {
         const files = await this.#files.open(manifest);
-        this.#show({ index, dataBytes: stored.bytes, files: manifest && files });
+        this.#setCurrent({ index, dataBytes: stored.bytes, files: manifest && files });
         if (manifest === null) files.release();
       },
     };
@@ -102,9 +102,9 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     return { bytes: whole.data.length, read, close: () => {} };
   }
 
-  #show(next: Current): void {
+  #setCurrent(next: CurrentSnapshot): void {
     this.#current?.files?.release();
-    for (const files of this.#doubtful.splice(0)) files.release();
+    for (const files of this.#possiblySaved.splice(0)) files.release();
     this.#current = next;
   }
 
@@ -116,25 +116,25 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     // Call `save` synchronously, so that it captures the files as of this snapshot.
     this.#files.save().then((files) => {
       let dataBytes = 0;
-      let isWhole = false;
+      let isComplete = false;
       const counted = function* (): Iterable<Uint8Array> {
         for (const part of parts) {
           dataBytes += part.length;
           yield part;
         }
         if (files === null) return;
-        const tail = tailOf(files.manifest);
+        const tail = trailerOf(files.manifest);
         dataBytes += tail.length;
         yield tail;
-        isWhole = true;
+        isComplete = true;
       };
       this.#save(meta, counted(), (failure) => {
         const { index } = meta;
         const isNewer = index > (this.#current?.index ?? 0);
-        if (failure === null && isNewer) this.#show({ index, dataBytes, files });
-        else if (files !== null && isWhole && isNewer) this.#doubtful.push(files);
+        if (failure === null && isNewer) this.#setCurrent({ index, dataBytes, files });
+        else if (files !== null && isComplete && isNewer) this.#possiblySaved.push(files);
         else files?.release();
-        this.#arriving.discardUpTo(index);
+        this.#incoming.discardUpTo(index);
         done(failure);
       });
     }, done);
@@ -161,9 +161,9 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     if (current?.index !== index) return done(null);
     const { dataBytes, files } = current;
     if (files === null) return this.#store.readSnapshot(index, offset, maxBytes, done);
-    if (offset < headBytes)
-      return done({ data: headOf(dataBytes).subarray(offset), isLast: false });
-    const inData = offset - headBytes;
+    if (offset < headerBytes)
+      return done({ data: headerOf(dataBytes).subarray(offset), isLast: false });
+    const inData = offset - headerBytes;
     const hasFiles = files.files.length > 0;
     if (inData < dataBytes || !hasFiles) {
       return this.#store.readSnapshot(index, inData, maxBytes, (part) =>
@@ -186,16 +186,17 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     const { snapshotChunk } = write;
     if (snapshotChunk === null) return this.#store.write(write, done);
     this.#waiting = [];
-    this.#arriving.take(snapshotChunk).then(
-      (rest) => this.#goOn(() => this.#store.write({ ...write, snapshotChunk: rest }, done)),
+    this.#incoming.receiveChunk(snapshotChunk).then(
+      (rest) =>
+        this.#resumeWrites(() => this.#store.write({ ...write, snapshotChunk: rest }, done)),
       (error) => {
         this.#failure ??= error;
-        this.#goOn(() => done(error));
+        this.#resumeWrites(() => done(error));
       },
     );
   }
 
-  #goOn(first: () => void): void {
+  #resumeWrites(first: () => void): void {
     const waiting = this.#waiting ?? [];
     this.#waiting = null;
     first();

@@ -30,7 +30,7 @@ export class OwnSession {
   }
 
   /** Assigns the next sequence number to a command, or returns null when no session is open. */
-  number<Command>(command: Command): SessionCommand<Command> | null {
+  assignSequence<Command>(command: Command): SessionCommand<Command> | null {
     if (this.#id === null) return null;
     const sequence = this.#nextSequence++;
     this.#open.set(sequence, true);

@@ -2,7 +2,14 @@
 
 import { isUint8Array } from '../common/realm.ts';
 import { asLogIndex, asNodeId, type NodeId } from '../raft/index.ts';
-import { check, count, FieldFault, type Fields, object, shown } from '../raft/parsing/fields.ts';
+import {
+  check,
+  count,
+  describeValue,
+  FieldFault,
+  type Fields,
+  object,
+} from '../raft/parsing/fields.ts';
 import { parseOrThrow } from '../raft/parsing/parse-message.ts';
 import type { Outcome } from './operation.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse, PeerMessage } from './transport.ts';
@@ -165,6 +172,6 @@ const unknownReasons = ['timedOut', 'stopped', 'compacted', 'forgotten'] as cons
 
 function oneOf<T>(known: readonly T[], value: unknown): T {
   const found = known.find((candidate) => candidate === value);
-  if (found === undefined) throw new FieldFault(`unknown reason: ${shown(value)}`);
+  if (found === undefined) throw new FieldFault(`unknown reason: ${describeValue(value)}`);
   return found;
 }

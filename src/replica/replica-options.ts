@@ -142,7 +142,9 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
 };
 
 /** @throws TypeError when an option is misspelt or has the wrong type */
-export function checked<C, Q, R>(options: ReplicaOptions<C, Q, R>): ReplicaOptions<C, Q, R> {
+export function validateOptions<C, Q, R>(
+  options: ReplicaOptions<C, Q, R>,
+): ReplicaOptions<C, Q, R> {
   checkOptionsOf<ReplicaOptions<C, Q, R>>('Replica.start', options, kinds);
   return options;
 }

@@ -1,5 +1,5 @@
 import type { SessionCommand } from '../machine/session-command.ts';
-import { statusAfter } from '../raft/explaining/status.ts';
+import { statusWithHalt } from '../raft/explaining/status.ts';
 import {
   createRandom,
   defaultSettings,
@@ -10,23 +10,23 @@ import {
   Raft,
   type RaftStatus,
 } from '../raft/index.ts';
-import { drawLife } from '../raft/life.ts';
-import { linkTicks, longestPatience, patienceFor } from '../raft/timing/links.ts';
+import { randomIncarnation } from '../raft/life.ts';
+import { linkTicks, maxResponseTimeout, responseTimeoutFor } from '../raft/timing/links.ts';
 import { reasonOf } from './applier.ts';
 import type { ControlOutcome } from './controls.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Effects } from './effects.ts';
-import { fittingPart } from './fitting-part.ts';
+import { trimAppend } from './fitting-part.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
 import type { MachineLoad } from './observer.ts';
 import type { Operation, Outcome } from './operation.ts';
 import { LoadShedder } from './overload/load-shedder.ts';
 import {
-  checked,
   defaultMaxOpenRequests,
   defaultTickMs,
   type ReplicaMessage,
   type ReplicaOptions,
+  validateOptions,
 } from './replica-options.ts';
 import type { NewRequest } from './requests.ts';
 import { load, withFiles } from './restoring.ts';
@@ -37,10 +37,10 @@ import type { LinkMeasures } from './transport.ts';
 const slowGraceMs = 5000;
 
 /** A large entry counts as a slow transfer until it is committed. */
-const isSpreading = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
+const isLargeEntry = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
 
 /** How often a request that waits for a large entry checks again, in milliseconds. */
-const spreadingLookMs = 1000;
+const largeEntryPollMs = 1000;
 
 /**
  * One node of a replicated state machine. It owns a core, a state machine and their open requests,
@@ -79,22 +79,22 @@ export class Replica<Command, Query, Result> {
       isStopped: () => this.#isStopped,
       isOwn: (command) => this.#dispatcher.isOwn(command),
       onLeader: (leader) => {
-        if (leader !== this.leader) this.#dispatcher.follow(leader);
+        if (leader !== this.leader) this.#dispatcher.setLeader(leader);
       },
       onApplying: (entries) => {
         // Keep deadlines extended: entries queued behind a large one still need their own round trips.
-        if (entries.some(isSpreading)) this.#slowAtMs = clock.now();
+        if (entries.some(isLargeEntry)) this.#slowAtMs = clock.now();
       },
-      onResult: (entry, result) => this.#dispatcher.noteResult(entry, result),
+      onResult: (entry, result) => this.#dispatcher.handleApplied(entry, result),
     });
     this.#dispatcher = new Dispatcher({
       id,
       clock,
       isLargeResult,
       beforeSend: options.beforeSend,
-      life: drawLife(createRandom(seed)),
+      incarnation: randomIncarnation(createRandom(seed)),
       // Retry after an election timeout, the time after which followers also give up on a silent leader.
-      patienceMs: () => this.patienceMs(),
+      retryTimeoutMs: () => this.patienceMs(),
       slowUntilMs: () => this.slowUntilMs,
       canServe: (leader) => this.#canServe(leader),
       send: (message) => this.#effects.send(message),
@@ -105,7 +105,7 @@ export class Replica<Command, Query, Result> {
     this.#forwarded = new ForwardedRequests({
       id,
       clock,
-      patienceMs: (node) => this.patienceMs(node),
+      responseTimeoutMs: (node) => this.patienceMs(node),
       sizeOf,
       isLargeResult,
       send: (message) => this.#effects.send(message),
@@ -130,7 +130,7 @@ export class Replica<Command, Query, Result> {
   static async start<Command, Query, Result>(
     given: ReplicaOptions<Command, Query, Result>,
   ): Promise<Replica<Command, Query, Result>> {
-    const options = withFiles(checked(given));
+    const options = withFiles(validateOptions(given));
     const { id, membership, seed, settings = defaultSettings } = options;
     const from = { id, membership, seed, settings, ...(await load(options)) };
     const core = Raft.create<SessionCommand<Command>>(from);
@@ -178,8 +178,8 @@ export class Replica<Command, Query, Result> {
   patienceMs(node: NodeId | null = this.leader): number {
     const { id, tickMs = defaultTickMs } = this.#options;
     const { view } = this.#core;
-    const isAll = node === null || node === id;
-    return tickMs * (isAll ? longestPatience(view) : patienceFor(view, node));
+    const usesSlowestLink = node === null || node === id;
+    return tickMs * (usesSlowestLink ? maxResponseTimeout(view) : responseTimeoutFor(view, node));
   }
 
   /** Until this time, requests may exceed their timeout, because large messages are being transferred slowly. */
@@ -187,13 +187,15 @@ export class Replica<Command, Query, Result> {
     const { log, commitIndex } = this.#core.view;
     // An uncommitted large entry suggests slow links at the leader, which would step down if it had lost its quorum.
     const waiting = this.leader === null ? [] : log.entries.slice(commitIndex - log.baseIndex);
-    const byLeaderMs = waiting.some(isSpreading) ? this.#options.clock.now() + spreadingLookMs : 0;
+    const byLeaderMs = waiting.some(isLargeEntry)
+      ? this.#options.clock.now() + largeEntryPollMs
+      : 0;
     return Math.max(this.#slowAtMs + slowGraceMs, byLeaderMs);
   }
 
   /** Returns a point-in-time summary of this node's state. */
   status(): RaftStatus {
-    return statusAfter(this.#stopReason, this.#core.status());
+    return statusWithHalt(this.#stopReason, this.#core.status());
   }
 
   /** Explains what this node waits for, and why. With an index, why that entry is not committed. */
@@ -319,7 +321,7 @@ export class Replica<Command, Query, Result> {
         const fits = (part: typeof message): boolean => !isBusy && hasRoomFor(part);
         return this.#step({
           kind: 'receive',
-          message: fittingPart(message, fits, this.#core.view),
+          message: trimAppend(message, fits, this.#core.view),
         });
       }
       default:
@@ -338,7 +340,7 @@ export class Replica<Command, Query, Result> {
     this.notePeerMeasured(peer);
     this.#step({ kind: 'peerAlive', peer });
     this.#slowAtMs = this.#options.clock.now();
-    this.#dispatcher.noteSlow(peer);
+    this.#dispatcher.recordSlowTransfer(peer);
   }
 
   /** Called by the transport when `measures` may have new values for a peer. */
@@ -401,7 +403,7 @@ export class Replica<Command, Query, Result> {
           break;
         }
         this.#options.observer?.onDrain?.(effects, this.#core.view);
-        for (const effect of effects) this.#effects.carryOut(effect);
+        for (const effect of effects) this.#effects.execute(effect);
       }
     } catch (error) {
       this.#halt(reasonOf(error), error);

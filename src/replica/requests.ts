@@ -39,7 +39,7 @@ export interface Request<Command, Query, Result> {
   /** The pending attempts, oldest first. */
   readonly attempts: Attempt[];
   /** Whether there was an attempt whose outcome can no longer be known. */
-  isDoubtful: boolean;
+  hasUnknownAttempt: boolean;
   /** When the next attempt is due, and the delay before the one after that. */
   retryAtMs: number;
   retryDelayMs: number;
@@ -93,7 +93,7 @@ export class Requests<Command, Query, Result> {
       latestMs,
       settle,
       attempts: [],
-      isDoubtful: false,
+      hasUnknownAttempt: false,
       retryAtMs: 0,
       retryDelayMs: 0,
       refusalDelayMs: 0,
@@ -130,7 +130,7 @@ export class Requests<Command, Query, Result> {
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
     const untilMs = slowUntilMs();
     for (const request of this.all) {
-      const endMs = endOfWait(request, untilMs);
+      const endMs = effectiveDeadline(request, untilMs);
       if (endMs <= nowMs) this.settle(request, outcomeAtDeadline(request));
       else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, endMs);
     }
@@ -141,7 +141,7 @@ export class Requests<Command, Query, Result> {
     for (const request of this.all) {
       this.settle(
         request,
-        hasSurelyNotHappened(request)
+        definitelyHadNoEffect(request)
           ? { kind: 'refused', reason: 'stopped' }
           : { kind: 'unknown', reason: 'stopped' },
       );
@@ -152,14 +152,18 @@ export class Requests<Command, Query, Result> {
 type AnyRequest = Request<unknown, unknown, never>;
 
 /** The time at which a request times out. @param slowUntilMs see `Replica` */
-export function endOfWait(
+export function effectiveDeadline(
   { deadlineMs, latestMs }: Pick<AnyRequest, 'deadlineMs' | 'latestMs'>,
   slowUntilMs: number,
 ): number {
   return Math.min(latestMs, Math.max(deadlineMs, slowUntilMs));
 }
 
-export function hasSurelyNotHappened({ operation, attempts, isDoubtful }: AnyRequest): boolean {
+export function definitelyHadNoEffect({
+  operation,
+  attempts,
+  hasUnknownAttempt: isDoubtful,
+}: AnyRequest): boolean {
   return operation?.kind === 'query' || (attempts.length === 0 && !isDoubtful);
 }
 
@@ -168,7 +172,7 @@ export function beginAttempt(request: AnyRequest, attempt: Attempt): void {
   request.attempts.push(attempt);
   if (request.attempts.length <= maxAttempts) return;
   request.attempts.shift();
-  request.isDoubtful = true;
+  request.hasUnknownAttempt = true;
 }
 
 /** Forgets an attempt, because its outcome is known. False when it is not one of the request's. */
@@ -179,6 +183,6 @@ export function endAttempt({ attempts }: AnyRequest, { to, number }: Attempt): b
 }
 
 function outcomeAtDeadline(request: AnyRequest): Outcome<never> {
-  if (!hasSurelyNotHappened(request)) return { kind: 'unknown', reason: 'timedOut' };
+  if (!definitelyHadNoEffect(request)) return { kind: 'unknown', reason: 'timedOut' };
   return { kind: 'refused', reason: request.attempts.length === 0 ? 'noLeader' : 'timedOut' };
 }

@@ -14,14 +14,16 @@ type Machine = Pick<
   'restore' | 'restoreParts' | 'files'
 >;
 
-interface Loading<Command> {
+interface LoadOptions<Command> {
   readonly store: LogStore<Command>;
   readonly machine: Machine;
   readonly observer?: Observer;
 }
 
 /** Wraps the store in a `StoreWithFiles` if the machine keeps state in files. */
-export function withFiles<Command, Options extends Loading<Command>>(options: Options): Options {
+export function withFiles<Command, Options extends LoadOptions<Command>>(
+  options: Options,
+): Options {
   const { store, machine } = options;
   const { files } = machine;
   return files === undefined ? options : { ...options, store: new StoreWithFiles(store, files) };
@@ -32,7 +34,7 @@ export async function load<Command>({
   store,
   machine,
   observer = {},
-}: Loading<Command>): Promise<StoredLog<Command>> {
+}: LoadOptions<Command>): Promise<StoredLog<Command>> {
   if (store.loadLog === undefined || machine.restoreParts === undefined) {
     const { snapshot, ...log } = await store.load();
     if (snapshot === null) return { snapshot, ...log };
@@ -68,16 +70,16 @@ export function openSnapshot(
 export async function restoreParts(
   machine: Machine,
   snapshot: RestorableSnapshot,
-  isWanted: () => boolean = () => true,
+  shouldContinue: () => boolean = () => true,
 ): Promise<void> {
   try {
-    if (isWanted()) await snapshot.openFiles?.();
-    if (!isWanted()) return;
+    if (shouldContinue()) await snapshot.openFiles?.();
+    if (!shouldContinue()) return;
     const restoring = machine.restoreParts?.(snapshot.bytes);
-    for (let at = 0; at < snapshot.bytes && isWanted(); at += partBytes) {
+    for (let at = 0; at < snapshot.bytes && shouldContinue(); at += partBytes) {
       restoring?.add(await snapshot.read(at, partBytes));
     }
-    if (isWanted()) restoring?.finish();
+    if (shouldContinue()) restoring?.finish();
   } finally {
     snapshot.close();
   }

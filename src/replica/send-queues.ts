@@ -4,7 +4,7 @@
  */
 
 /** Commands up to this size, in bytes, are sent immediately and are cheap to retransmit. */
-export const lightBytes = 1024;
+export const smallCommandBytes = 1024;
 
 /** The maximum command size of each queue, in bytes. A command waits only behind commands in the same queue. */
 const queueLimits = [16 * 1024, 128 * 1024, Number.POSITIVE_INFINITY];
@@ -27,8 +27,8 @@ export class SendQueues<Item extends Sized> {
    * Whether the item may be sent now. If so, it counts as in flight until `end`. Otherwise it joins its queue and may
    * ask again.
    */
-  take(item: Item): boolean {
-    return item.bytes <= lightBytes || this.#queueOf(item).take(item);
+  tryAcquire(item: Item): boolean {
+    return item.bytes <= smallCommandBytes || this.#queueOf(item).tryAcquire(item);
   }
 
   /** Removes the item from its queue, whether it waits or is in flight. */
@@ -42,25 +42,25 @@ export class SendQueues<Item extends Sized> {
 }
 
 class Queue<Item extends Sized> {
-  readonly #given = new Set<Item>();
-  #givenBytes = 0;
+  readonly #inFlight = new Set<Item>();
+  #inFlightBytes = 0;
   /** In the order of arrival. */
   readonly #waiting = new Set<Item>();
 
-  take(item: Item): boolean {
-    if (this.#given.has(item)) return true;
+  tryAcquire(item: Item): boolean {
+    if (this.#inFlight.has(item)) return true;
     this.#waiting.add(item);
     const [first] = this.#waiting;
-    const hasRoom = this.#givenBytes === 0 || this.#givenBytes + item.bytes <= maxBytes;
-    if (!hasRoom || first !== item) return false;
+    const hasCapacity = this.#inFlightBytes === 0 || this.#inFlightBytes + item.bytes <= maxBytes;
+    if (!hasCapacity || first !== item) return false;
     this.#waiting.delete(item);
-    this.#given.add(item);
-    this.#givenBytes += item.bytes;
+    this.#inFlight.add(item);
+    this.#inFlightBytes += item.bytes;
     return true;
   }
 
   end(item: Item): void {
     this.#waiting.delete(item);
-    if (this.#given.delete(item)) this.#givenBytes -= item.bytes;
+    if (this.#inFlight.delete(item)) this.#inFlightBytes -= item.bytes;
   }
 }

@@ -17,7 +17,7 @@ export class TimerScope implements Clock {
 
   after(ms: number, action: () => void): Cancel {
     if (this.#hasEnded) return () => {};
-    const cancel = this.#keep(
+    const cancel = this.#track(
       this.#clock.after(ms, () => {
         this.#running.delete(cancel);
         // Return the result, because the wrapped clock may observe a promise returned by the action.
@@ -28,7 +28,7 @@ export class TimerScope implements Clock {
   }
 
   every(ms: number, action: () => void): Cancel {
-    return this.#hasEnded ? () => {} : this.#keep(this.#clock.every(ms, action));
+    return this.#hasEnded ? () => {} : this.#track(this.#clock.every(ms, action));
   }
 
   defer(action: () => void): void {
@@ -41,7 +41,7 @@ export class TimerScope implements Clock {
     for (const cancel of [...this.#running]) cancel();
   }
 
-  #keep(stop: Cancel): Cancel {
+  #track(stop: Cancel): Cancel {
     const cancel = (): void => {
       this.#running.delete(cancel);
       stop();

@@ -3,43 +3,48 @@
  * which would dominate CPU time when serving many large responses.
  */
 
-import { ifStillRunning } from '../common/timers.ts';
+import { afterUnref } from '../common/timers.ts';
 
 export const blockBytes: number = 64 * 1024;
 
 /** The maximum number of free blocks: 128 MiB. */
-const maxSpare = 2048;
+const maxFreeBlocks = 2048;
 
 /** The time after which unused blocks are freed, in milliseconds. */
-const keepMs = 10_000;
+const trimIntervalMs = 10_000;
 
-const spare: Buffer[] = [];
+const freeBlocks: Buffer[] = [];
 
 /** The memory of blocks that are in use. */
-const taken = new WeakSet<ArrayBufferLike>();
+const blocksInUse = new WeakSet<ArrayBufferLike>();
 
 /** The smallest size of the free list since the last trim; null while no trim is scheduled. */
-let fewest: number | null = null;
+let minFreeCount: number | null = null;
 
-export function takeBlock(): Buffer {
-  const block = spare.pop() ?? Buffer.allocUnsafeSlow(blockBytes);
-  if (fewest !== null) fewest = Math.min(fewest, spare.length);
-  taken.add(block.buffer);
+export function acquireBlock(): Buffer {
+  const block = freeBlocks.pop() ?? Buffer.allocUnsafeSlow(blockBytes);
+  if (minFreeCount !== null) minFreeCount = Math.min(minFreeCount, freeBlocks.length);
+  blocksInUse.add(block.buffer);
   return block;
 }
 
 /** Returns the block that contains these bytes to the pool, if there is one. It must not be used afterwards. */
-export function giveBack({ buffer }: Uint8Array): void {
-  if (buffer.byteLength !== blockBytes || !taken.delete(buffer) || spare.length >= maxSpare) return;
-  spare.push(Buffer.from(buffer));
-  if (fewest === null) count();
+export function releaseBlock({ buffer }: Uint8Array): void {
+  if (
+    buffer.byteLength !== blockBytes ||
+    !blocksInUse.delete(buffer) ||
+    freeBlocks.length >= maxFreeBlocks
+  )
+    return;
+  freeBlocks.push(Buffer.from(buffer));
+  if (minFreeCount === null) scheduleTrim();
 }
 
-function count(): void {
-  fewest = spare.length;
-  ifStillRunning(keepMs, () => {
-    spare.length -= fewest ?? 0;
-    if (spare.length > 0) count();
-    else fewest = null;
+function scheduleTrim(): void {
+  minFreeCount = freeBlocks.length;
+  afterUnref(trimIntervalMs, () => {
+    freeBlocks.length -= minFreeCount ?? 0;
+    if (freeBlocks.length > 0) scheduleTrim();
+    else minFreeCount = null;
   });
 }

@@ -3,10 +3,10 @@
  * about 100 bytes per byte if the peer sent one byte at a time.
  */
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
-export class KeptBytes {
-  #memory = nothing;
+export class ReassemblyBuffer {
+  #memory = emptyBuffer;
   #length = 0;
 
   get length(): number {
@@ -34,7 +34,7 @@ export class KeptBytes {
   /** Returns all bytes, and empties the buffer. */
   take(): Buffer {
     const all = this.#memory.subarray(0, this.#length);
-    this.#memory = nothing;
+    this.#memory = emptyBuffer;
     this.#length = 0;
     return all;
   }

@@ -97,14 +97,14 @@ export interface Account {
 /** The estimated memory overhead of an open call or request, excluding its payload. */
 export const callBytes = 2000;
 
-const endless = new Share(new Pool());
+const unlimitedShare = new Share(new Pool());
 
 /** The account of a connection without limits. */
 export const unlimited: Account = {
-  calls: endless,
-  arriving: endless,
-  requests: endless,
-  answers: endless,
+  calls: unlimitedShare,
+  arriving: unlimitedShare,
+  requests: unlimitedShare,
+  answers: unlimitedShare,
   stalledMs: Number.POSITIVE_INFINITY,
   sent() {},
   refuse: () => new GrpcError(codes.resourceExhausted, 'too many requests'),

@@ -5,7 +5,7 @@
  */
 
 import { basename, dirname, join } from 'node:path';
-import { type Consent, stateFile, writeState } from '../identity/index.ts';
+import { type RepairApproval, stateFile, writeState } from '../identity/index.ts';
 import { writeAndClose } from '../persistence/closing.ts';
 import { type Folders, realFolders } from './folders.ts';
 
@@ -74,15 +74,15 @@ export class DamagedFiles {
    * @param paths files or folders in the node's directories. store.json must be the first, because the rest of a
    * log must never be mistaken for a complete one
    */
-  async setAside(paths: readonly string[], { damage, cluster }: Consent): Promise<string> {
+  async setAside(paths: readonly string[], { damage, cluster }: RepairApproval): Promise<string> {
     const last = (await this.#healings()).at(-1);
     const time = new Date(this.#folders.timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
     const name = last?.isFinished === false ? last.name : `${(last?.number ?? 0) + 1}-${time}`;
     const folder = join(this.#home, damagedFolder, name);
     await this.#folders.create(folder);
-    await this.#moveAside(join(this.#home, stateFile), name);
+    await this.#moveToQuarantine(join(this.#home, stateFile), name);
     await writeState(this.#folders.disk(this.#home), { cluster, pledge: null, isRejoining: true });
-    for (const path of paths) await this.#moveAside(path, name);
+    for (const path of paths) await this.#moveToQuarantine(path, name);
     await writeAndClose(this.#folders.disk(folder), noteFile, Buffer.from(`${damage}\n`));
     await this.#folders.disk(folder).syncNames();
     return folder;
@@ -94,7 +94,7 @@ export class DamagedFiles {
    *
    * @param kept 1, or 0 if the disk is short of space
    */
-  async deleteBut(kept: 0 | 1): Promise<boolean> {
+  async deleteAllExcept(kept: 0 | 1): Promise<boolean> {
     const healings = (await this.#healings()).filter(({ isFinished }) => isFinished);
     let hasDeleted = false;
     for (const { name, isRecent } of healings.slice(0, healings.length - kept)) {
@@ -111,7 +111,7 @@ export class DamagedFiles {
   }
 
   /** Moves a file into the quarantine folder, if the file exists. */
-  async #moveAside(path: string, healing: string): Promise<void> {
+  async #moveToQuarantine(path: string, healing: string): Promise<void> {
     const [directory, file] = [dirname(path), basename(path)];
     if (!(await this.#folders.namesIn(directory)).includes(file)) return;
     const folder = join(directory, damagedFolder, healing);

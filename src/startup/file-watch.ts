@@ -9,93 +9,93 @@
  * data.
  */
 
-import type { Consent, Guard } from '../identity/index.ts';
+import type { Guard, RepairApproval } from '../identity/index.ts';
 import { type Disk, isDiskFull } from '../persistence/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
 import { type ReadFailure, readFailureOf } from '../persistence/read-failure.ts';
 import type { Cancel, Replica } from '../replica/index.ts';
 import type { DamagedFiles } from './damaged-files.ts';
 import type { Step } from './life-cycle.ts';
-import { type Circumstances, type Damaged, prospectOf } from './prospect.ts';
+import { type DamageStatus, type RepairConditions, repairabilityOf } from './prospect.ts';
 import { type FileCheck, Scrub, type ScrubOptions } from './scrub.ts';
 import { whenReadable } from './when-readable.ts';
 
-export interface FileWatchOptions
+export interface FileMonitorOptions
   extends Omit<ScrubOptions, 'onDamage'>,
-    Pick<Circumstances, 'isSupported' | 'mayRejoin'> {
+    Pick<RepairConditions, 'isSupported' | 'mayRejoin'> {
   readonly diskOf: (folder: string) => Disk;
-  readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteBut'>;
+  readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteAllExcept'>;
   /** Called when the peers approve the repair. It must stop the incarnation, so that its files can be quarantined. */
-  readonly onConsent: (consent: Consent) => void;
+  readonly onApproval: (consent: RepairApproval) => void;
   /** Called when the files of earlier healings have been deleted. */
-  readonly onTidied?: () => void;
+  readonly onCleanedUp?: () => void;
 }
 
-export interface Watched {
+export interface MonitoredNode {
   readonly guard: Guard;
   readonly replica: Pick<Replica<never, never, never>, 'status' | 'transferLeadership'>;
   readonly checks: readonly FileCheck[];
   /** Called after each check of the conditions, before the node reacts to them. */
-  readonly onLook: () => void;
+  readonly onPoll: () => void;
   /** Returns corruption that checksums cannot detect. */
   readonly otherDamage?: () => FileDamage | null;
 }
 
-const lookMs = 1000;
+const pollIntervalMs = 1000;
 
-export class FileWatch {
+export class FileMonitor {
   readonly scrub: Scrub;
   unreadable: ReadFailure | null = null;
-  readonly #options: FileWatchOptions;
-  #watched: Watched | null = null;
+  readonly #options: FileMonitorOptions;
+  #watched: MonitoredNode | null = null;
   /** The first corruption since the files were last intact. */
-  #found: FileDamage | null = null;
+  #damage: FileDamage | null = null;
   /** When corruption was last seen; null if it never was. */
-  #foundMs: number | null = null;
+  #damageSeenMs: number | null = null;
   #mayHeal: boolean | null = null;
-  #petitionedMs: number | null = null;
-  #tidying: Promise<unknown> | null = null;
+  #repairRequestedMs: number | null = null;
+  #cleanup: Promise<unknown> | null = null;
   #isStopped = false;
-  #stopLooking: Cancel = () => {};
+  #stopPolling: Cancel = () => {};
   #stopRereading: Cancel = () => {};
 
-  constructor(options: FileWatchOptions) {
+  constructor(options: FileMonitorOptions) {
     this.#options = options;
     this.scrub = new Scrub({
       ...options,
       onDamage: (damage) => this.noteDamage(damage),
       onFailure: (error) => this.noteFailure(error),
       onIntact: (beganMs) => {
-        if (this.#foundMs !== null && this.#foundMs < beganMs) this.#found = null;
-        this.#tell();
+        if (this.#damageSeenMs !== null && this.#damageSeenMs < beganMs) this.#damage = null;
+        this.#publishState();
         options.onIntact?.(beganMs);
       },
     });
   }
 
   /** Starts monitoring. Call it once all files are open. */
-  begin(watched: Watched): void {
+  begin(watched: MonitoredNode): void {
     if (this.#isStopped) return;
     this.#watched = watched;
     this.scrub.begin(watched.checks);
-    this.#stopLooking = this.#options.clock.every(lookMs, () => this.#look(watched));
-    this.#tell();
+    this.#stopPolling = this.#options.clock.every(pollIntervalMs, () => this.#poll(watched));
+    this.#publishState();
   }
 
   /** Resolves when no file is in use any more. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#stopLooking();
+    this.#stopPolling();
     this.#stopRereading();
     await this.scrub.stop();
-    await this.#tidying;
+    await this.#cleanup;
   }
 
   noteDamage(damage: FileDamage): void {
-    this.#foundMs = this.#options.clock.now();
-    if (this.#found !== null) return;
-    this.#found = damage;
-    this.#tell();
+    this.#damageSeenMs = this.#options.clock.now();
+    if (this.#damage !== null) return;
+    this.#damage = damage;
+    this.#publishState();
     // Check now, because the next regular pass could be an hour away.
     void this.scrub.checkNow();
   }
@@ -107,18 +107,18 @@ export class FileWatch {
     this.unreadable = failure;
     this.#stopRereading = whenReadable(failure.path, this.#options, () => {
       this.unreadable = null;
-      this.#tell();
+      this.#publishState();
     });
-    this.#tell();
+    this.#publishState();
   }
 
-  get damaged(): Damaged | null {
-    const damage = this.#found ?? this.#watched?.otherDamage?.();
+  get damaged(): DamageStatus | null {
+    const damage = this.#damage ?? this.#watched?.otherDamage?.();
     if (!damage || this.#watched === null) return null;
     const { guard, replica } = this.#watched;
     const { clock, isSupported, mayRejoin } = this.#options;
     const { id, membership } = replica.status();
-    const prospect = prospectOf(damage, {
+    const prospect = repairabilityOf(damage, {
       node: id,
       voters: membership.voters,
       isSupported: isSupported && guard.isRunning,
@@ -126,8 +126,8 @@ export class FileWatch {
       mayRejoin,
       mayHeal: this.#mayHeal ?? true,
     });
-    if (this.#petitionedMs === null) return { damage, prospect, petition: null };
-    const waitedMs = clock.now() - this.#petitionedMs;
+    if (this.#repairRequestedMs === null) return { damage, prospect, petition: null };
+    const waitedMs = clock.now() - this.#repairRequestedMs;
     return { damage, prospect, petition: { obstacle: guard.obstacle, waitedMs } };
   }
 
@@ -135,49 +135,49 @@ export class FileWatch {
   stepAfter(cause: unknown): Step {
     const failure = readFailureOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
-    if (this.#found !== null) return { kind: 'petition', damage: this.#found };
+    if (this.#damage !== null) return { kind: 'petition', damage: this.#damage };
     if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
     // The engine reports a failed merge at the next write. A scrub may have found all files intact by then.
-    return { kind: this.#foundMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
+    return { kind: this.#damageSeenMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }
 
   /**
    * Notifies the peers immediately, because a check for a peer's repair request may be about to complete. The node's
    * own reaction is deferred.
    */
-  #tell(): void {
+  #publishState(): void {
     const watched = this.#watched;
     if (watched === null) return;
-    this.#inform(watched.guard);
-    this.#options.clock.defer(() => this.#look(watched));
+    this.#updateGuard(watched.guard);
+    this.#options.clock.defer(() => this.#poll(watched));
   }
 
-  #inform(guard: Guard): void {
+  #updateGuard(guard: Guard): void {
     const { damaged } = this;
     guard.noteFiles(damaged && damageText(damaged.damage), this.unreadable !== null);
-    if (damaged === null) this.#petitionedMs = null;
+    if (damaged === null) this.#repairRequestedMs = null;
   }
 
-  async #look({ guard, replica, onLook }: Watched): Promise<void> {
-    const { clock, files, onConsent, onTidied } = this.#options;
+  async #poll({ guard, replica, onPoll }: MonitoredNode): Promise<void> {
+    const { clock, files, onApproval, onCleanedUp } = this.#options;
     if (this.#mayHeal === null || this.damaged !== null) this.#mayHeal = await files.mayHeal();
     if (this.#isStopped) return;
-    this.#inform(guard);
-    onLook();
+    this.#updateGuard(guard);
+    onPoll();
     const { damaged } = this;
     if (damaged === null) {
       if (guard.standing.kind !== 'admitted') return;
       // After a failure, the next startup tries again.
-      this.#tidying ??= files.deleteBut(1).then(
-        (wereAny) => wereAny && onTidied?.(),
+      this.#cleanup ??= files.deleteAllExcept(1).then(
+        (wereAny) => wereAny && onCleanedUp?.(),
         () => {},
       );
       return;
     }
     const [successor] = guard.successors;
     if (successor !== undefined) void replica.transferLeadership(successor);
-    if (damaged.prospect !== 'heals' || this.#petitionedMs !== null) return;
-    this.#petitionedMs = clock.now();
-    guard.petition(onConsent);
+    if (damaged.prospect !== 'heals' || this.#repairRequestedMs !== null) return;
+    this.#repairRequestedMs = clock.now();
+    guard.petition(onApproval);
   }
 }

@@ -14,13 +14,18 @@
  */
 
 import { systemCodeOf } from '../common/system-remedy.ts';
-import { type Consent, Petition, type Remains } from '../identity/index.ts';
+import { type RepairApproval, RepairRequest, type SurvivingIdentity } from '../identity/index.ts';
 import { type Disk, isDiskFull } from '../persistence/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
 import { ReadFailure, readFailureOf } from '../persistence/read-failure.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
 import type { Network } from '../transport/index.ts';
-import { type Circumstances, type Damaged, type Prospect, prospectOf } from './prospect.ts';
+import {
+  type DamageStatus,
+  type Repairability,
+  type RepairConditions,
+  repairabilityOf,
+} from './prospect.ts';
 import { whenReadable } from './when-readable.ts';
 
 export type Step =
@@ -29,14 +34,14 @@ export type Step =
   | { readonly kind: 'awaitSpace'; readonly error: unknown }
   /** `error` is set if a start has failed. */
   | { readonly kind: 'petition'; readonly damage: FileDamage; readonly error?: unknown }
-  | { readonly kind: 'setAside'; readonly consent: Consent }
+  | { readonly kind: 'setAside'; readonly consent: RepairApproval }
   | { readonly kind: 'stop' };
 
 /** Describes a node whose log cannot be loaded. The membership is in the log, so `voters` is a guess. */
-export interface Petitioner extends Circumstances {
+export interface RepairRequester extends RepairConditions {
   /** The cluster's name on the network. */
   readonly name: string;
-  readonly remains: Remains;
+  readonly remains: SurvivingIdentity;
   /** A random id of this run. */
   readonly run: string;
   /** Resolves to null if the node has no network. */
@@ -49,17 +54,17 @@ export interface LifeCycleOptions {
   /** Starts an incarnation, calls `onStarted`, and resolves when all of it is closed again. */
   readonly incarnate: (onStarted: () => void) => Promise<Step>;
   /** Null for a node that cannot heal, because it has no directory. */
-  readonly petitioner: () => Promise<Petitioner | null>;
-  readonly setAside: (consent: Consent) => Promise<void>;
+  readonly repairRequester: () => Promise<RepairRequester | null>;
+  readonly setAside: (consent: RepairApproval) => Promise<void>;
   /** Called before a repair request, and periodically while it is pending. */
-  readonly onDamaged: (damaged: Damaged) => void;
+  readonly onDamaged: (damaged: DamageStatus) => void;
   /** Awaited before each repair request that could be approved. */
-  readonly onPetition?: (() => Promise<void>) | undefined;
+  readonly onRepairRequest?: (() => Promise<void>) | undefined;
   readonly onUnreadable: (failure: ReadFailure) => void;
   /** Decides what happens when a step fails because the disk is full. Default: `run` rejects. */
   readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
   /** The error of a node that cannot heal, with the remedy. */
-  readonly refusal: (damage: FileDamage, prospect: Prospect, error: unknown) => Error;
+  readonly refusal: (damage: FileDamage, prospect: Repairability, error: unknown) => Error;
 }
 
 const start = { kind: 'start' } as const;
@@ -85,7 +90,7 @@ export class LifeCycle {
   async run(): Promise<void> {
     for (let step: Step = start; step.kind !== 'stop' && !this.isStopped; ) {
       const { kind }: Step = step;
-      step = await this.#take(step).catch((error: unknown) => this.#stepAfter(error, kind));
+      step = await this.#runStep(step).catch((error: unknown) => this.#stepAfter(error, kind));
     }
   }
 
@@ -95,7 +100,7 @@ export class LifeCycle {
     this.#interrupt();
   }
 
-  async #take(step: Exclude<Step, { kind: 'stop' }>): Promise<Step> {
+  async #runStep(step: Exclude<Step, { kind: 'stop' }>): Promise<Step> {
     const { incarnate, setAside, onUnreadable, onNoSpace, clock } = this.#options;
     switch (step.kind) {
       case 'start':
@@ -111,7 +116,7 @@ export class LifeCycle {
         if (onNoSpace?.(step.error) !== 'wait') throw step.error;
         return await this.#wait((done) => clock.after(this.#nextPauseMs(), done));
       case 'petition':
-        return await this.#petition(step.damage, step.error);
+        return await this.#requestRepair(step.damage, step.error);
       case 'setAside':
         await setAside(step.consent);
         return start;
@@ -149,38 +154,41 @@ export class LifeCycle {
     return { kind: 'reread', failure: new ReadFailure(this.#unreadable, error as Error) };
   }
 
-  async #petition(damage: FileDamage, error: unknown): Promise<Step> {
-    const { petitioner, onDamaged, refusal } = this.#options;
-    let self = await petitioner();
+  async #requestRepair(damage: FileDamage, error: unknown): Promise<Step> {
+    const { repairRequester, onDamaged, refusal } = this.#options;
+    let self = await repairRequester();
     if (self === null) throw error;
-    if (prospectOf(damage, self) !== 'heals') {
+    if (repairabilityOf(damage, self) !== 'heals') {
       // Notify the peers, so that they can report the corruption. Their list of voters is also more reliable.
-      const told = await this.#ask(self, damage, false).catch(() => null);
-      self = { ...self, voters: told?.voters ?? self.voters };
+      const response = await this.#contactPeers(self, damage, false).catch(() => null);
+      self = { ...self, voters: response?.voters ?? self.voters };
     }
-    const prospect = prospectOf(damage, self);
+    const prospect = repairabilityOf(damage, self);
     if (prospect !== 'heals') throw refusal(damage, prospect, error);
     onDamaged({ damage, prospect, petition: null });
-    await this.#options.onPetition?.();
-    const consent = (await this.#ask(self, damage, true))?.consent;
+    await this.#options.onRepairRequest?.();
+    const consent = (await this.#contactPeers(self, damage, true))?.consent;
     return consent ? { kind: 'setAside', consent } : start;
   }
 
   /** Reports the corruption to the peers, and optionally requests a repair. Null if no peer can be contacted. */
-  async #ask(self: Petitioner, damage: FileDamage, isPetitioning: boolean) {
+  async #contactPeers(self: RepairRequester, damage: FileDamage, isPetitioning: boolean) {
     const { clock, onDamaged } = this.#options;
     const hasOthers = self.voters.some((voter) => voter !== self.node);
     const network = hasOthers && self.isSupported && self.isIdentified && (await self.network());
     if (!network || this.isStopped) return null;
     const sinceMs = clock.now();
-    const petition: Petition = new Petition({
+    const petition: RepairRequest = new RepairRequest({
       ...self,
       damage: damageText(damage),
       isPetitioning,
       network,
       clock,
       onWaiting(obstacle) {
-        const prospect = prospectOf(damage, { ...self, voters: petition.voters ?? self.voters });
+        const prospect = repairabilityOf(damage, {
+          ...self,
+          voters: petition.voters ?? self.voters,
+        });
         onDamaged({ damage, prospect, petition: { obstacle, waitedMs: clock.now() - sinceMs } });
       },
     });

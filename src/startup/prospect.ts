@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { stateFile } from '../identity/index.ts';
 import type { FileDamage } from '../persistence/file-damage.ts';
 
-export type Prospect =
+export type Repairability =
   | 'heals'
   /** The node is not allowed to rejoin. */
   | 'noOption'
@@ -20,7 +20,7 @@ export type Prospect =
   /** The files no longer identify their node. */
   | 'unknown';
 
-export interface Circumstances {
+export interface RepairConditions {
   readonly node: string;
   readonly voters: readonly string[];
   readonly isSupported: boolean;
@@ -30,15 +30,18 @@ export interface Circumstances {
   readonly mayHeal: boolean;
 }
 
-export interface Damaged {
+export interface DamageStatus {
   readonly damage: FileDamage;
-  readonly prospect: Prospect;
+  readonly prospect: Repairability;
   /** The pending repair request, or null. `obstacle` describes the state of each peer. */
   readonly petition: { readonly obstacle: string; readonly waitedMs: number } | null;
 }
 
-export function prospectOf({ where }: FileDamage, circumstances: Circumstances): Prospect {
-  const { node, voters, isSupported, isIdentified, mayRejoin, mayHeal } = circumstances;
+export function repairabilityOf(
+  { where }: FileDamage,
+  conditions: RepairConditions,
+): Repairability {
+  const { node, voters, isSupported, isIdentified, mayRejoin, mayHeal } = conditions;
   const others = voters.filter((voter) => voter !== node).length;
   if (others > 0 && !isSupported) return 'unsupported';
   if (2 * others <= voters.length) {

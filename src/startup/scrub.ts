@@ -3,7 +3,7 @@
  * other nodes still have it. (ZFS calls this a scrub.)
  */
 
-import { type SideWork, sideWork } from '../common/side-work.ts';
+import { type BackgroundIo, backgroundIo } from '../common/side-work.ts';
 import { damageOf, type FileDamage, type ScrubStep } from '../persistence/file-damage.ts';
 import type { Clock } from '../replica/index.ts';
 
@@ -28,7 +28,7 @@ export type FileCheck = (stepBytes: number) => AsyncIterable<ScrubStep>;
 export interface ScrubOptions {
   readonly clock: Clock;
   /** Default: the process-wide background I/O budget. */
-  readonly budget?: SideWork;
+  readonly budget?: BackgroundIo;
   readonly pace?: ScrubPace;
   /** Called in each pass that finds corruption. */
   readonly onDamage: (damage: FileDamage) => void;
@@ -43,14 +43,14 @@ export interface ScrubOptions {
 /**
  * In a background pass, the pause after a step is this multiple of its duration, so a busy or slow machine scrubs less.
  */
-const stepRests = 9;
+const stepPauseFactor = 9;
 
 /** The cap on a step's measured duration. A longer step has mostly waited for other work. */
-const longestStepMs = 20;
+const maxStepMs = 20;
 
 /** The pause after a pass is this multiple of the pass's duration at the rate limit, but at most an hour. */
-const passRests = 3;
-const longestPauseMs = 3600_000;
+const passPauseFactor = 3;
+const maxPauseMs = 3600_000;
 
 export class Scrub {
   readonly #options: ScrubOptions;
@@ -113,7 +113,7 @@ export class Scrub {
 
   async #run(checks: readonly FileCheck[]): Promise<void> {
     const { scrubPauseMs } = this.#pace;
-    if (this.#callers.length === 0) await this.#rest(scrubPauseMs / 10);
+    if (this.#callers.length === 0) await this.#pause(scrubPauseMs / 10);
     while (!this.#isStopped) {
       const callers = this.#callers.splice(0);
       const bytesBefore = this.#readBytes;
@@ -121,35 +121,35 @@ export class Scrub {
       if (hasResult) for (const resolve of callers.splice(0)) resolve();
       if (callers.length > 0) {
         this.#callers.push(...callers);
-        await this.#rest(scrubPauseMs / 10);
+        await this.#pause(scrubPauseMs / 10);
       } else if (this.#callers.length === 0) {
-        const restMs = Math.min(
-          longestPauseMs,
-          passRests * this.#msFor(this.#readBytes - bytesBefore),
+        const pauseMs = Math.min(
+          maxPauseMs,
+          passPauseFactor * this.#msFor(this.#readBytes - bytesBefore),
         );
-        await this.#rest(Math.max(scrubPauseMs, restMs));
+        await this.#pause(Math.max(scrubPauseMs, pauseMs));
       }
     }
   }
 
   /** @returns whether the pass has read all files, or found corruption */
   async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
-    const { clock, budget = sideWork, onDamage, onRepaired, onFailure } = this.#options;
+    const { clock, budget = backgroundIo, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
     const isOver = (): boolean => this.#isStopped || (!isQuick && this.#callers.length > 0);
     const beganMs = clock.now();
-    let rested = { atMs: beganMs, atBytes: this.#readBytes };
+    let lastPause = { atMs: beganMs, atBytes: this.#readBytes };
     try {
       for (const check of checks) {
         for await (const { bytes, repaired } of budget.steps(check(scrubStepBytes))) {
           this.#readBytes += bytes;
           if (repaired !== undefined) onRepaired(repaired);
           // Small files share a step.
-          const stepBytes = this.#readBytes - rested.atBytes;
+          const stepBytes = this.#readBytes - lastPause.atBytes;
           if (!isQuick && !isOver() && stepBytes >= scrubStepBytes) {
-            const tookMs = Math.min(clock.now() - rested.atMs, longestStepMs);
-            await this.#rest(Math.max(stepRests * tookMs, this.#msFor(stepBytes)));
-            rested = { atMs: clock.now(), atBytes: this.#readBytes };
+            const tookMs = Math.min(clock.now() - lastPause.atMs, maxStepMs);
+            await this.#pause(Math.max(stepPauseFactor * tookMs, this.#msFor(stepBytes)));
+            lastPause = { atMs: clock.now(), atBytes: this.#readBytes };
           }
           if (isOver()) return false;
         }
@@ -172,7 +172,7 @@ export class Scrub {
   }
 
   /** Pauses. `checkNow` and `stop` end the pause early. */
-  async #rest(ms: number): Promise<void> {
+  async #pause(ms: number): Promise<void> {
     if (this.#isStopped) return;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.clock.after(ms, resolve);

@@ -57,13 +57,13 @@ export function encodeCbor(value: CborValue): Uint8Array {
 }
 
 /** The size of the scratch buffer that is reused between values. Larger values get a temporary buffer. */
-const keptBytes = 256 * 1024;
+const scratchBytes = 256 * 1024;
 
 /** Byte strings of at least this length bypass the scratch buffer, and are copied directly to the result. */
 const longBytes = 2048;
 
 class CborWriter {
-  #buffer = Buffer.allocUnsafe(keptBytes);
+  #buffer = Buffer.allocUnsafe(scratchBytes);
   #at = 0;
   /** The large byte strings, each with the offset in the scratch buffer at which it is inserted. */
   #long: { readonly at: number; readonly bytes: Uint8Array }[] = [];
@@ -75,7 +75,7 @@ class CborWriter {
     } finally {
       this.#at = 0;
       if (this.#long.length > 0) this.#long = [];
-      if (this.#buffer.length > keptBytes) this.#buffer = Buffer.allocUnsafe(keptBytes);
+      if (this.#buffer.length > scratchBytes) this.#buffer = Buffer.allocUnsafe(scratchBytes);
     }
   }
 

@@ -2,7 +2,7 @@
 
 import { messageOf } from '../common/message-of.ts';
 import { asNodeId, createRandom, type NodeId } from '../raft/index.ts';
-import { drawLife } from '../raft/life.ts';
+import { randomIncarnation } from '../raft/life.ts';
 import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import {
   type Clock,
@@ -65,7 +65,7 @@ export interface Connection<Command, Result> {
 }
 
 /** The wire type of out-of-band messages. */
-const toldType = 'told';
+const outOfBandType = 'told';
 
 /** @throws Error when the node's name or address is in use */
 export async function connect<Command, Result>(
@@ -74,7 +74,7 @@ export async function connect<Command, Result>(
   const { id, cluster, isDurable, network, clock, seed, format, receive } = options;
   const { guard, checkCommand, lost, alive, measured, onMalformed, onTold } = options;
   const random = createRandom(seed);
-  const life = drawLife(random);
+  const incarnation = randomIncarnation(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   let direct: DirectTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;
@@ -120,7 +120,7 @@ export async function connect<Command, Result>(
     encode: (message) => messageFields(message, format, entries),
     decode(from, fields) {
       try {
-        if (fields.type === toldType) {
+        if (fields.type === outOfBandType) {
           onTold?.(from, Buffer.from(bytesOf(fields['bytes'], 'an out-of-band message')));
           return null;
         }
@@ -141,7 +141,7 @@ export async function connect<Command, Result>(
       id: asNodeId(id),
       nodes,
       clock,
-      life,
+      life: incarnation,
       onLost: lost,
       patienceMs: (peer) => measures(peer)?.patienceMs ?? 0,
       ...wiring,
@@ -150,7 +150,7 @@ export async function connect<Command, Result>(
   const transport = relaying ?? direct;
   return {
     transport,
-    tell: (to, bytes) => transport.carry(asNodeId(to), { type: toldType, bytes }),
+    tell: (to, bytes) => transport.carry(asNodeId(to), { type: outOfBandType, bytes }),
     measures,
     knows: (node) => node === id || links.peers.includes(node),
     close: async () => {

@@ -8,19 +8,19 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { maxHelloBytes } from './tcp/hello.ts';
 
 /** The delta state of one end of a connection. Use an instance either for encoding or for decoding. */
-export class GreetingChanges {
+export class HandshakeDeltas {
   #previous: { readonly dictionary?: Buffer } = {};
 
-  encode(greeting: string): Uint8Array {
-    const text = Buffer.from(greeting);
-    const change = deflateRawSync(text, this.#previous);
+  encode(handshake: string): Uint8Array {
+    const text = Buffer.from(handshake);
+    const delta = deflateRawSync(text, this.#previous);
     this.#previous = { dictionary: text };
-    return change;
+    return delta;
   }
 
   /** @throws Error if the delta is malformed, or expands to more than `maxHelloBytes` */
-  decode(change: Uint8Array): string {
-    const text = inflateRawSync(change, { ...this.#previous, maxOutputLength: maxHelloBytes });
+  decode(delta: Uint8Array): string {
+    const text = inflateRawSync(delta, { ...this.#previous, maxOutputLength: maxHelloBytes });
     this.#previous = { dictionary: text };
     return text.toString();
   }

@@ -8,6 +8,6 @@ export { isBinaryCommand, sessionFormat } from './session-format.ts';
 export { type AskOptions, askNode, type Reply } from './tcp/ask.ts';
 export { ConnectionFault, type ConnectionFaultCode, handshakeFault } from './tcp/faults.ts';
 export { parseAddress, plainScheme } from './tcp/hello.ts';
-export { judgeCallers } from './tcp/judge-callers.ts';
+export { createClientVerifier } from './tcp/judge-callers.ts';
 export type { TcpNetworkOptions, TcpObserver, Verifier } from './tcp/options.ts';
 export { TcpNetwork } from './tcp-network.ts';

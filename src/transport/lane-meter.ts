@@ -55,10 +55,10 @@ export class SendingMeter {
 }
 
 /** Chunks of a message that arrive within this many milliseconds count as one burst. */
-const pieceMs = 10;
+const burstGapMs = 10;
 
 /** A frame that takes more bursts than this indicates a slow link. Fewer may be caused by a busy process. */
-const quickPieces = 3;
+const maxFastBursts = 3;
 
 /** The time between pongs while a message arrives slowly, in milliseconds. */
 const slowPongMs = 50;
@@ -76,8 +76,8 @@ export interface Arrival {
 export class ReceivingMeter {
   #receivedBytes = 0;
   /** The number of bursts in which the incomplete frame has arrived so far. */
-  #pieces = 0;
-  #pieceAtMs = 0;
+  #bursts = 0;
+  #burstAtMs = 0;
   #pongAtMs: number;
 
   constructor(nowMs: number) {
@@ -87,12 +87,12 @@ export class ReceivingMeter {
   /** Returns the pong that is due, or null. */
   noteArrival({ bytes, hasPing, hasEnd, isUnfinished }: Arrival, nowMs: number): Pong | null {
     this.#receivedBytes += bytes;
-    if (hasEnd) this.#pieces = 0;
-    if (isUnfinished && (this.#pieces === 0 || nowMs - this.#pieceAtMs >= pieceMs)) {
-      this.#pieces++;
-      this.#pieceAtMs = nowMs;
+    if (hasEnd) this.#bursts = 0;
+    if (isUnfinished && (this.#bursts === 0 || nowMs - this.#burstAtMs >= burstGapMs)) {
+      this.#bursts++;
+      this.#burstAtMs = nowMs;
     }
-    const isSlow = this.#pieces > quickPieces;
+    const isSlow = this.#bursts > maxFastBursts;
     if (!hasPing && nowMs - this.#pongAtMs < (isSlow ? slowPongMs : pingIntervalMs / 2))
       return null;
     this.#pongAtMs = nowMs;

@@ -1,7 +1,7 @@
 /** Chooses the lane of each packet, and drops large packets on temporary relay routes to avoid sending them twice. */
 
 import type { Clock, LinkMeasures, Packet, PeerMessageKind } from '../replica/index.ts';
-import { longBytes } from '../replica/relaying/conversation.ts';
+import { largeMessageBytes } from '../replica/relaying/conversation.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Lane } from './network.ts';
 
@@ -20,13 +20,13 @@ const bulkTypes: ReadonlySet<string> = new Set([
  * A node that has just started is often reached through a relay first. Its direct link is expected to open within this
  * many response timeouts of that link, or of the relay route's first hop.
  */
-export const patiencesToConnect = 4;
+export const timeoutsToConnect = 4;
 
 /** The minimum wait for a direct link, which applies on a fast network. */
-const leastToConnectMs = 250;
+const minConnectWaitMs = 250;
 
 /** The response timeout assumed for a link that has never been open, and so may have high latency. */
-const unknownPatienceMs = 1200;
+const unmeasuredTimeoutMs = 1200;
 
 export interface LanesOptions {
   /** This node. */
@@ -38,7 +38,7 @@ export interface LanesOptions {
 export class Lanes {
   readonly #options: LanesOptions;
   /** When this node started to relay its messages to each peer. */
-  readonly #detouredAtMs = new Map<string, number>();
+  readonly #relayedSinceMs = new Map<string, number>();
 
   constructor(options: LanesOptions) {
     this.#options = options;
@@ -48,22 +48,22 @@ export class Lanes {
   choose(to: string, packet: Packet<TypedFields>, bytes: number): Lane | null {
     if (packet.kind === 'survey') return 'main';
     const { type } = packet.payload;
-    const isLong = bytes > longBytes;
+    const isLong = bytes > largeMessageBytes;
     const lane = bulkTypes.has(type) || (type === 'forwardResponse' && isLong) ? 'bulk' : 'main';
-    if (packet.kind === 'direct') this.#detouredAtMs.delete(to);
+    if (packet.kind === 'direct') this.#relayedSinceMs.delete(to);
     if (packet.kind === 'direct' || packet.origin !== this.#options.id) return lane;
     const receiver = packet.path.at(-1);
-    if (!this.#isPremature(to, receiver) || lane === 'main') return lane;
+    if (!this.#isTemporaryRoute(to, receiver) || lane === 'main') return lane;
     // Never drop a response: it is not resent, so the command would be forwarded and logged again.
     if (type === 'forwardResponse' && receiver !== undefined) return lane;
     // Even a short message must not overtake data that is still queued on the direct link.
     const directBytes = receiver === undefined ? 0 : this.#options.measures(receiver)?.waitingBytes;
-    return isLong || (directBytes ?? 0) > longBytes ? null : lane;
+    return isLong || (directBytes ?? 0) > largeMessageBytes ? null : lane;
   }
 
   /** Records that the direct link to a peer has opened, so that its relay route will soon be abandoned. */
   noteOpened(peer: string): void {
-    this.#detouredAtMs.delete(peer);
+    this.#relayedSinceMs.delete(peer);
   }
 
   /**
@@ -71,16 +71,16 @@ export class Lanes {
    *
    * @param receiver undefined for a copy that only probes the direct link
    */
-  #isPremature(next: string, receiver: string | undefined): boolean {
+  #isTemporaryRoute(next: string, receiver: string | undefined): boolean {
     if (receiver === undefined) return true;
     const { clock, measures } = this.#options;
-    const sinceMs = this.#detouredAtMs.get(receiver) ?? clock.now();
-    this.#detouredAtMs.set(receiver, sinceMs);
+    const sinceMs = this.#relayedSinceMs.get(receiver) ?? clock.now();
+    this.#relayedSinceMs.set(receiver, sinceMs);
     const first = measures(next);
     // A network without link measurements has no connections to open.
     if (first === null) return false;
-    const directMs = measures(receiver)?.patienceMs ?? unknownPatienceMs;
-    const waitMs = patiencesToConnect * Math.max(first.patienceMs, directMs);
-    return clock.now() - sinceMs < Math.max(leastToConnectMs, waitMs);
+    const directMs = measures(receiver)?.patienceMs ?? unmeasuredTimeoutMs;
+    const waitMs = timeoutsToConnect * Math.max(first.patienceMs, directMs);
+    return clock.now() - sinceMs < Math.max(minConnectWaitMs, waitMs);
   }
 }

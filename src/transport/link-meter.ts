@@ -12,33 +12,33 @@ import { pingIntervalMs, silenceMs } from './tcp/options.ts';
 const maxSamples = 120;
 
 /** The typical round-trip time is the median of this many recent samples. */
-const usualSamples = 7;
+const medianSamples = 7;
 
 /**
  * The longest round trip that one lost packet can explain: TCP detects the loss within two round trips plus Linux's
  * minimum RTO of 200 ms. A longer sample was caused by an outage or a pause, and does not predict future latency.
  */
-const withLossMs = (usualMs: number): number => 3 * usualMs + 250;
+const withLossMs = (medianMs: number): number => 3 * medianMs + 250;
 
 /** The response timeout, as a multiple of the worst round-trip time. */
-const roundTripsOfPatience = 2;
+const timeoutRoundTrips = 2;
 
 /** A saturated link drops packets. TCP's first retransmission may then take this long. (RFC 6298, section 2) */
-export const slowPatienceMs = 1000;
+export const slowLinkTimeoutMs = 1000;
 
-const maxPatienceMs = 10_000;
+const maxTimeoutMs = 10_000;
 
 /** A link counts as slow for this long after a slow transfer was observed, in milliseconds. */
 const slowMemoryMs = 10_000;
 
 /** The time constant of the throughput's moving average, in milliseconds. */
-const rateMs = 5000;
+const rateWindowMs = 5000;
 
 /** With a smaller backlog, a lane may be idle for lack of data, and not saturated. */
-const leastBacklogBytes = 1024;
+const minBacklogBytes = 1024;
 
 /** Multiplies the silence timeout if only one of the two lanes is silent, because TCP may just be backing off. */
-const oneLaneSilences = 5;
+const singleLaneSilenceFactor = 5;
 
 type LaneMeters = { readonly [L in Lane]: SendingMeter };
 
@@ -50,7 +50,7 @@ export class LinkMeter {
   /** The latest round trips. */
   #samples: number[] = [];
   #sampledAtMs = Number.NEGATIVE_INFINITY;
-  #usualMs: number | null = null;
+  #medianMs: number | null = null;
   #worstMs = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
   /** When the current backlog of the bulk lane was first observed; null if there is none. */
@@ -58,7 +58,7 @@ export class LinkMeter {
   /** The last pong of the bulk lane, if that lane has been saturated since. */
   #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
   /** The bytes that the saturated lane has carried, and the time that took. Older samples have less weight. */
-  readonly #carried = { bytes: 0, ms: 0 };
+  readonly #transferred = { bytes: 0, ms: 0 };
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
@@ -80,18 +80,18 @@ export class LinkMeter {
   noteRoundTrip(ms: number): void {
     const samples = this.#samples;
     const nowMs = this.#clock.now();
-    const isAfterOutage = (samples.at(-1) ?? 0) > withLossMs(this.#usualMs ?? ms);
+    const isAfterOutage = (samples.at(-1) ?? 0) > withLossMs(this.#medianMs ?? ms);
     // Pings that were delayed by an outage are answered together, and count as one sample.
     if (isAfterOutage && nowMs - this.#sampledAtMs < pingIntervalMs / 2) return;
     this.#sampledAtMs = nowMs;
     samples.push(ms);
     if (samples.length > maxSamples) samples.shift();
-    const latest = samples.slice(-usualSamples).sort((a, b) => a - b);
-    const usualMs = latest[(latest.length - 1) >> 1] ?? ms;
-    this.#usualMs = usualMs;
-    const telling = samples.filter((sample) => sample <= withLossMs(usualMs));
+    const latest = samples.slice(-medianSamples).sort((a, b) => a - b);
+    const medianMs = latest[(latest.length - 1) >> 1] ?? ms;
+    this.#medianMs = medianMs;
+    const representative = samples.filter((sample) => sample <= withLossMs(medianMs));
     // Ignore the longest sample, because it may be a single stall of a process.
-    this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b - a)[1] ?? 0);
+    this.#worstMs = Math.max(medianMs, representative.sort((a, b) => b - a)[1] ?? 0);
   }
 
   /** Records a pong. Returns true if transfers to the peer are slow. */
@@ -119,35 +119,36 @@ export class LinkMeter {
 
   #measureRate(isSlow: boolean): void {
     const { receivedBytes, waitingBytes } = this.#lanes.bulk;
-    const [full, carried, atMs] = [this.#full, this.#carried, this.#clock.now()];
+    const [full, transferred, atMs] = [this.#full, this.#transferred, this.#clock.now()];
     if (full !== null) {
-      const kept = Math.exp((full.atMs - atMs) / rateMs);
-      carried.bytes = kept * carried.bytes + receivedBytes - full.receivedBytes;
-      carried.ms = kept * carried.ms + atMs - full.atMs;
+      const decay = Math.exp((full.atMs - atMs) / rateWindowMs);
+      transferred.bytes = decay * transferred.bytes + receivedBytes - full.receivedBytes;
+      transferred.ms = decay * transferred.ms + atMs - full.atMs;
     }
-    this.#full = isSlow && waitingBytes >= leastBacklogBytes ? { receivedBytes, atMs } : null;
+    this.#full = isSlow && waitingBytes >= minBacklogBytes ? { receivedBytes, atMs } : null;
   }
 
   get #backlogMs(): number {
-    return Math.max(0, this.#lanes.bulk.waitedMs(this.#clock.now()) - (this.#usualMs ?? 0));
+    return Math.max(0, this.#lanes.bulk.waitedMs(this.#clock.now()) - (this.#medianMs ?? 0));
   }
 
-  get #patienceMs(): number {
+  get #timeoutMs(): number {
     const isSlow = this.#clock.now() - this.#slowAtMs < slowMemoryMs;
-    const byRoundTrips = Math.min(roundTripsOfPatience * this.#worstMs, maxPatienceMs);
-    return Math.max(byRoundTrips, isSlow ? slowPatienceMs : 0);
+    const byRoundTrips = Math.min(timeoutRoundTrips * this.#worstMs, maxTimeoutMs);
+    return Math.max(byRoundTrips, isSlow ? slowLinkTimeoutMs : 0);
   }
 
   /** The peer counts as gone after this much silence on both lanes. */
   get silenceMs(): number {
-    return Math.max(silenceMs, 3 * this.#patienceMs);
+    return Math.max(silenceMs, 3 * this.#timeoutMs);
   }
 
   /** Whether the peer is considered dead, given how long each lane has been silent. */
   isGone(mainMs: number, bulkMs: number): boolean {
     const limitMs = this.silenceMs;
     return (
-      Math.min(mainMs, bulkMs) >= limitMs || Math.max(mainMs, bulkMs) >= oneLaneSilences * limitMs
+      Math.min(mainMs, bulkMs) >= limitMs ||
+      Math.max(mainMs, bulkMs) >= singleLaneSilenceFactor * limitMs
     );
   }
 
@@ -158,12 +159,12 @@ export class LinkMeter {
 
   /** Null before the first round trip. */
   get measures(): LinkMeasures | null {
-    const roundTripMs = this.#usualMs;
+    const roundTripMs = this.#medianMs;
     if (roundTripMs === null) return null;
-    const { bytes, ms } = this.#carried;
+    const { bytes, ms } = this.#transferred;
     return {
       roundTripMs,
-      patienceMs: this.#patienceMs,
+      patienceMs: this.#timeoutMs,
       waitingBytes: this.#lanes.bulk.waitingBytes,
       backlogMs: this.#backlogMs,
       bytesPerSecond: ms === 0 ? null : (1000 * bytes) / ms,

@@ -16,9 +16,9 @@ export interface LocalNetworkOptions {
 export class LocalNetwork implements Network {
   readonly maxMessageBytes: number = 64 * 1024 * 1024;
   readonly #delayMs: number;
-  readonly #places = new Map<string, NetworkPlace>();
+  readonly #endpoints = new Map<string, NetworkPlace>();
   /** In-memory nodes that have stopped. They have lost their votes and logs, so their names must not be reused. */
-  readonly #forgetful = new Set<string>();
+  readonly #stoppedVolatileNodes = new Set<string>();
   readonly #isolated = new Set<string>();
 
   constructor(options: LocalNetworkOptions = {}) {
@@ -28,29 +28,29 @@ export class LocalNetwork implements Network {
 
   async open(place: NetworkPlace): Promise<Links> {
     const { id } = place;
-    if (this.#places.has(id)) throw new Error(`there is a node ${id} in this network already`);
-    if (this.#forgetful.has(id)) {
+    if (this.#endpoints.has(id)) throw new Error(`there is a node ${id} in this network already`);
+    if (this.#stoppedVolatileNodes.has(id)) {
       throw new Error(
         `${id} was in this network before, and has lost its term, vote and log: an in-memory ` +
           'node must not restart under the same name. Use storage.directory, or give it ' +
           'another name and add it with changeMembership',
       );
     }
-    for (const other of this.#places.values()) other.added(id);
-    this.#places.set(id, place);
-    const places = this.#places;
-    let hasSpoken = false;
+    for (const other of this.#endpoints.values()) other.added(id);
+    this.#endpoints.set(id, place);
+    const endpoints = this.#endpoints;
+    let hasSent = false;
     return {
       get peers() {
-        return [...places.keys()].filter((name) => name !== id);
+        return [...endpoints.keys()].filter((name) => name !== id);
       },
       send: (to, message) => {
-        hasSpoken = true;
+        hasSent = true;
         this.#send(place, to, message);
       },
       close: async () => {
-        if (this.#places.get(id) === place) this.#places.delete(id);
-        if (hasSpoken && !place.isDurable) this.#forgetful.add(id);
+        if (this.#endpoints.get(id) === place) this.#endpoints.delete(id);
+        if (hasSent && !place.isDurable) this.#stoppedVolatileNodes.add(id);
       },
     };
   }
@@ -68,9 +68,9 @@ export class LocalNetwork implements Network {
   #send(from: NetworkPlace, to: string, message: Uint8Array): void {
     from.clock.after(this.#delayMs, () => {
       if (this.#isolated.has(from.id) || this.#isolated.has(to)) return;
-      const receiver = this.#places.get(to);
+      const receiver = this.#endpoints.get(to);
       // The sender may have left while the message was in flight.
-      if (receiver === undefined || this.#places.get(from.id) !== from) return;
+      if (receiver === undefined || this.#endpoints.get(from.id) !== from) return;
       if (receiver.cluster === from.cluster) receiver.receive(from.id, message);
     });
   }

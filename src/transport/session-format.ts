@@ -14,7 +14,7 @@ import type { SessionCommand, SessionResult } from '../replica/index.ts';
 import type { BinaryFormat } from './packets.ts';
 
 /** The first byte of each command. Older logs have JSON, which begins with `{`. */
-const commandMark = 1;
+const binaryCommandTag = 1;
 
 const fields = { session: 1, sequence: 2, firstOpen: 3, life: 4, node: 5 } as const;
 
@@ -24,13 +24,13 @@ const resultKinds = ['opened', 'applied', 'sessionExpired', 'forgotten', 'answer
 export function sessionFormat<Command, Result>(
   format: BinaryFormat<Command, Result>,
 ): BinaryFormat<SessionCommand<Command>, SessionResult<Result>> {
-  const long = new LongCommands<SessionCommand<Command>>();
+  const cache = new EncodingCache<SessionCommand<Command>>();
   return {
     command: {
-      encode: (command) => long.get(command) ?? long.note(command, encodeCommand(command, format)),
+      encode: (command) => cache.get(command) ?? cache.add(command, encodeCommand(command, format)),
       decode: (bytes) => {
         const command = decodeCommand(bytes, format);
-        long.note(command, bytes);
+        cache.add(command, bytes);
         return command;
       },
     },
@@ -42,13 +42,13 @@ export function sessionFormat<Command, Result>(
 }
 
 /** Smaller commands are cheaper to encode again than to cache. */
-const longBytes = 2048;
+const minCachedBytes = 2048;
 
 /** The size limit of the cache. It matches the amount of data that may be in flight to a follower. */
-const rememberedBytes = 8 * 1024 * 1024;
+const maxCacheBytes = 8 * 1024 * 1024;
 
 /** Caches the encodings of recent large commands, because the log and each peer need the same bytes. */
-class LongCommands<Command> {
+class EncodingCache<Command> {
   readonly #known = new Map<Command, Uint8Array>();
   #bytes = 0;
 
@@ -56,9 +56,9 @@ class LongCommands<Command> {
     return this.#bytes === 0 ? undefined : this.#known.get(command);
   }
 
-  note(command: Command, encoded: Uint8Array): Uint8Array {
-    if (encoded.length < longBytes) return encoded;
-    if (this.#bytes > rememberedBytes) {
+  add(command: Command, encoded: Uint8Array): Uint8Array {
+    if (encoded.length < minCachedBytes) return encoded;
+    if (this.#bytes > maxCacheBytes) {
       this.#known.clear();
       this.#bytes = 0;
     }
@@ -69,10 +69,10 @@ class LongCommands<Command> {
 }
 
 /** Whether these bytes are a command in this form, and not in the JSON of older logs. */
-export const isBinaryCommand = (bytes: Uint8Array): boolean => bytes[0] === commandMark;
+export const isBinaryCommand = (bytes: Uint8Array): boolean => bytes[0] === binaryCommandTag;
 
 /** A scratch buffer for the tag and fields of the command that is being encoded. */
-const header = Buffer.alloc(64, commandMark);
+const header = Buffer.alloc(64, binaryCommandTag);
 
 function encodeCommand<Command>(
   command: SessionCommand<Command>,
@@ -104,34 +104,35 @@ function addField(at: number, field: number, value: number): number {
   return writeLeb128(header, at + 1, value);
 }
 
-const wrong = (what: string): TypeError => new TypeError(`a command ${what}`);
+const invalidCommand = (what: string): TypeError => new TypeError(`a command ${what}`);
 
 function decodeCommand<Command>(
   bytes: Uint8Array,
   format: BinaryFormat<Command, unknown>,
 ): SessionCommand<Command> {
-  if (!isBinaryCommand(bytes)) throw wrong('has an unknown encoding');
+  if (!isBinaryCommand(bytes)) throw invalidCommand('has an unknown encoding');
   const values: number[] = [];
   const cursor = { bytes, at: 1 };
   for (let field = bytes[cursor.at++]; field !== 0; field = bytes[cursor.at++]) {
-    if (field === undefined) throw wrong('is truncated');
+    if (field === undefined) throw invalidCommand('is truncated');
     if (field > fields.node)
-      throw wrong(`has the unknown field ${field}: a newer version wrote it`);
+      throw invalidCommand(`has the unknown field ${field}: a newer version wrote it`);
     const value = readLeb128(cursor);
-    if (Number.isNaN(value)) throw wrong('is truncated');
-    if (!Number.isSafeInteger(value)) throw wrong('has a number that is too large');
+    if (Number.isNaN(value)) throw invalidCommand('is truncated');
+    if (!Number.isSafeInteger(value)) throw invalidCommand('has a number that is too large');
     values[field] = value;
   }
   const rest = bytes.subarray(cursor.at);
   const life = values[fields.life];
   if (life !== undefined) {
     const node = Buffer.from(rest.buffer, rest.byteOffset, rest.length).toString();
-    if (node === '' || rest.length !== values[fields.node]) throw wrong('has an invalid node name');
+    if (node === '' || rest.length !== values[fields.node])
+      throw invalidCommand('has an invalid node name');
     return { kind: 'openSession', owner: { node, life } };
   }
   const { 1: session = 0, 2: sequence = 0, 3: firstOpen = 0 } = values;
   if (session < 1 || firstOpen < 1 || firstOpen > sequence)
-    throw wrong('has an invalid session ID or sequence number');
+    throw invalidCommand('has an invalid session ID or sequence number');
   return { kind: 'command', session, sequence, firstOpen, command: format.command.decode(rest) };
 }
 

@@ -11,7 +11,7 @@ import { checkOptionsOf } from '../common/options.ts';
 import { isMap } from '../common/realm.ts';
 import { LinkMeter } from './link-meter.ts';
 import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
-import { Callers } from './tcp/callers.ts';
+import { PeerListener } from './tcp/callers.ts';
 import { maxFrameBytes } from './tcp/frames.ts';
 import { type Address, parseAddress } from './tcp/hello.ts';
 import {
@@ -25,7 +25,7 @@ import {
 import { OutgoingLink } from './tcp/outgoing-link.ts';
 
 interface OpenNode {
-  readonly callers: Callers;
+  readonly listener: PeerListener;
   added(node: string): void;
   moved(node: string): void;
   removed(node: string): void;
@@ -131,7 +131,7 @@ export class TcpNetwork implements Network {
   renewTls(tls: NonNullable<TcpNetworkOptions['tls']>): void {
     checkOptionsOf('tls of TcpNetwork', tls, tlsOptionKinds);
     if (this.#tls === undefined) throw new Error('this network was created without tls');
-    for (const { callers } of this.#open) callers.renewTls(tls);
+    for (const { listener } of this.#open) listener.renewTls(tls);
     this.#tls = tls;
   }
 
@@ -143,7 +143,7 @@ export class TcpNetwork implements Network {
       throw new TypeError(`addresses has no entry for this node, ${id}: add one, or set listen`);
     }
     const links = new Map<string, OutgoingLink>();
-    const callers = await Callers.listen({
+    const listener = await PeerListener.listen({
       id,
       cluster,
       addresses: listen.split(',').map((address) => parseAddress(address)),
@@ -168,14 +168,14 @@ export class TcpNetwork implements Network {
     });
     gate?.begin();
     const tls = (): TcpNetworkOptions['tls'] => this.#tls;
-    const life = randomBytes(8).toString('hex');
-    const call = (to: string): void => {
+    const incarnation = randomBytes(8).toString('hex');
+    const dial = (to: string): void => {
       const address = (): Address => parseAddress(this.#addresses.get(to) ?? '');
       const link = new OutgoingLink({
         from: id,
         to,
         cluster,
-        life,
+        life: incarnation,
         isDurable,
         about,
         gate,
@@ -192,19 +192,19 @@ export class TcpNetwork implements Network {
       });
       links.set(to, link);
     };
-    for (const node of this.#addresses.keys()) if (node !== id) call(node);
+    for (const node of this.#addresses.keys()) if (node !== id) dial(node);
     const open: OpenNode = {
-      callers,
+      listener,
       added(node) {
         if (node === id) return;
-        call(node);
+        dial(node);
         place.added(node);
       },
       moved: (node) => links.get(node)?.retryNow(),
       removed(node) {
         void links.get(node)?.close();
         links.delete(node);
-        callers.drop(node);
+        listener.drop(node);
         place.removed?.(node);
       },
     };
@@ -218,7 +218,7 @@ export class TcpNetwork implements Network {
       close: async () => {
         this.#open.delete(open);
         await Promise.all([...links.values()].map((link) => link.close()));
-        await callers.close();
+        await listener.close();
       },
     };
   }

@@ -8,7 +8,7 @@ import type { Latency } from '../../src/lab/ground/network/latency.ts';
 import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { runOnce } from './bench-run.ts';
-import { type Benchmark, excerpt, figure } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
 
 interface Preset {
   readonly name: string;
@@ -75,7 +75,7 @@ export const availability: Benchmark = {
         const result = await runPreset(each, seed);
         results.push(result);
         for (const line of describe(each, seed, result)) print(line);
-        refuseWrong(each, seed, result);
+        assertValidRun(each, seed, result);
       }
       rows.push(rowOf(each, results));
     }
@@ -110,7 +110,7 @@ function runPreset(
 }
 
 /** @throws Error if the run violates safety, which makes its measurements meaningless */
-function refuseWrong({ name }: Preset, seed: number, { verdict, reasons, bound }: BenchResult) {
+function assertValidRun({ name }: Preset, seed: number, { verdict, reasons, bound }: BenchResult) {
   const { answered } = bound.unattainable;
   const wrong = verdict === 'invalid' ? [...reasons] : [];
   if (answered > 0)
@@ -150,10 +150,10 @@ function rowOf(
     String(nodeCount),
     `${faults.join(', ')} every ${intervalSeconds} s${latency.meanMs > 0 ? ', with latency' : ''}`,
     [...verdicts].join(', '),
-    figure(invoked),
-    figure(attainable),
+    formatNumber(invoked),
+    formatNumber(attainable),
     (Math.floor(1000 * share) / 1000).toFixed(3),
-    `${figure(longestMs)} ms`,
-    figure(servers / invoked, 1),
+    `${formatNumber(longestMs)} ms`,
+    formatNumber(servers / invoked, 1),
   ];
 }

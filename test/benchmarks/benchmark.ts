@@ -22,7 +22,7 @@ export interface Benchmark {
  *
  * @throws Error if the child exits without sending one
  */
-export function answerOf<Answer>(child: ChildProcess, what: string): Promise<Answer> {
+export function firstMessageOf<Answer>(child: ChildProcess, what: string): Promise<Answer> {
   return new Promise((resolve, reject) => {
     child.on('message', (answer) => resolve(answer as Answer));
     child.on('error', reject);
@@ -66,7 +66,7 @@ export function excerpt(
 }
 
 /** Formats a number with thousands separators and `digits` decimal places. */
-export function figure(value: number, digits = 0): string {
+export function formatNumber(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {
     minimumFractionDigits: digits,
     maximumFractionDigits: digits,
@@ -74,7 +74,9 @@ export function figure(value: number, digits = 0): string {
 }
 
 /** Formats the range of the values as "min to max", or as one number if both are equal. */
-export function spanOf(values: readonly number[], digits = 0): string {
-  const ends = [Math.min(...values), Math.max(...values)].map((value) => figure(value, digits));
+export function formatRange(values: readonly number[], digits = 0): string {
+  const ends = [Math.min(...values), Math.max(...values)].map((value) =>
+    formatNumber(value, digits),
+  );
   return [...new Set(ends)].join(' to ');
 }

@@ -12,7 +12,7 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Verdict } from '../../src/lab/check/checker/index.ts';
 import type { Simulated } from '../lab/check/checker/simulated.ts';
-import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
 import type { Answer, Checked, Task } from './checker-child.ts';
 
 /** Histories of the same kind, one for each seed. */
@@ -33,25 +33,25 @@ const mostlyCas = { ...few, reads: 0.3, cas: 0.68 };
 const mostlyReads = { values: 20, reads: 0.9, cas: 0.05 } as const;
 
 const long: readonly Class[] = [
-  sound('200 keys, 200 clients', { operations: 100_000, clients: 200, keys: 200, ...few }),
-  sound('one key, 5 clients', { operations: 100_000, clients: 5, ...few }),
-  sound('one key, 5 clients, unique values', { operations: 100_000, clients: 5, ...unique }),
+  validClass('200 keys, 200 clients', { operations: 100_000, clients: 200, keys: 200, ...few }),
+  validClass('one key, 5 clients', { operations: 100_000, clients: 5, ...few }),
+  validClass('one key, 5 clients, unique values', { operations: 100_000, clients: 5, ...unique }),
 ];
 
-const crowded: readonly Class[] = [30, 100].flatMap((clients) => {
+const highlyConcurrent: readonly Class[] = [30, 100].flatMap((clients) => {
   const all = { operations: 2000, clients };
   return [
-    sound(`${clients} clients`, { ...all, ...few }),
-    sound(`${clients} clients, unique values`, { ...all, ...unique }),
+    validClass(`${clients} clients`, { ...all, ...few }),
+    validClass(`${clients} clients, unique values`, { ...all, ...unique }),
     spoilt(`${clients} clients, unique values, a stale read`, { ...all, ...unique }, 'stale read'),
     spoilt(`${clients} clients, unique values, a double cas`, { ...all, ...unique }, 'double cas'),
-    maybe(`${clients} clients, mostly reads of 20 values, a stale read`, {
+    uncertainClass(`${clients} clients, mostly reads of 20 values, a stale read`, {
       ...all,
       ...mostlyReads,
       spoilt: 'stale read',
     }),
-    sound(`${clients} clients, mostly cas`, { ...all, ...mostlyCas }),
-    maybe(`${clients} clients, cas only, a double cas`, {
+    validClass(`${clients} clients, mostly cas`, { ...all, ...mostlyCas }),
+    uncertainClass(`${clients} clients, cas only, a double cas`, {
       ...all,
       ...casOnly,
       spoilt: 'double cas',
@@ -62,15 +62,15 @@ const crowded: readonly Class[] = [30, 100].flatMap((clients) => {
 const indefinite: readonly Class[] = [30, 100].flatMap((clients) => {
   const all = { operations: 1000, clients, info: 0.05 };
   return [
-    sound(`${clients} clients`, { ...all, ...few }),
-    sound(`${clients} clients, unique values`, { ...all, ...unique }),
+    validClass(`${clients} clients`, { ...all, ...few }),
+    validClass(`${clients} clients, unique values`, { ...all, ...unique }),
     spoilt(`${clients} clients, unique values, a stale read`, { ...all, ...unique }, 'stale read'),
-    maybe(`${clients} clients, mostly reads of 20 values, a stale read`, {
+    uncertainClass(`${clients} clients, mostly reads of 20 values, a stale read`, {
       ...all,
       ...mostlyReads,
       spoilt: 'stale read',
     }),
-    sound(`${clients} clients, mostly cas`, { ...all, ...mostlyCas }),
+    validClass(`${clients} clients, mostly cas`, { ...all, ...mostlyCas }),
   ];
 });
 
@@ -81,7 +81,7 @@ export const checker: Benchmark = {
     const rows: (readonly string[])[] = [columns];
     for (const [operations, classes, runs] of [
       ['100,000', long, 3],
-      ['2,000', crowded, count],
+      ['2,000', highlyConcurrent, count],
       ['1,000, 5 % of them info', indefinite, count],
     ] as const) {
       for (const one of classes) {
@@ -99,7 +99,7 @@ otherwise. With *unique values*, each value is written once. *Cas only* means 99
 them replace the same value.
 
 Each row has ${count} histories; the first two rows have 3. Times are CPU time. The baseline is Wing and Gong's search
-with memoization, which gets ${figure(peerLimitMs / 1000, 1)} s for each of the first ${peerCount} histories.`;
+with memoization, which gets ${formatNumber(peerLimitMs / 1000, 1)} s for each of the first ${peerCount} histories.`;
 
 const tail = `The checker returns \`unknown\` after 4,000,000 configurations. *Cas only* is the hardest class, because all
 successful operations must form one path through five states, and some twenty are concurrent.`;
@@ -151,10 +151,10 @@ async function rowOf({ name, histories, truth }: Class, runs: number): Promise<r
   return [
     name,
     verdicts.join(', '),
-    figure(median(seconds), 2),
-    figure(Math.max(...seconds), 2),
-    figure(median(mine.checked.map(({ readMs }) => readMs / 1000)), 2),
-    figure(mine.residentMiB),
+    formatNumber(median(seconds), 2),
+    formatNumber(Math.max(...seconds), 2),
+    formatNumber(median(mine.checked.map(({ readMs }) => readMs / 1000)), 2),
+    formatNumber(mine.residentMiB),
     `${decided} of ${peers}`,
   ];
 }
@@ -166,10 +166,10 @@ function times(checked: readonly Checked[], verdict: Verdict): number {
 function answerTo(task: Task): Promise<Answer> {
   const child = fork(fileURLToPath(new URL('checker-child.js', import.meta.url)));
   child.send(task);
-  return answerOf(child, task.by);
+  return firstMessageOf(child, task.by);
 }
 
-function sound(name: string, histories: Class['histories']): Class {
+function validClass(name: string, histories: Class['histories']): Class {
   return { name, histories, truth: 'valid' };
 }
 
@@ -179,6 +179,6 @@ function spoilt(name: string, histories: Class['histories'], how: Simulated['spo
 }
 
 /** Histories with an injected anomaly that may still be linearizable. */
-function maybe(name: string, histories: Class['histories']): Class {
+function uncertainClass(name: string, histories: Class['histories']): Class {
   return { name, histories };
 }

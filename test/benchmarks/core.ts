@@ -2,7 +2,7 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
 import type { Allocations, Rate } from './core-child.ts';
 
 /** Proposals that are stepped before anything is drained. */
@@ -20,7 +20,7 @@ all nodes.`;
 
 function run<Figures>(what: string, window: number): Promise<Figures> {
   const file = fileURLToPath(new URL('./core-child.js', import.meta.url));
-  return answerOf(fork(file, [what, String(window)]), what);
+  return firstMessageOf(fork(file, [what, String(window)]), what);
 }
 
 /**
@@ -39,16 +39,16 @@ async function rowOf(window: number, print: (line: string) => void): Promise<str
   const baseline = median(baselines.map((rate) => rate.perCpuSecond));
   const byTheClock = median(cores.map((rate) => rate.perSecond));
   print(
-    `window ${window}: ${figure(core)} commands per second, ${figure(byTheClock)} by the clock`,
+    `window ${window}: ${formatNumber(core)} commands per second, ${formatNumber(byTheClock)} by the clock`,
   );
   return [
-    figure(window),
-    figure(core),
-    figure(byTheClock),
-    figure(baseline),
-    figure(core / baseline, 2),
-    figure(objects, 1),
-    figure(bytes),
+    formatNumber(window),
+    formatNumber(core),
+    formatNumber(byTheClock),
+    formatNumber(baseline),
+    formatNumber(core / baseline, 2),
+    formatNumber(objects, 1),
+    formatNumber(bytes),
   ];
 }
 

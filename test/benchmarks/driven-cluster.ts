@@ -39,7 +39,7 @@ export interface LoadPlan {
 }
 
 /** The results of a load run. */
-export interface LoadFigures {
+export interface LoadResults {
   readonly operationsPerSecond: number;
   /** The sorted latencies of operations with a definite result. */
   readonly latenciesMs: readonly number[];
@@ -114,7 +114,7 @@ export class DrivenCluster {
   }
 
   /** Runs the client load, and records its history as the test harness does. */
-  async run({ mix, rate, concurrency, seconds }: LoadPlan): Promise<LoadFigures> {
+  async run({ mix, rate, concurrency, seconds }: LoadPlan): Promise<LoadResults> {
     const latencies = new Latencies([new History(), this.#trace.clients(concurrency)]);
     const before = this.#usage();
     const load = new Load<Operation, Completion, Body>({

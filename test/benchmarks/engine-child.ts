@@ -10,7 +10,7 @@ import { type Change, type Disk, Engine, nodeDisk } from '../../src/lsm/index.ts
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
 import { repositoryFile } from '../support/process.ts';
 
-export interface EngineFigures {
+export interface EngineResults {
   readonly writesPerSecond: number;
   /** CPU time per write on all threads, including compactions. */
   readonly microsPerWrite: number;
@@ -174,18 +174,18 @@ async function write(subject: Subject): Promise<void> {
 }
 
 /** Microseconds for each read of one of the first `keyCount` keys. */
-async function read(get: Subject['get'], reads: number, most: number): Promise<number> {
+async function read(get: Subject['get'], reads: number, keyCount: number): Promise<number> {
   const random = createRandom(1);
   const startMs = performance.now();
   for (let read = 0; read < reads; read++) {
-    const found = get(keyOf(nextInteger(random, 0, most)));
+    const found = get(keyOf(nextInteger(random, 0, keyCount)));
     const value = found instanceof Promise ? await found : found;
     if (value === undefined) throw new Error('a key is missing');
   }
   return (1000 * (performance.now() - startMs)) / reads;
 }
 
-async function measure(subject: Subject): Promise<EngineFigures> {
+async function measure(subject: Subject): Promise<EngineResults> {
   const startMicros = cpuMicros();
   const startMs = performance.now();
   const endPauses = watchPauses();

@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
 import { repositoryFile } from '../support/process.ts';
-import { answerOf, type Benchmark, figure, table } from './benchmark.ts';
-import type { EngineFigures } from './engine-child.ts';
+import { type Benchmark, firstMessageOf, formatNumber, table } from './benchmark.ts';
+import type { EngineResults } from './engine-child.ts';
 
 /** `KEYS=10000000` measures a larger engine. */
 const keys = Number(process.env['KEYS'] ?? 2_000_000);
@@ -21,7 +21,7 @@ function inChild<Answer>(kind: string, directory: string, count: number): Promis
   // The cache scales with the number of keys, to keep the hit rate constant.
   const cache = (cacheMebibytes * count) / keys;
   const args = [kind, directory, String(count), String(cache)];
-  return answerOf<Answer>(fork(path, args), `the ${kind} engine`);
+  return firstMessageOf<Answer>(fork(path, args), `the ${kind} engine`);
 }
 
 function installNative(): void {
@@ -32,13 +32,13 @@ function installNative(): void {
   execFileSync('npm', flags, { cwd: dirname(manifest), stdio: 'ignore' });
 }
 
-interface BareFigures {
+interface BaselineResults {
   readonly writesPerSecond: number;
   readonly readMicros: number;
 }
 
 /** The baseline: writes the same amount of data sequentially to one file, and reads random blocks. */
-async function bareFile(path: string): Promise<BareFigures> {
+async function bareFile(path: string): Promise<BaselineResults> {
   const block = Buffer.alloc(256 * 1024, 'x');
   const bytes = keys * entryBytes;
   const file = await open(path, 'w+');
@@ -61,22 +61,22 @@ async function bareFile(path: string): Promise<BareFigures> {
   }
 }
 
-const ratio = (one: number, other: number): string => figure(one / other, 2);
+const ratio = (one: number, other: number): string => formatNumber(one / other, 2);
 
 /** Reads from the cache are synchronous in both engines. */
-function comparison(own: EngineFigures, native: EngineFigures): string {
-  const row = (title: string, show: (figures: EngineFigures) => string): string[] => [
+function comparison(own: EngineResults, native: EngineResults): string {
+  const row = (title: string, show: (figures: EngineResults) => string): string[] => [
     title,
     show(own),
     show(native),
   ];
   return table([
     ['', 'raftwright', 'LevelDB'],
-    row('random writes per second', (it) => figure(it.writesPerSecond)),
-    row('CPU time of a write, all threads', (it) => `${figure(it.microsPerWrite, 1)} µs`),
-    row('read from the cache', (it) => `${figure(it.cachedReadMicros, 1)} µs`),
-    row('read from a file', (it) => `${figure(it.coldReadMicros)} µs`),
-    row('peak memory', (it) => `${figure(it.maxMebibytes)} MiB`),
+    row('random writes per second', (it) => formatNumber(it.writesPerSecond)),
+    row('CPU time of a write, all threads', (it) => `${formatNumber(it.microsPerWrite, 1)} µs`),
+    row('read from the cache', (it) => `${formatNumber(it.cachedReadMicros, 1)} µs`),
+    row('read from a file', (it) => `${formatNumber(it.coldReadMicros)} µs`),
+    row('peak memory', (it) => `${formatNumber(it.maxMebibytes)} MiB`),
   ]);
 }
 
@@ -86,13 +86,13 @@ export const engine: Benchmark = {
   async measure(print) {
     installNative();
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-engine-'));
-    const run = async (kind: string, count: number): Promise<EngineFigures> => {
-      const figures = await inChild<EngineFigures>(
+    const run = async (kind: string, count: number): Promise<EngineResults> => {
+      const figures = await inChild<EngineResults>(
         kind,
         join(directory, `${kind}-${count}`),
         count,
       );
-      print(`${kind}, ${figure(count)} keys: ${JSON.stringify(figures)}`);
+      print(`${kind}, ${formatNumber(count)} keys: ${JSON.stringify(figures)}`);
       return figures;
     };
     try {
@@ -104,18 +104,18 @@ export const engine: Benchmark = {
       const bare = await bareFile(join(directory, 'bare'));
       const cachedGrowth = ratio(own.cachedReadMicros, few.cachedReadMicros);
       const coldGrowth = ratio(own.coldReadCpuMicros, few.coldReadCpuMicros);
-      return `${figure(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
+      return `${formatNumber(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
 cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without
 sync; this engine relies on Raft's. Most reads from a file hit the page cache.
 
 ${comparison(own, native)}
 
-For each byte of data, the engine writes ${figure(own.writeAmplification, 1)} bytes to the disk, and keeps ${figure(own.spaceAmplification, 2)}. It blocks the event loop for at
-most ${figure(own.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${figure(readyMs)} ms. When keys and cache grow tenfold
+For each byte of data, the engine writes ${formatNumber(own.writeAmplification, 1)} bytes to the disk, and keeps ${formatNumber(own.spaceAmplification, 2)}. It blocks the event loop for at
+most ${formatNumber(own.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${formatNumber(readyMs)} ms. When keys and cache grow tenfold
 to this size, a read from the cache takes ${cachedGrowth} times the CPU time, and a read from a file ${coldGrowth} times.
 
-The baseline is a bare file, written in order at ${figure(bare.writesPerSecond)} such entries per second. A random read of it through the
-thread pool of Node.js takes ${figure(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;
+The baseline is a bare file, written in order at ${formatNumber(bare.writesPerSecond)} such entries per second. A random read of it through the
+thread pool of Node.js takes ${formatNumber(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }

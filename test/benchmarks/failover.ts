@@ -4,7 +4,7 @@
 
 import type { Latency } from '../../src/lab/ground/network/latency.ts';
 import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
-import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
 
 const losses = ['killed', 'cut off'] as const;
 type Loss = (typeof losses)[number];
@@ -66,7 +66,7 @@ const writesPerSecond = { fast: 100, slow: 20 };
 const restMs = 1000;
 
 /** The timeout for a failover or a recovery. */
-const mostMs = 20_000;
+const timeoutMs = 20_000;
 
 export const failover: Benchmark = {
   name: 'failover',
@@ -78,7 +78,7 @@ export const failover: Benchmark = {
     const rows = [...fast, slow].flat().map((series, at) => {
       const { outagesMs = [], returnsMs = [] } = found[at] ?? {};
       const row = rowOf(series, outagesMs, returnsMs);
-      print(`${row.join(', ')}: ${outagesMs.map((ms) => figure(ms)).join(' ')}`);
+      print(`${row.join(', ')}: ${outagesMs.map((ms) => formatNumber(ms)).join(' ')}`);
       return row;
     });
     const elections = await Promise.all(quiet.map(electionsInQuiet));
@@ -91,7 +91,7 @@ time from the return of the lost node until every node has answered a write.
 
 ${excerpt([head, ...rows], shown, print)}
 
-Three nodes also run for ${quietSeconds} s without a failure, at each of these latencies. Elections in those runs: ${figure(elections.reduce((sum, count) => sum + count))}.`;
+Three nodes also run for ${quietSeconds} s without a failure, at each of these latencies. Elections in those runs: ${formatNumber(elections.reduce((sum, count) => sum + count))}.`;
   },
 };
 
@@ -125,9 +125,9 @@ async function measure({ nodeCount, latency, losses }: Series): Promise<Outages>
 }
 
 /** Returns the time until the promise settles, capped at `timeoutMs`. */
-async function within(live: LiveCluster, happening: Promise<unknown>): Promise<number> {
+async function within(live: LiveCluster, promise: Promise<unknown>): Promise<number> {
   const { nowMs } = live;
-  await Promise.race([happening, live.wait(mostMs)]);
+  await Promise.race([promise, live.wait(timeoutMs)]);
   return live.nowMs - nowMs;
 }
 
@@ -171,12 +171,12 @@ function rowOf(
     describe(latency),
     losses.join(' or '),
     String(outagesMs.length),
-    figure(middle),
-    figure(p90),
-    figure(sorted.at(-1) ?? Number.NaN),
-    roundTripMs === 0 ? '' : figure(middle / roundTripMs, 1),
-    figure(median(returnsMs)),
-    figure(Math.max(...returnsMs)),
+    formatNumber(middle),
+    formatNumber(p90),
+    formatNumber(sorted.at(-1) ?? Number.NaN),
+    roundTripMs === 0 ? '' : formatNumber(middle / roundTripMs, 1),
+    formatNumber(median(returnsMs)),
+    formatNumber(Math.max(...returnsMs)),
   ];
 }
 

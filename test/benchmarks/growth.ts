@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type StoreClient } from '../../src/store/client/index.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, table } from './benchmark.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 
 /** The duration of the warm-up round, and of the measured round. */
@@ -85,9 +85,9 @@ async function fill(client: StoreClient<string>, from: number, to: number): Prom
 
 const costHead = ['puts per second', 'CPU time, µs', 'median, ms'];
 const costRow = ({ perSecond, micros, medianMs }: Cost): string[] => [
-  figure(perSecond),
-  figure(micros),
-  figure(medianMs, 1),
+  formatNumber(perSecond),
+  formatNumber(micros),
+  formatNumber(medianMs, 1),
 ];
 
 type Print = (line: string) => void;
@@ -154,8 +154,13 @@ function byKeys(print: Print): Promise<string> {
       const startMs = performance.now();
       await cluster.run();
       const readyMs = performance.now() - startMs;
-      const memory = `${figure(cluster.memoryBytes / 2 ** 20)} MiB`;
-      const row = [figure(keys), ...costRow(cost), `${figure(readyMs / 1000, 1)} s`, memory];
+      const memory = `${formatNumber(cluster.memoryBytes / 2 ** 20)} MiB`;
+      const row = [
+        formatNumber(keys),
+        ...costRow(cost),
+        `${formatNumber(readyMs / 1000, 1)} s`,
+        memory,
+      ];
       print(`keys: ${row.join('  ')}`);
       rows.push(row);
     }
@@ -168,13 +173,13 @@ export const growth: Benchmark = {
   title: 'The store as it grows',
   async measure(print) {
     const ofClients = [10, 100, 1000, 10_000].map(
-      (clients) => [figure(clients), { clients, connections: clients }] as const,
+      (clients) => [formatNumber(clients), { clients, connections: clients }] as const,
     );
     const ofValues = [100, 1000, 10_000, 100_000, 1_000_000].map(
-      (valueBytes) => [figure(valueBytes), { valueBytes }] as const,
+      (valueBytes) => [formatNumber(valueBytes), { valueBytes }] as const,
     );
     return `${usual.clients} clients on ${usual.connections} connections put ${usual.valueBytes} bytes, which a majority syncs to disk. CPU time is per put, summed over
-all members. Each cluster first takes at least ${figure(warmUpPuts)} puts, so that V8 compiles its code.
+all members. Each cluster first takes at least ${formatNumber(warmUpPuts)} puts, so that V8 compiles its code.
 
 ${await byMembers(print)}
 

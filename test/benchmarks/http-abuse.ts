@@ -33,7 +33,9 @@ function open(port: number): Socket {
 }
 
 /** The number of concurrent clients per port, and the pause between their requests. */
-const crowds: { readonly [A in Abuse]: { readonly clients: number; readonly restMs: number } } = {
+const clientSettings: {
+  readonly [A in Abuse]: { readonly clients: number; readonly restMs: number };
+} = {
   slow: { clients: 200, restMs: 100 },
   unread: { clients: 20, restMs: 200 },
   huge: { clients: 2, restMs: 100 },
@@ -43,7 +45,7 @@ const crowds: { readonly [A in Abuse]: { readonly clients: number; readonly rest
 };
 
 /** The action that each client repeats. A returned socket is passed to the next repetition. */
-const deeds: { readonly [A in Abuse]: (port: number, socket: Socket | null) => Socket | null } = {
+const actions: { readonly [A in Abuse]: (port: number, socket: Socket | null) => Socket | null } = {
   slow(port, before) {
     const socket = before === null || before.destroyed ? open(port) : before;
     socket.write(socket === before ? 'X' : 'GET /metrics HTTP/1.1\r\nHost: x\r\nX-Slow: ');
@@ -55,11 +57,11 @@ const deeds: { readonly [A in Abuse]: (port: number, socket: Socket | null) => S
     return socket;
   },
   huge(port) {
-    sendAndGo(port, huge[count % huge.length] ?? '');
+    sendAndClose(port, huge[count % huge.length] ?? '');
     return null;
   },
   malformed(port) {
-    sendAndGo(port, malformed[count % malformed.length] ?? '');
+    sendAndClose(port, malformed[count % malformed.length] ?? '');
     return null;
   },
   churn(port) {
@@ -68,24 +70,24 @@ const deeds: { readonly [A in Abuse]: (port: number, socket: Socket | null) => S
     return null;
   },
   pipelined(port) {
-    sendAndGo(port, scrape.repeat(500));
+    sendAndClose(port, scrape.repeat(500));
     return null;
   },
 };
 
-function sendAndGo(port: number, bytes: string | Buffer): void {
+function sendAndClose(port: number, bytes: string | Buffer): void {
   const socket = open(port);
   socket.resume().setTimeout(2000, () => socket.destroy());
   socket.write(bytes, () => socket.end());
 }
 
 function main([abuse, ...ports]: readonly string[]): void {
-  const { clients, restMs } = crowds[abuse as Abuse];
+  const { clients, restMs } = clientSettings[abuse as Abuse];
   for (const port of ports.map(Number)) {
     for (let client = 0; client < clients; client++) {
       let socket: Socket | null = null;
       const act = (): void => {
-        socket = deeds[abuse as Abuse](port, socket);
+        socket = actions[abuse as Abuse](port, socket);
         count++;
       };
       setTimeout(() => setInterval(act, restMs), (restMs * client) / clients);

@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
-import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 import { type Abuse, abuses } from './http-abuse.ts';
 
@@ -35,7 +35,7 @@ export const http: Benchmark = {
   async measure(print) {
     const phases = new Map<Phase, Measured>();
     const bystander = fork(fileURLToPath(new URL('http-bystander.js', import.meta.url)));
-    const elsewhere = await answerOf<readonly number[]>(bystander, 'the bystander');
+    const elsewhere = await firstMessageOf<readonly number[]>(bystander, 'the bystander');
     const live = await LiveCluster.start({
       nodeCount,
       latency: { meanMs: 0, distribution: 'constant' },
@@ -48,7 +48,7 @@ export const http: Benchmark = {
         for (const abuse of abuses) {
           // Run the three phases back to back, because the machine's speed drifts.
           for (const phase of ['quiet', `${abuse} elsewhere`, abuse] as const) {
-            const measured = phases.get(phase) ?? nothing();
+            const measured = phases.get(phase) ?? emptyMeasurement();
             phases.set(phase, measured);
             const abused = phase === 'quiet' ? [] : phase === abuse ? ports : elsewhere;
             await measure(live, ports, { abuse, ports: abused }, measured);
@@ -64,7 +64,7 @@ export const http: Benchmark = {
   },
 };
 
-function nothing(): Measured {
+function emptyMeasurement(): Measured {
   return {
     rounds: [],
     operations: 0,
@@ -116,7 +116,7 @@ function share({ nodesCpuMs, elapsedMs }: Measured): number {
 function startAbuser(abuse: Abuse, ports: readonly number[]): () => Promise<number> {
   const program = fileURLToPath(new URL('http-abuse.js', import.meta.url));
   const child = fork(program, [abuse, ...ports.map(String)], { stdio: 'inherit' });
-  const count = answerOf<number>(child, 'the abuser');
+  const count = firstMessageOf<number>(child, 'the abuser');
   return () => {
     child.send('stop');
     return count;
@@ -163,24 +163,24 @@ function describe(
   elections: number,
   print: (line: string) => void,
 ): string {
-  const of = (phase: Phase): Measured => phases.get(phase) ?? nothing();
+  const of = (phase: Phase): Measured => phases.get(phase) ?? emptyMeasurement();
   const quiet = of('quiet');
   const rows = abuses.map((abuse) => {
     const [here, elsewhere] = [of(abuse), of(`${abuse} elsewhere`)];
     const own = ratio(here, elsewhere, median);
     const ok = here.rounds.flat().length;
     return [
-      sayings[abuse],
-      `${figure(here.abused / (rounds * phaseSeconds))} a second`,
-      `${figure(ok)} of ${figure(here.operations)}`,
-      `${figure(median(here.rounds.flat()), 2)} ms`,
-      figure(ratio(here, quiet, median), 2),
-      figure(own, 2),
-      `${figure(p99(here.rounds.flat()), 1)} ms`,
-      figure(ratio(here, quiet, p99), 2),
-      figure(ratio(here, elsewhere, p99), 2),
+      descriptions[abuse],
+      `${formatNumber(here.abused / (rounds * phaseSeconds))} a second`,
+      `${formatNumber(ok)} of ${formatNumber(here.operations)}`,
+      `${formatNumber(median(here.rounds.flat()), 2)} ms`,
+      formatNumber(ratio(here, quiet, median), 2),
+      formatNumber(own, 2),
+      `${formatNumber(p99(here.rounds.flat()), 1)} ms`,
+      formatNumber(ratio(here, quiet, p99), 2),
+      formatNumber(ratio(here, elsewhere, p99), 2),
       percent(here, elsewhere),
-      `${figure(here.answeredScrapes)} of ${figure(here.scrapes)}`,
+      `${formatNumber(here.answeredScrapes)} of ${formatNumber(here.scrapes)}`,
     ];
   });
   const head = [
@@ -197,8 +197,10 @@ function describe(
     'scrapes answered',
   ];
   const quietMs = quiet.rounds.flat();
-  print(`quiet: median ${figure(median(quietMs), 2)} ms, p99 ${figure(p99(quietMs), 1)} ms`);
-  print(`quiet: a node uses ${figure(100 * share(quiet))} % of a CPU`);
+  print(
+    `quiet: median ${formatNumber(median(quietMs), 2)} ms, p99 ${formatNumber(p99(quietMs), 1)} ms`,
+  );
+  print(`quiet: a node uses ${formatNumber(100 * share(quiet))} % of a CPU`);
   return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations per second, half of them reads, while another process abuses
 their metrics ports. The ratios compare the clients' latency with that during the same abuse of another server on
 the machine. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
@@ -208,7 +210,7 @@ ${excerpt([head, ...rows], shown, print)}`;
 }
 
 function percent(here: Measured, elsewhere: Measured): string {
-  return `${figure(100 * (share(here) - share(elsewhere)), 1)} %`;
+  return `${formatNumber(100 * (share(here) - share(elsewhere)), 1)} %`;
 }
 
 /** The median of the per-round ratios of a statistic between two phases. */
@@ -230,7 +232,7 @@ function p99(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(0.99 * values.length)] ?? Number.NaN;
 }
 
-const sayings: { readonly [A in Abuse]: string } = {
+const descriptions: { readonly [A in Abuse]: string } = {
   slow: 'send a header, a byte at a time, on 200 connections per node',
   unread: 'request all metrics repeatedly, and never read the responses',
   huge: 'send URLs, headers and bodies of a megabyte',

@@ -7,11 +7,11 @@ import type { Envelope, NetworkEvent } from '../../src/lab/ground/network/maelst
 import type { Body } from '../../src/maelstrom/message.ts';
 import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';
-import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber, median, table } from './benchmark.ts';
 
 type Type = 'read' | 'write';
-const standings = ['leader', 'follower'] as const;
-type Standing = (typeof standings)[number];
+const roles = ['leader', 'follower'] as const;
+type Role = (typeof roles)[number];
 
 /**
  * The minimum number of one-way delays for each operation, by role. Reads that need a node flag get a separate run.
@@ -20,7 +20,7 @@ const kinds: readonly {
   readonly name: string;
   readonly type: Type;
   readonly args: readonly string[];
-  readonly needed: { readonly [standing in Standing]: number };
+  readonly needed: { readonly [standing in Role]: number };
 }[] = [
   { name: 'write', type: 'write', args: [], needed: { leader: 2, follower: 4 } },
   {
@@ -62,7 +62,7 @@ export const latency: Benchmark = {
 };
 
 /** Measures the time from a request's arrival at a node until the node sends the reply. */
-class Watch {
+class LatencyRecorder {
   readonly #arrivedMs = new Map<number, { readonly atMs: number; readonly type: string }>();
   readonly durations = new Map<string, number[]>();
   leader = (): string => '';
@@ -80,7 +80,7 @@ class Watch {
     if (event === 'send' && dest === 'client' && body.in_reply_to !== undefined) {
       const arrived = this.#arrivedMs.get(body.in_reply_to);
       if (arrived === undefined || body.type !== `${arrived.type}_ok`) return;
-      const standing: Standing = src === this.leader() ? 'leader' : 'follower';
+      const standing: Role = src === this.leader() ? 'leader' : 'follower';
       const name = `${arrived.type} ${standing}`;
       this.durations.set(name, [...(this.durations.get(name) ?? []), nowMs - arrived.atMs]);
     }
@@ -93,7 +93,7 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
   let elections = 0;
   for (const flags of new Set(kinds.map(({ args }) => args.join(' ')))) {
     const those = kinds.filter(({ args }) => args.join(' ') === flags);
-    const watch = new Watch();
+    const watch = new LatencyRecorder();
     const live = await LiveCluster.start({
       nodeCount: 3,
       latency: { meanMs: delayMs, distribution: 'constant' },
@@ -111,19 +111,19 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
     }
     elections += live.elections.length - 1;
     for (const { name, type, needed } of those) {
-      for (const standing of standings) {
+      for (const standing of roles) {
         const durations = watch.durations.get(`${type} ${standing}`) ?? [];
         const ms = median(durations);
         const delays = ms / delayMs;
-        const least = needed[standing];
+        const minDelays = needed[standing];
         rows.push([
           name,
           standing,
-          figure(durations.length),
-          figure(least),
-          figure(delays, 2),
-          `${figure(ms, 1)} ms`,
-          figure(watch.serverMessages / watch.operations, 1),
+          formatNumber(durations.length),
+          formatNumber(minDelays),
+          formatNumber(delays, 2),
+          `${formatNumber(ms, 1)} ms`,
+          formatNumber(watch.serverMessages / watch.operations, 1),
         ]);
       }
     }
@@ -196,15 +196,15 @@ function describeCounts(counts: readonly MessageCounts[], print: (line: string) 
       [...types]
         .filter(([, count]) => count / per >= 0.005)
         .toSorted(([, a], [, b]) => b - a)
-        .map(([type, count]) => `${type} ${figure(count / per, 2)}`)
+        .map(([type, count]) => `${type} ${formatNumber(count / per, 2)}`)
         .join(', ');
     const unit = operations === 0 ? 'a second' : 'for each operation';
     print(`${nodeCount} nodes, rate ${rate}, ${unit}: ${list(byType)}; in bundles: ${list(parts)}`);
     return [
       nodeCount,
-      rate === 0 ? 'none' : `${figure(rate)} a second`,
-      operations === 0 ? '' : figure(messages / operations, 2),
-      figure(messages / countedSeconds),
+      rate === 0 ? 'none' : `${formatNumber(rate)} a second`,
+      operations === 0 ? '' : formatNumber(messages / operations, 2),
+      formatNumber(messages / countedSeconds),
     ];
   });
   const head = ['nodes', 'operations', 'messages for each', 'messages per second'];

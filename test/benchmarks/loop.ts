@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { LinKvWorkload, linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
 const loops = ['bare', 'node', 'promises'] as const;
@@ -148,9 +148,9 @@ function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string
     of(loop).reduce((total, round) => total + round[what], 0);
   return [
     String(size),
-    ...loops.map((loop) => figure(rate(loop))),
-    ...loops.map((loop) => figure(cpu(loop), 1)),
-    ...(['node', 'promises'] as const).map((loop) => figure(cpu('bare') / cpu(loop), 2)),
+    ...loops.map((loop) => formatNumber(rate(loop))),
+    ...loops.map((loop) => formatNumber(cpu(loop), 1)),
+    ...(['node', 'promises'] as const).map((loop) => formatNumber(cpu('bare') / cpu(loop), 2)),
   ];
 }
 

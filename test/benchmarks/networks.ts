@@ -10,7 +10,7 @@ import {
 } from '../system/networks/cluster.ts';
 import { whyNoEmulator } from '../system/networks/emulator.ts';
 import { catchUp, coordinate } from '../system/networks/scenarios.ts';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 
 const limitSeconds = 120;
@@ -21,7 +21,7 @@ interface Case extends Pick<ClusterOptions, 'link' | 'flags'> {
 }
 
 const secondsSince = (startMs: number): string =>
-  `${figure((performance.now() - startMs) / 1000, 1)} s`;
+  `${formatNumber((performance.now() - startMs) / 1000, 1)} s`;
 
 async function putLarge(cluster: Cluster): Promise<string> {
   const [client, before, startMs] = [cluster.client(0), await cluster.status(0), performance.now()];
@@ -42,7 +42,7 @@ const catchingUp = (megabytes: number, megabits: number): Case => ({
   link: {},
   async measure(cluster) {
     const { bytes, ms } = await catchUp(cluster, { megabits }, 1e6 * megabytes);
-    return `${figure(bytes / 1e6, 1)} MB in ${figure(ms / 1000)} s`;
+    return `${formatNumber(bytes / 1e6, 1)} MB in ${formatNumber(ms / 1000)} s`;
   },
 });
 

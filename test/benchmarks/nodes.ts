@@ -3,8 +3,8 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
-import { DrivenCluster, type LoadFigures, type Mix } from './driven-cluster.ts';
+import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
+import { DrivenCluster, type LoadResults, type Mix } from './driven-cluster.ts';
 
 const mixes: readonly Mix[] = ['mixed', 'writes'];
 const nodeCounts = [3, 5];
@@ -20,11 +20,11 @@ const openLoopParts = [0.5, 0.9];
 interface Measured {
   readonly nodeCount: number;
   readonly mix: Mix;
-  readonly saturated: LoadFigures;
+  readonly saturated: LoadResults;
   /** The results at each fraction of the saturation throughput. */
-  readonly openLoop: readonly LoadFigures[];
+  readonly openLoop: readonly LoadResults[];
   /** The same load on nodes that do nothing. */
-  readonly idle: LoadFigures;
+  readonly idle: LoadResults;
 }
 
 async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
@@ -44,7 +44,7 @@ async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
   await cluster.start();
   await cluster.run({ ...load, seconds: warmUpSeconds });
   const saturated = await cluster.run({ ...load, seconds: saturatedSeconds });
-  const openLoop: LoadFigures[] = [];
+  const openLoop: LoadResults[] = [];
   for (const part of openLoopParts) {
     const rate = part * saturated.operationsPerSecond;
     openLoop.push(await cluster.run({ ...load, rate, seconds: openLoopSeconds }));
@@ -102,15 +102,15 @@ function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] 
   return [
     String(nodeCount),
     mix,
-    figure(operationsPerSecond),
-    figure(leader, 1),
-    figure(median(followers), 1),
-    figure(benchCpuUs, 1),
-    figure(100 * benchShare),
-    figure((1e6 * availableParallelism()) / all),
-    figure(messagesPerOperation, 1),
-    figure(idle.operationsPerSecond),
-    figure(idle.operationsPerSecond / operationsPerSecond, 1),
+    formatNumber(operationsPerSecond),
+    formatNumber(leader, 1),
+    formatNumber(median(followers), 1),
+    formatNumber(benchCpuUs, 1),
+    formatNumber(100 * benchShare),
+    formatNumber((1e6 * availableParallelism()) / all),
+    formatNumber(messagesPerOperation, 1),
+    formatNumber(idle.operationsPerSecond),
+    formatNumber(idle.operationsPerSecond / operationsPerSecond, 1),
   ];
 }
 
@@ -140,10 +140,10 @@ const latencyShown = [
  */
 function latencyRow({ nodeCount, mix, saturated, openLoop }: Measured): string[] {
   const loads = [saturated, ...openLoop];
-  const latencies = (load: LoadFigures): string[] =>
-    [0.5, 0.99].map((part) => figure(quantile(load, part), 1));
-  const reached = ({ operationsPerSecond }: LoadFigures): string =>
-    `${figure((100 * operationsPerSecond) / saturated.operationsPerSecond)} %`;
+  const latencies = (load: LoadResults): string[] =>
+    [0.5, 0.99].map((part) => formatNumber(quantile(load, part), 1));
+  const reached = ({ operationsPerSecond }: LoadResults): string =>
+    `${formatNumber((100 * operationsPerSecond) / saturated.operationsPerSecond)} %`;
   return [
     String(nodeCount),
     mix,
@@ -153,7 +153,7 @@ function latencyRow({ nodeCount, mix, saturated, openLoop }: Measured): string[]
   ];
 }
 
-function quantile({ latenciesMs }: LoadFigures, part: number): number {
+function quantile({ latenciesMs }: LoadResults, part: number): number {
   return latenciesMs[Math.floor(part * latenciesMs.length)] ?? Number.NaN;
 }
 

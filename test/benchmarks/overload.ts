@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
@@ -82,7 +82,7 @@ async function measure(
     const timedOutPercent = percent(round.failures.length - overload.rejected);
     const lostLeases = (await keeping).failures.length;
     const result = { offered, ...overload, lostLeases, rejectedPercent, timedOutPercent };
-    const fields = Object.entries(result).map(([name, value]) => `${name} ${figure(value)}`);
+    const fields = Object.entries(result).map(([name, value]) => `${name} ${formatNumber(value)}`);
     print(`${workload.name}: ${program.name}: ${fields.join(', ')}`);
     return result;
   };
@@ -127,7 +127,9 @@ export const overload: Benchmark = {
       const peer = await measure(etcd, workload, print);
       for (const [at, factor] of factors.entries()) {
         const pair = [own[at], peer[at]] as Result[];
-        const cells = columns.map(([, field]) => pair.map((it) => figure(it[field])).join(' / '));
+        const cells = columns.map(([, field]) =>
+          pair.map((it) => formatNumber(it[field])).join(' / '),
+        );
         rows.push([workload.name, `${factor} ×`, ...cells]);
       }
     }

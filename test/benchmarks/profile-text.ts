@@ -1,12 +1,12 @@
 /** Summarizes a .cpuprofile: the time by area of the source, by file and by function. */
 
 import type { Profiler } from 'node:inspector';
-import { figure, table } from './benchmark.ts';
+import { formatNumber, table } from './benchmark.ts';
 
 /** Shares below this are left out, in percent. */
-const leastShare = 0.5;
+const minShare = 0.5;
 
-const mostFunctions = 25;
+const maxFunctions = 25;
 
 /** Tables of self time, in percent of the time that the process was not idle. */
 export function profileText(profile: Profiler.Profile): string {
@@ -19,7 +19,7 @@ export function profileText(profile: Profiler.Profile): string {
     return selfUs.get(id) ?? 0;
   }
   const busy = total - idle;
-  const shares = (nameOf: (frame: Frame) => string | null, most = Number.POSITIVE_INFINITY) => {
+  const shares = (nameOf: (frame: Frame) => string | null, maxRows = Number.POSITIVE_INFINITY) => {
     const byName = new Map<string, number>();
     for (const node of profile.nodes) {
       const name = nameOf(node.callFrame);
@@ -27,19 +27,19 @@ export function profileText(profile: Profiler.Profile): string {
     }
     return [...byName]
       .map(([name, us]) => [name, (100 * us) / busy] as const)
-      .filter(([, share]) => share >= leastShare)
+      .filter(([, share]) => share >= minShare)
       .sort(([, a], [, b]) => b - a)
-      .slice(0, most)
-      .map(([name, share]) => [name, figure(share, 1)]);
+      .slice(0, maxRows)
+      .map(([name, share]) => [name, formatNumber(share, 1)]);
   };
-  const busyShare = figure((100 * busy) / total, 0);
-  return `busy ${busyShare} % of ${figure(total / 1e6, 1)} s
+  const busyShare = formatNumber((100 * busy) / total, 0);
+  return `busy ${busyShare} % of ${formatNumber(total / 1e6, 1)} s
 
 ${table([['area', '% of busy time'], ...shares(areaOf)])}
 
 ${table([['file', '%'], ...shares(fileOf)])}
 
-${table([['function', '%'], ...shares(functionOf, mostFunctions)])}
+${table([['function', '%'], ...shares(functionOf, maxFunctions)])}
 `;
 }
 

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Benchmark, figure, spanOf, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, formatRange, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
@@ -60,11 +60,11 @@ export const restart: Benchmark = {
       for (let run = 0; run < runs; run++)
         for (const { command, times } of turns) times.push(await restartOnce(command, situation));
       const row = [
-        `${figure(situation.keys)} of ${spanOf(situation.sizes)} bytes`,
+        `${formatNumber(situation.keys)} of ${formatRange(situation.sizes)} bytes`,
         situation.signal,
         ...turns.flatMap(({ times }) => [
-          spanOf(times.map(({ stopMs }) => stopMs)),
-          spanOf(times.map(({ startMs }) => startMs)),
+          formatRange(times.map(({ stopMs }) => stopMs)),
+          formatRange(times.map(({ startMs }) => startMs)),
         ]),
       ];
       print(row.join('  '));

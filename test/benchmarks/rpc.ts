@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { GrpcClient } from '../../src/rpc/grpc/client.ts';
-import { answerOf, type Benchmark, figure, median } from './benchmark.ts';
+import { type Benchmark, firstMessageOf, formatNumber, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
 const kinds = ['src/rpc', 'node:http2'] as const;
@@ -21,14 +21,16 @@ export const rpc: Benchmark = {
     );
     const perSecond: Record<(typeof kinds)[number], number[]> = { 'src/rpc': [], 'node:http2': [] };
     try {
-      const ports = await Promise.all(children.map((child) => answerOf<number>(child, 'a server')));
+      const ports = await Promise.all(
+        children.map((child) => firstMessageOf<number>(child, 'a server')),
+      );
       for (let round = 0; round <= rounds; round++) {
         for (const [at, kind] of kinds.entries()) {
           const pid = children[at]?.pid;
           const cpuMs = cpuMsOf(pid);
           const calls = await load(ports[at] ?? 0);
           const rate = (1000 * calls) / (cpuMsOf(pid) - cpuMs);
-          print(`${kind}: ${figure(rate)} calls per CPU second`);
+          print(`${kind}: ${formatNumber(rate)} calls per CPU second`);
           // The first round warms up.
           if (round > 0) perSecond[kind].push(rate);
         }
@@ -38,7 +40,7 @@ export const rpc: Benchmark = {
     }
     const own = median(perSecond['src/rpc']);
     const other = median(perSecond['node:http2']);
-    return `The store's gRPC server answers ${figure(own)} calls per CPU second, ${figure(own / other, 1)} times the ${figure(other)} of a server on
+    return `The store's gRPC server answers ${formatNumber(own)} calls per CPU second, ${formatNumber(own / other, 1)} times the ${formatNumber(other)} of a server on
 \`node:http2\`. These are medians of ${rounds} rounds, with ${callsAtOnce} open calls of 256 bytes on each of ${connections} connections.`;
   },
 };

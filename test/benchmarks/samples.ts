@@ -4,16 +4,16 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
-import { DrivenCluster, type LoadFigures, type LoadPlan } from './driven-cluster.ts';
+import { type Benchmark, formatNumber, median, table } from './benchmark.ts';
+import { DrivenCluster, type LoadPlan, type LoadResults } from './driven-cluster.ts';
 
 const nodeCount = 3;
 const pairs = 20;
 const load: LoadPlan = { mix: 'mixed', rate: Infinity, concurrency: 60, seconds: 8 };
 
-type Pair = readonly [sampled: LoadFigures, plain: LoadFigures];
+type Pair = readonly [sampled: LoadResults, plain: LoadResults];
 
-const nodesUs = ({ nodeCpuUs }: LoadFigures): number => nodeCpuUs.reduce((a, b) => a + b);
+const nodesUs = ({ nodeCpuUs }: LoadResults): number => nodeCpuUs.reduce((a, b) => a + b);
 
 export const samples: Benchmark = {
   name: 'samples',
@@ -22,13 +22,13 @@ export const samples: Benchmark = {
     const measured: Pair[] = [];
     for (let pair = 1; pair <= pairs; pair++) {
       const figures = await measurePair(pair % 2 === 0);
-      print(figures.map((it) => `${figure(it.operationsPerSecond)}/s`).join(' against '));
+      print(figures.map((it) => `${formatNumber(it.operationsPerSecond)}/s`).join(' against '));
       measured.push(figures);
     }
-    const row = (name: string, read: (figures: LoadFigures) => number): string[] => {
+    const row = (name: string, read: (figures: LoadResults) => number): string[] => {
       const ratios = measured.map(([sampled, plain]) => read(sampled) / read(plain));
-      const range = [Math.min(...ratios), Math.max(...ratios)].map((it) => figure(it, 3));
-      return [name, figure(median(ratios), 3), range.join(' to ')];
+      const range = [Math.min(...ratios), Math.max(...ratios)].map((it) => formatNumber(it, 3));
+      return [name, formatNumber(median(ratios), 3), range.join(' to ')];
     };
     const rows = [
       ['ratio of sampling on to off', 'median', 'range'],
@@ -47,11 +47,11 @@ ${table(rows)}`;
 /** Both clusters run at once, so that other work on the machine slows them alike. */
 async function measurePair(isSampledFirst: boolean): Promise<Pair> {
   const folder = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));
-  const clusterWith = (wish: string, run: string): DrivenCluster =>
+  const clusterWith = (destination: string, run: string): DrivenCluster =>
     new DrivenCluster({
       nodeCount,
       bin: repositoryFile('bin/lin-kv'),
-      args: ['--metrics-samples', wish],
+      args: ['--metrics-samples', destination],
       env: { RAFTWRIGHT_RUN: `${run}-${folder.slice(-6)}` },
     });
   const sampled = clusterWith(folder, 'sampled');

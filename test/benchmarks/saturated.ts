@@ -9,7 +9,7 @@ import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { runOnce } from './bench-run.ts';
-import { type Benchmark, excerpt, figure } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const rate = 2000;
@@ -59,7 +59,7 @@ export const saturated: Benchmark = {
       }
     }
     const byProgram = rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''));
-    return `The lin-kv workload runs on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests per second from ${clientsPerNode * nodes.length} clients and
+    return `The lin-kv workload runs on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${formatNumber(rate)} requests per second from ${clientsPerNode * nodes.length} clients and
 [\`--message-cost ${messageCostMs}\`](testing/bench.md#a-saturated-machine), which fills the ${availableParallelism()} CPUs. The baseline is a
 program that answers at once. Other work on the machine can halve a turn, so compare the best turn of each program.
 
@@ -96,9 +96,9 @@ function rowOf(
   return [
     name,
     String(turn),
-    figure(all.invoked),
-    figure(messages.serverMessagesPerOperation, 2),
-    all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
-    all.latencyMs === null ? '–' : `${figure(all.latencyMs.p99, 1)} ms`,
+    formatNumber(all.invoked),
+    formatNumber(messages.serverMessagesPerOperation, 2),
+    all.latencyMs === null ? '–' : `${formatNumber(all.latencyMs.median, 1)} ms`,
+    all.latencyMs === null ? '–' : `${formatNumber(all.latencyMs.p99, 1)} ms`,
   ];
 }

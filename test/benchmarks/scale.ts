@@ -14,7 +14,7 @@ import {
   membershipOf,
   Raft,
 } from '../../src/raft/index.ts';
-import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber, median, table } from './benchmark.ts';
 import { LineCluster } from './line-cluster.ts';
 
 /** The CPU time of this process, in microseconds. */
@@ -87,7 +87,7 @@ async function byNodes(): Promise<string> {
       return measured;
     });
     const micros = median(costs);
-    rows.push([String(size), figure(micros, 1)]);
+    rows.push([String(size), formatNumber(micros, 1)]);
   }
   return table(rows);
 }
@@ -117,10 +117,10 @@ async function byKeys(): Promise<string> {
     new KeyValueMachine().restore(keyValueSnapshotFormat.decode(bytes));
     const restoreMs = performance.now() - startMs;
     rows.push([
-      figure(keys),
-      figure(median(applies), 2),
-      figure(snapshotMs, 1),
-      figure(restoreMs, 1),
+      formatNumber(keys),
+      formatNumber(median(applies), 2),
+      formatNumber(snapshotMs, 1),
+      formatNumber(restoreMs, 1),
     ]);
   }
   return table(rows);
@@ -141,7 +141,7 @@ async function byStoredKeys(): Promise<string> {
         value: n % 5,
       }));
     });
-    rows.push([figure(keys), figure(micros, 1), figure(stallMs)]);
+    rows.push([formatNumber(keys), formatNumber(micros, 1), formatNumber(stallMs)]);
   }
   return table(rows);
 }
@@ -172,7 +172,11 @@ function byLog(): string {
       start();
       startsMs.push(performance.now() - startMs);
     }
-    rows.push([figure(length), figure(median(startsMs), 1), figure(commitMicros(start()), 2)]);
+    rows.push([
+      formatNumber(length),
+      formatNumber(median(startsMs), 1),
+      formatNumber(commitMicros(start()), 2),
+    ]);
   }
   return table(rows);
 }
@@ -232,10 +236,10 @@ async function byValue(print: (line: string) => void): Promise<string> {
       return { micros: median(costs), bare: median(bares) };
     });
     rows.push([
-      figure(bytes),
-      figure(micros, 1),
-      figure(bytes / micros, 1),
-      figure(bare / micros, 2),
+      formatNumber(bytes),
+      formatNumber(micros, 1),
+      formatNumber(bytes / micros, 1),
+      formatNumber(bare / micros, 2),
     ]);
   }
   return excerpt(rows, shown, print);

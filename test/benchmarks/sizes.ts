@@ -6,7 +6,7 @@ import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
 import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { type BenchRun, runOnce } from './bench-run.ts';
-import { type Benchmark, excerpt, figure, table } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber, table } from './benchmark.ts';
 
 const nodeCounts: readonly number[] = [3, 5, 9, 25];
 const timeLimitSeconds = 8;
@@ -44,7 +44,7 @@ export const sizes: Benchmark = {
   title: 'Messages and availability by size',
   async measure(print) {
     const idle: string[] = [];
-    for (const size of nodeCounts) idle.push(figure(await countIdleMessages(size)));
+    for (const size of nodeCounts) idle.push(formatNumber(await countIdleMessages(size)));
     const head = [
       ...['workload', 'faults', 'nodes', 'verdict', 'invoked', 'answerable requests'],
       ...['share answered', 'median', 'messages per operation'],
@@ -118,10 +118,10 @@ function cellsOf({ verdict, statistics: { all, messages }, bound }: BenchResult)
   const share = bound.attainedShare;
   return [
     verdict,
-    figure(all.invoked),
-    figure(bound.attainable),
+    formatNumber(all.invoked),
+    formatNumber(bound.attainable),
     (Math.floor(1000 * share) / 1000).toFixed(3),
-    all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
-    figure(messages.serverMessagesPerOperation, 1),
+    all.latencyMs === null ? '–' : `${formatNumber(all.latencyMs.median, 1)} ms`,
+    formatNumber(messages.serverMessagesPerOperation, 1),
   ];
 }

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
@@ -57,7 +57,9 @@ export const steady: Benchmark = {
       for (const rate of rates) {
         const results: number[][] = [];
         for (const side of sides) results.push(await measure(...side, rate));
-        const cells = titles.map((_, at) => results.map((it) => figure(it[at] ?? 0)).join(' / '));
+        const cells = titles.map((_, at) =>
+          results.map((it) => formatNumber(it[at] ?? 0)).join(' / '),
+        );
         rows.push([`${rate}`, ...cells]);
         print(`${rate}: ${cells.join(', ')}`);
       }

@@ -11,7 +11,7 @@ import { nodeDisk } from '../../src/persistence/node-disk.ts';
 import { asNodeId, defaultSettings, membershipOf } from '../../src/raft/index.ts';
 import { Replica, realClock } from '../../src/replica/index.ts';
 
-export interface HistoryFigures {
+export interface HistoryResults {
   readonly historyBytes: number;
   readonly snapshotBytes: number;
   readonly maxResidentBytes: number;
@@ -19,7 +19,7 @@ export interface HistoryFigures {
   readonly seconds: number;
 }
 
-export interface RestartFigures {
+export interface RestartResults {
   readonly entries: number;
   readonly milliseconds: readonly number[];
 }
@@ -104,7 +104,7 @@ async function submitAll(
   await Promise.all(Array.from({ length: 64 }, client));
 }
 
-async function history(path: string): Promise<HistoryFigures> {
+async function history(path: string): Promise<HistoryResults> {
   const command = 'x'.repeat(1000);
   const count = 1_000_000;
   const node = await start(path);
@@ -125,13 +125,13 @@ async function history(path: string): Promise<HistoryFigures> {
   };
 }
 
-async function restart(path: string): Promise<RestartFigures> {
+async function restart(path: string): Promise<RestartResults> {
   const entries = 99_990;
   const first = await start(path);
   await submitAll(first.replica, entries, 'x'.repeat(100));
   await stop(first);
   const milliseconds: number[] = [];
-  for (let life = 0; life < 5; life++) {
+  for (let attempt = 0; attempt < 5; attempt++) {
     const startMs = performance.now();
     const node = await start(path);
     milliseconds.push(performance.now() - startMs);

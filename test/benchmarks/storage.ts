@@ -13,8 +13,8 @@ import { FileStore } from '../../src/persistence/file-store.ts';
 import { nodeDisk } from '../../src/persistence/node-disk.ts';
 import { overheadBytes } from '../../src/persistence/record.ts';
 import { asLogIndex, asNodeId, asTerm, type Entry, membershipOf } from '../../src/raft/index.ts';
-import { answerOf, median } from './benchmark.ts';
-import type { HistoryFigures, RestartFigures } from './storage-child.ts';
+import { firstMessageOf, median } from './benchmark.ts';
+import type { HistoryResults, RestartResults } from './storage-child.ts';
 
 const commandBytes = 100;
 /** The size of an entry on disk: record overhead, index, term, command size and command. */
@@ -171,7 +171,7 @@ function show(value: number): string {
 /** Runs a measurement in a child process, to isolate its memory use. */
 function inChild<Figures>(part: string): Promise<Figures> {
   const file = fileURLToPath(new URL('storage-child.js', import.meta.url));
-  return answerOf(fork(file, [part, mkdtempSync(join(directory, `${part}-`))]), part);
+  return firstMessageOf(fork(file, [part, mkdtempSync(join(directory, `${part}-`))]), part);
 }
 
 /** Runs the measurements in rounds, reversing their order each time. The first round is a warm-up. */
@@ -244,13 +244,13 @@ async function main(): Promise<void> {
     `  ${megabytes('large')} MB a second, ${ratio('large', 'bytesPerSecond', 'bare writes').toFixed(2)} of that\n`,
   );
 
-  const history = await inChild<HistoryFigures>('history');
+  const history = await inChild<HistoryResults>('history');
   console.log(
     `a replica that writes ${show(history.historyBytes / 1e6)} MB of log, with a snapshot every ` +
       `${show(history.snapshotBytes / 1e6)} MB\n  at most ${show(history.maxResidentBytes / 1e6)} MB of memory; ` +
       `${show(history.diskBytes / 1e6)} MB on disk at the end; ${show(history.seconds)} s`,
   );
-  const restart = await inChild<RestartFigures>('restart');
+  const restart = await inChild<RestartResults>('restart');
   console.log(
     `a start with ${show(restart.entries)} entries in the log\n  ${show(median(restart.milliseconds))} ms ` +
       'until the replica takes part',

@@ -1,6 +1,6 @@
 /** Summarizes the rounds of the store's workloads, and compares two stores. */
 
-import { figure, median, spanOf, table } from './benchmark.ts';
+import { formatNumber, formatRange, median, table } from './benchmark.ts';
 import type { Round } from './store-load.ts';
 
 /** A round, with the members' resource usage. */
@@ -14,7 +14,7 @@ export interface MeasuredRound extends Round {
 }
 
 /** The results of one store in one workload. */
-interface Figures {
+interface Summary {
   readonly perSecond: number;
   /** The CPU time of all members per operation. */
   readonly cpuMicros: number;
@@ -44,7 +44,7 @@ export const percentile = ({ waitsMs }: Round, share: number): number =>
  *
  * @throws Error when no operation of a round has succeeded
  */
-function summarize(rounds: readonly MeasuredRound[]): Figures {
+function summarize(rounds: readonly MeasuredRound[]): Summary {
   const failed = rounds.find(({ waitsMs }) => waitsMs.length === 0);
   if (failed !== undefined) throw new Error(`no operation has succeeded: ${failed.failures[0]}`);
   return {
@@ -63,24 +63,24 @@ function summarize(rounds: readonly MeasuredRound[]): Figures {
   };
 }
 
-type Column = readonly [title: string, show: (figures: Figures) => string];
+type Column = readonly [title: string, show: (figures: Summary) => string];
 
 /** The columns of a short table. */
 export const rateColumns: readonly Column[] = [
-  ['operations per second', ({ perSecond }) => figure(perSecond)],
+  ['operations per second', ({ perSecond }) => formatNumber(perSecond)],
 ];
 
 const allColumns: readonly Column[] = [
   ...rateColumns,
-  ['CPU time, µs', ({ cpuMicros }) => figure(cpuMicros)],
-  ['median, ms', ({ medianMs }) => figure(medianMs, 1)],
-  ['99th percentile, ms', ({ p99Ms }) => figure(p99Ms)],
-  ['longest, ms', ({ longestMs }) => figure(longestMs)],
-  ['memory, MB', ({ memoryBytes }) => figure(memoryBytes / 1e6)],
+  ['CPU time, µs', ({ cpuMicros }) => formatNumber(cpuMicros)],
+  ['median, ms', ({ medianMs }) => formatNumber(medianMs, 1)],
+  ['99th percentile, ms', ({ p99Ms }) => formatNumber(p99Ms)],
+  ['longest, ms', ({ longestMs }) => formatNumber(longestMs)],
+  ['memory, MB', ({ memoryBytes }) => formatNumber(memoryBytes / 1e6)],
 ];
 
 /** Above 1 where this project's store is better. */
-type Ratio = (own: Figures, peer: Figures, isPaced: boolean) => number;
+type Ratio = (own: Summary, peer: Summary, isPaced: boolean) => number;
 
 const ratios: Readonly<Record<string, Ratio>> = {
   speed: (own, peer, isPaced) =>
@@ -98,7 +98,7 @@ function ratioCells(results: readonly Result[], ratio: Ratio): readonly string[]
     ratio(summarize(own.slice(run, run + 1)), summarize(peer.slice(run, run + 1)), isPaced);
   const rows = results.map((result) => runs.map((run) => inRun(result, run)));
   const means = runs.map((run) => geometricMean(results.map((result) => inRun(result, run))));
-  return [...rows.map((row) => spanOf(row, 2)), `**${spanOf(means, 2)}**`];
+  return [...rows.map((row) => formatRange(row, 2)), `**${formatRange(means, 2)}**`];
 }
 
 /** The table of all workloads, and a line for each in which operations have failed. */
@@ -106,7 +106,7 @@ export function resultTable(
   results: readonly Result[],
   columns: readonly Column[] = allColumns,
 ): string {
-  const pair = ({ own, peer }: Result, show: (figures: Figures) => string): string =>
+  const pair = ({ own, peer }: Result, show: (figures: Summary) => string): string =>
     `${show(summarize(own))} / ${show(summarize(peer))}`;
   const names = ['workload', ...results.map(({ name }) => name), '**geometric mean**'];
   const cells = [
@@ -121,7 +121,7 @@ export function resultTable(
     .filter(({ own, peer }) => summarize([...own, ...peer]).failures > 0)
     .map(
       (result) =>
-        `Failed operations in ${result.name}: ${pair(result, (it) => figure(it.failures))}.`,
+        `Failed operations in ${result.name}: ${pair(result, (it) => formatNumber(it.failures))}.`,
     );
   return [table(names.map((_, row) => cells.map((column) => column[row] ?? ''))), ...failures].join(
     '\n\n',
@@ -134,6 +134,6 @@ export const mainThreadTable = (results: readonly Result[]): string =>
     ['workload', 'time for an operation, µs', 'upper bound, operations per second'],
     ...results.map(({ name, own }) => {
       const { mainThreadMicros } = summarize(own);
-      return [name, figure(mainThreadMicros), figure(1e6 / mainThreadMicros)];
+      return [name, formatNumber(mainThreadMicros), formatNumber(1e6 / mainThreadMicros)];
     }),
   ]);

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Benchmark, figure, median, spanOf, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, formatRange, median, table } from './benchmark.ts';
 import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
@@ -112,7 +112,7 @@ async function takeTurns(
       const ms = workload.perSecond ? pacedLength * roundMs : roundMs;
       const round = await runRound(side, dataset, workload, ms);
       side.rounds.push({ ...round, workload });
-      const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${round.cpuMs} ms of CPU time`;
+      const done = `${round.waitsMs.length} in ${formatNumber(round.elapsedMs)} ms, ${round.cpuMs} ms of CPU time`;
       print([`${workload.name}: ${side.name}: ${done}`, ...new Set(round.failures)].join('; '));
     }
   }
@@ -165,7 +165,7 @@ const resultsOf = ([own, peer]: Comparison): readonly Result[] =>
 const valuesOf = (dataset: Dataset, settings: Settings): string =>
   dataset.keys === 0
     ? 'none'
-    : `${figure(keysOf(dataset, settings))} of ${spanOf(dataset.sizes)} bytes`;
+    : `${formatNumber(keysOf(dataset, settings))} of ${formatRange(dataset.sizes)} bytes`;
 
 function workloadTable(settings: Settings): string {
   const rows = datasets.flatMap((dataset) =>
@@ -179,9 +179,13 @@ function fillTable(programs: Comparison, settings: Settings): string {
     const both = programs.map(({ fills }) => fills.filter((it) => it.dataset === dataset));
     const seconds = both.map((fills) => fills.map(({ ms }) => ms / 1000));
     const sizes = (['directoryBytes', 'stateBytes', 'memoryBytes'] as const).map((size) =>
-      both.map((fills) => figure(median(fills.map((it) => it[size] / 1e6)))).join(' / '),
+      both.map((fills) => formatNumber(median(fills.map((it) => it[size] / 1e6)))).join(' / '),
     );
-    return [valuesOf(dataset, settings), seconds.map((it) => spanOf(it, 1)).join(' / '), ...sizes];
+    return [
+      valuesOf(dataset, settings),
+      seconds.map((it) => formatRange(it, 1)).join(' / '),
+      ...sizes,
+    ];
   };
   const head = ['values', 'seconds', 'directory, MB', 'without log and reserve, MB', 'memory, MB'];
   return table([head, ...datasets.filter(({ keys }) => keys > 0).map(rowOf)]);
@@ -209,7 +213,7 @@ as Kubernetes' objects.
 ${workloadTable(settings)}
 
 Each of ${runs} runs starts new members, and runs the workloads in this order. The stores alternate: a round
-of ${figure(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. The measured round of *steady* is ${pacedLength} times as long.
+of ${formatNumber(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. The measured round of *steady* is ${pacedLength} times as long.
 
 - Ratios show the range over the runs. The longest latency and the memory per member are maxima; the rest are medians.
 - CPU time is per operation, summed over all members. It includes background work until the members are idle,

@@ -1,12 +1,12 @@
 /** Runs every workload while nodes are killed and partitioned, and reports verdict and cost. */
 
-import type { BenchWorkload } from '../../src/lab/check/workloads/bench-workload.ts';
+import type { WorkloadDefinition } from '../../src/lab/check/workloads/bench-workload.ts';
 import { workloads as allWorkloads } from '../../src/lab/check/workloads/index.ts';
 import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
 import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { runOnce } from './bench-run.ts';
-import { type Benchmark, excerpt, figure } from './benchmark.ts';
+import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const faults: readonly FaultKind[] = ['partition', 'kill'];
@@ -44,7 +44,7 @@ ${excerpt([head, ...rows], shown, print)}`;
   },
 };
 
-function runWorkload(workload: BenchWorkload): Promise<BenchResult> {
+function runWorkload(workload: WorkloadDefinition): Promise<BenchResult> {
   return runOnce({
     workload,
     consistencyModels: workload.consistencyModels.filter((model) => models.includes(model)),
@@ -61,17 +61,20 @@ function runWorkload(workload: BenchWorkload): Promise<BenchResult> {
   });
 }
 
-function rowOf({ name }: BenchWorkload, { verdict, statistics, bound }: BenchResult): string[] {
+function rowOf(
+  { name }: WorkloadDefinition,
+  { verdict, statistics, bound }: BenchResult,
+): string[] {
   const { all, messages } = statistics;
   const share = bound.attainable === 0 ? 0 : bound.attained / bound.attainable;
   return [
     name,
     verdict,
-    figure(all.invoked),
-    figure(bound.attainable),
+    formatNumber(all.invoked),
+    formatNumber(bound.attainable),
     (Math.floor(1000 * share) / 1000).toFixed(3),
-    all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
-    all.latencyMs === null ? '–' : `${figure(all.latencyMs.p99)} ms`,
-    figure(messages.serverMessagesPerOperation, 1),
+    all.latencyMs === null ? '–' : `${formatNumber(all.latencyMs.median, 1)} ms`,
+    all.latencyMs === null ? '–' : `${formatNumber(all.latencyMs.p99)} ms`,
+    formatNumber(messages.serverMessagesPerOperation, 1),
   ];
 }

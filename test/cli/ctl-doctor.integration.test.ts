@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultOf, screenOf } from '../../src/cli/ctl/doctor.ts';
+import { formatResult, resultOf } from '../../src/cli/ctl/doctor.ts';
 import { gone, listing, three } from '../store/server/doctor/reports.ts';
 import { earlierVersion } from '../store/server/earlier-version.ts';
 import { Members, post, program } from '../store/server/members.ts';
@@ -82,7 +82,7 @@ test('ctl doctor reports a failing endpoint unless its member already has a find
   );
   const reports = three({ sees: { n3: gone } }).slice(0, 2);
   assert.deepEqual(
-    resultOf({ reports, failures, strangers: [] }).findings.map(({ what }) => what),
+    resultOf({ reports, failures, foreignEndpoints: [] }).findings.map(({ what }) => what),
     ['n3 is unreachable', 'The endpoint typo:2379 does not respond'],
   );
 });
@@ -90,7 +90,9 @@ test('ctl doctor reports a failing endpoint unless its member already has a find
 test('ctl doctor wraps its output to the terminal width and escapes control characters', () => {
   const n3 = { ...gone, listed: listing(3, { name: '\x1b[2J\nn3' }) };
   const reports = three({ sees: { n3 } }).slice(0, 2);
-  const lines = screenOf(resultOf({ reports, failures: [], strangers: [] }), 80).split('\n');
+  const lines = formatResult(resultOf({ reports, failures: [], foreignEndpoints: [] }), 80).split(
+    '\n',
+  );
   assert.ok(lines.includes('ATTENTION  \\u001b[2J\\nn3 is unreachable'));
   assert.deepEqual(
     lines.filter((line) => line.length > 80 || /\p{Cc}/u.test(line)),

@@ -12,12 +12,12 @@ import { Members, post } from '../store/server/members.ts';
 import { Child, repositoryFile, run } from '../support/process.ts';
 
 const program = repositoryFile('bin/raftwright');
-const patience = ['--command-timeout', '1000'];
+const longTimeout = ['--command-timeout', '1000'];
 
 test('ctl reads and changes keys, and shows the cluster, as text and as JSON', async () => {
   const { endpoints } = await Members.start(1);
   const ctl = async (...args: readonly string[]): Promise<string> => {
-    const all = ['ctl', ...args, '--endpoints', endpoints, ...patience];
+    const all = ['ctl', ...args, '--endpoints', endpoints, ...longTimeout];
     const { status, stdout, stderr } = await run(program, all);
     assert.equal(status, 0, `${args.join(' ')}: ${stderr}`);
     return stdout;
@@ -75,7 +75,7 @@ test('ctl get stops reading from the store when stdout is closed', async () => {
     const keys = Array.from({ length: 100 }, (_, at) => `k/${group}/${at}`);
     await store.commit({ do: keys.map((key) => ({ put: key, value: 'x'.repeat(500) })) });
   }
-  const command = `'${program}' ctl get k/ --prefix --endpoints ${endpoints} ${patience.join(' ')}`;
+  const command = `'${program}' ctl get k/ --prefix --endpoints ${endpoints} ${longTimeout.join(' ')}`;
   assert.equal((await run('sh', ['-c', `${command} | head -1`])).stdout, 'k/0/0\n');
   const metrics = await (await fetch(`http://${endpoints}/metrics`)).text();
   const [, requests] =
@@ -109,7 +109,7 @@ test('ctl escapes stored control characters on a terminal, but not in a pipe', a
   const base64 = Buffer.from(raw).toString('base64');
   await post(ports[0], 'kv/put', { key: base64, value: base64 });
   await post(ports[0], 'auth/user/add', { name: raw, options: { no_password: true } });
-  const flags = ['--endpoints', endpoints, ...patience];
+  const flags = ['--endpoints', endpoints, ...longTimeout];
   const terminal = ['--import', 'data:text/javascript,process.stdout.isTTY=true', program, 'ctl'];
   const onTerminal = async (...args: readonly string[]): Promise<string> =>
     (await run(process.execPath, [...terminal, ...args, ...flags])).stdout;
@@ -145,7 +145,7 @@ test('ctl snapshot save fails over if a member fails before it has sent any data
     join(directory, 'backup'),
     '--endpoints',
     all,
-    ...patience,
+    ...longTimeout,
   ]);
   assert.equal(status, 0, stderr);
   assert.deepEqual(readdirSync(directory), ['backup']);

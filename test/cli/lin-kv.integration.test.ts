@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
 import type { LiveStatus } from '../../src/observe/pages/live-status.ts';
-import { Child, patience, repositoryFile, run } from '../support/process.ts';
+import { Child, longTimeoutFlags, repositoryFile, run } from '../support/process.ts';
 
 const bin = repositoryFile('bin/lin-kv');
 const children: Child[] = [];
@@ -25,7 +25,7 @@ async function start(
   args: readonly string[] = [],
   env: Record<string, string> = {},
 ): Promise<Child> {
-  const child = new Child(bin, [...patience, ...args], env);
+  const child = new Child(bin, [...longTimeoutFlags, ...args], env);
   children.push(child);
   child.write(message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] }, 'c0'));
   await child.until(({ lines }) => lines.length > 0);
@@ -94,7 +94,7 @@ test('lin-kv survives malformed input and writes only protocol messages to stdou
 });
 
 test('untrusted input cannot inject terminal escapes or forge log lines', async () => {
-  const child = new Child(bin, patience, {});
+  const child = new Child(bin, longTimeoutFlags, {});
   children.push(child);
   const name = 'n\x1b[2J\x9b\u202e\nforged';
   child.write(message({ type: 'init', msg_id: 1, node_id: name, node_ids: [name] }, 'c0'));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterEach, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { workloads } from '../../src/maelstrom/workloads/index.ts';
-import { Child, patience, repositoryFile, run } from '../support/process.ts';
+import { Child, longTimeoutFlags, repositoryFile, run } from '../support/process.ts';
 import { deepUnless } from '../support/tiers.ts';
 
 const bin = repositoryFile('bin/raft-node');
@@ -33,7 +33,7 @@ async function start(
   args: readonly string[],
   nodeIds: readonly string[] = ['n0'],
 ): Promise<{ readonly child: Child; readonly answer: Body }> {
-  const child = new Child(bin, [...patience, ...args], {});
+  const child = new Child(bin, [...longTimeoutFlags, ...args], {});
   children.push(child);
   const init = { type: 'init', msg_id: 1, node_id: 'n0', node_ids: nodeIds };
   send(child, init, 'c0');
@@ -203,7 +203,11 @@ test('raft-node rejects the data directory of another machine and leaves it unch
 
 test('a lin-kv data directory omits the machine name, and other machines reject it', async (t) => {
   const dataDir = directory(t);
-  const linKv = new Child(repositoryFile('bin/lin-kv'), [...patience, '--data-dir', dataDir], {});
+  const linKv = new Child(
+    repositoryFile('bin/lin-kv'),
+    [...longTimeoutFlags, '--data-dir', dataDir],
+    {},
+  );
   children.push(linKv);
   send(linKv, { type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] }, 'c0');
   await linKv.until(({ lines }) => lines.length > 0);

@@ -13,13 +13,13 @@ import { asLogIndex, asNodeId, asTerm, type Entry } from '../../src/raft/index.t
 import { nothing, textFormat } from '../persistence/text-commands.ts';
 import { repositoryFile } from '../support/process.ts';
 
-interface Ran {
+interface CommandResult {
   readonly status: number | null;
   readonly out: string;
   readonly err: string;
 }
 
-function wal(...args: readonly string[]): Ran {
+function wal(...args: readonly string[]): CommandResult {
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
     [repositoryFile('bin/raftwright'), 'wal', ...args],
@@ -61,7 +61,7 @@ async function writeStore(path: string): Promise<void> {
   await store.close();
 }
 
-function change(file: string, offset: number): void {
+function corruptByte(file: string, offset: number): void {
   const bytes = readFileSync(file);
   bytes.writeUInt8((bytes[offset] ?? 0) ^ 0xff, offset);
   writeFileSync(file, bytes);
@@ -143,7 +143,7 @@ test('wal verify reports the location of corruption, the readable records and a 
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 3);
-  change(file, offset);
+  corruptByte(file, offset);
   const before = filesIn(path);
   const { status, out } = wal('verify', path);
   assert.equal(status, 1);
@@ -160,7 +160,7 @@ test('wal repair is a dry run by default; with --yes it repairs and keeps the or
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 3);
-  change(file, offset);
+  corruptByte(file, offset);
   const before = filesIn(path);
 
   const asked = wal('repair', path);
@@ -200,7 +200,7 @@ test('wal can inspect a store that is in use, but refuses to repair it', async (
   assert.equal(seen.status, 0);
   assert.match(seen.err, new RegExp(`is in use by process ${process.pid}; `));
   const { file, offset } = placeOf(path, 3);
-  change(file, offset);
+  corruptByte(file, offset);
   for (const flags of [[], ['--yes']]) {
     const { status, out, err } = wal('repair', path, ...flags);
     assert.equal(status, 1);

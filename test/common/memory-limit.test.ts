@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limitOfGroups } from '../../src/common/memory-limit.ts';
+import { cgroupLimit } from '../../src/common/memory-limit.ts';
 
 /** @param files by their paths below /sys/fs/cgroup */
 function limitOf(membership: string, files: { readonly [path: string]: string }): number {
-  return limitOfGroups((path) => {
+  return cgroupLimit((path) => {
     const text = path === '/proc/self/cgroup' ? membership : files[path.slice(15)];
     return text === undefined ? '' : `${text}\n`;
   });

@@ -7,14 +7,14 @@ import { messageOf } from '../../src/common/message-of.ts';
 import { memberNames } from '../../src/common/options.ts';
 import { isNativePromise } from '../../src/common/realm.ts';
 import { isSameValue } from '../../src/lab/check/invariants/same-value.ts';
-import { jsonFault } from '../../src/machine/json-fault.ts';
+import { findJsonProblem } from '../../src/machine/json-fault.ts';
 import { bytesFormat } from '../../src/machine/json-format.ts';
 
 test('JSON accepts plain objects of another realm, but no instances or inherited members', () => {
-  assert.equal(jsonFault(foreign('({ a: [{ b: 1 }] })')), null);
-  assert.match(`${jsonFault(foreign('({ a: new Map() })'))}`, /^\.a is a Map/);
-  assert.notEqual(jsonFault(foreign('new (class Object {})()')), null);
-  assert.notEqual(jsonFault(foreign('Object.create({ __proto__: null, a: 1 })')), null);
+  assert.equal(findJsonProblem(foreign('({ a: [{ b: 1 }] })')), null);
+  assert.match(`${findJsonProblem(foreign('({ a: new Map() })'))}`, /^\.a is a Map/);
+  assert.notEqual(findJsonProblem(foreign('new (class Object {})()')), null);
+  assert.notEqual(findJsonProblem(foreign('Object.create({ __proto__: null, a: 1 })')), null);
 });
 
 test('bytesFormat accepts a Uint8Array of another realm, but no other typed array', () => {

@@ -21,7 +21,7 @@ const pages = files.filter((file) => file.endsWith('.md'));
 /** `make api` writes this folder, and git ignores it. */
 const isGenerated = (file: string): boolean => /^docs\/api\b/.test(file);
 
-function leadsSomewhere(file: string, anchor: string | null): boolean {
+function targetExists(file: string, anchor: string | null): boolean {
   if (!existsSync(repositoryFile(file))) return isGenerated(file);
   if (anchor === null || !file.endsWith('.md')) return true;
   return sectionsOf(read(file)).some(({ title }) => anchorOf(title) === anchor);
@@ -37,7 +37,7 @@ test('links between Markdown pages point to existing files and headings', () => 
   assert.ok(pages.length > 50, 'the pages were found');
   const dead = pages.flatMap((page) =>
     targetsOf(page)
-      .filter(({ file, anchor }) => !leadsSomewhere(file, anchor))
+      .filter(({ file, anchor }) => !targetExists(file, anchor))
       .map(({ file, anchor }) => `${page}: ${file}#${anchor ?? ''}`),
   );
   assert.deepEqual(dead, []);
@@ -46,7 +46,7 @@ test('links between Markdown pages point to existing files and headings', () => 
 test('source paths mentioned in Markdown pages exist', () => {
   const dead = pages.flatMap((page) =>
     [...read(page).matchAll(/`(src\/[\w./-]+)`/g)]
-      .filter(([, file = '']) => !leadsSomewhere(file, null))
+      .filter(([, file = '']) => !targetExists(file, null))
       .map(([, file]) => `${page}: ${file}`),
   );
   assert.deepEqual(dead, []);
@@ -66,9 +66,9 @@ const mention =
 
 test('messages, help and comments name only pages and headings that exist', () => {
   // This file and the tests of the guide's checks name pages that do not exist.
-  const inventing = ['test/docs/links.test.ts', 'test/docs/guide/mechanism.test.ts'];
+  const exemptFiles = ['test/docs/links.test.ts', 'test/docs/guide/mechanism.test.ts'];
   const mentions = files
-    .filter((source) => !inventing.includes(source))
+    .filter((source) => !exemptFiles.includes(source))
     .flatMap((source) =>
       [...read(source).matchAll(mention)].map(({ 0: text, groups = {} }) => {
         const heading = groups['anchor'] ?? groups['before'] ?? groups['after'];
@@ -77,7 +77,7 @@ test('messages, help and comments name only pages and headings that exist', () =
       }),
     );
   assert.ok(mentions.length > 100, 'the mentions were found');
-  const dead = mentions.filter(({ file, anchor }) => !leadsSomewhere(file, anchor));
+  const dead = mentions.filter(({ file, anchor }) => !targetExists(file, anchor));
   assert.deepEqual(
     dead.map(({ source, text }) => `${source}: ${text}`),
     [],

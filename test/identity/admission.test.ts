@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { claims } from '../../src/identity/admission.ts';
-import type { Greeting } from '../../src/identity/greeting.ts';
+import type { Handshake } from '../../src/identity/greeting.ts';
 import { bindingOf, type ClusterRecord, unbound } from '../../src/identity/record.ts';
-import { byRole, Story } from './world.ts';
+import { byRole, Scenario } from './world.ts';
 
 test("a removed member's name is not claimed again based on a handshake from before the removal", async () => {
-  const [{ process }, { node }] = byRole(await new Story().cluster());
+  const [{ process }, { node }] = byRole(await new Scenario().cluster());
   const [before, core] = [process?.guard.cluster, process?.core];
   assert.ok(before && core);
   const released = { ...before, bindings: [{ ...unbound(node), generation: 1 }] };
   const isClaimed = (directory: string, cluster: ClusterRecord): boolean => {
-    const greeting = { directory, cluster, loss: null } as Greeting;
-    return claims(released, core, new Map([[node, greeting]])).length > 0;
+    const handshake = { directory, cluster, loss: null } as Handshake;
+    return claims(released, core, new Map([[node, handshake]])).length > 0;
   };
   const holder = bindingOf(before, node)?.directory ?? '';
   assert.equal(isClaimed(holder, before), false);

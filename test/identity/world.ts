@@ -7,13 +7,13 @@ import { createSite, Machine, type World } from '../../src/lab/simulate/identity
 import { asNodeId, createRandom } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';
 
-export class Story implements World {
+export class Scenario implements World {
   readonly clock: VirtualClock = new VirtualClock();
   readonly random: World['random'] = createRandom(1);
   readonly hosts: Hosts = new Hosts(this.clock, this.random, 1);
   readonly diskMs: number = 1;
   readonly snapshotEntries: number = 1000;
-  readonly tell: World['tell'] = () => {};
+  readonly log: World['log'] = () => {};
   readonly onApply: World['onApply'] = () => {};
   readonly onStanding: World['onStanding'] = () => {};
   readonly onHalted: World['onHalted'] = (_, reason) => assert.fail(reason);
@@ -102,7 +102,7 @@ export function byRole(machines: readonly Machine[]): [Machine, Machine, Machine
 }
 
 /** The kind of a node's admission status, or the reason if it has lost data. */
-export function standingOf({ process }: Machine): string {
+export function admissionStatusOf({ process }: Machine): string {
   const standing = process?.guard.standing;
   return standing?.kind === 'lost' ? standing.reason : `${standing?.kind}`;
 }

@@ -8,9 +8,9 @@ import { type TestContext, test } from 'node:test';
 import { LocalNetwork, TcpNetwork } from '../../src/library/index.ts';
 import { realClock } from '../../src/replica/index.ts';
 import { repositoryFile } from '../support/process.ts';
-import { freeAddresses, passed, until } from '../transport/tcp-world.ts';
-import { passing, Sum, type SumOptions } from './cluster.ts';
-import { allOf, changeBit, firstOf, patient, Site } from './damaged-site.ts';
+import { freeAddresses, sleep, until } from '../transport/tcp-world.ts';
+import { advanceUntilSettled, Sum, type SumOptions } from './cluster.ts';
+import { allOf, firstOf, flipBit, longTimeout, Site } from './damaged-site.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
 type SumSite = Site<number, 'sum' | 'nonsense', number, number>;
@@ -39,13 +39,13 @@ async function startSite(
   site.addresses = await freeAddresses(...'abcde');
   for (const id of ids) await site.start(id);
   for (const id of ids) await site.nodeOf(id).ready;
-  await site.nodeOf('a').command(5, patient);
+  await site.nodeOf('a').command(5, longTimeout);
   await assertSum(site, ids, 5);
   return site;
 }
 
 async function assertSum(site: SumSite, ids: string, sum: number): Promise<void> {
-  for (const id of ids) assert.equal(await site.nodeOf(id).query('sum', patient), sum, id);
+  for (const id of ids) assert.equal(await site.nodeOf(id).query('sum', longTimeout), sum, id);
 }
 
 async function stop(site: SumSite, ids: string): Promise<void> {
@@ -55,14 +55,14 @@ async function stop(site: SumSite, ids: string): Promise<void> {
 /** Retries, because a slow disk can cause an election or delay a learner. */
 async function setVoters(site: SumSite, ids: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    await site.nodeOf('a').query('sum', patient);
+    await site.nodeOf('a').query('sum', longTimeout);
     try {
       await site.nodeOf('a').changeMembership([...ids]);
       return;
     } catch (error) {
       if (attempt === 20) throw error;
     }
-    await passed(1000);
+    await sleep(1000);
   }
 }
 
@@ -106,7 +106,7 @@ test('a node that was started on an empty directory votes again on its original 
   await untilExplained(site, 'c', /Start it on its up-to-date directory/);
   await (await site.start('c')).ready;
   await stop(site, 'b');
-  assert.equal(await site.nodeOf('c').command(1, patient), 6);
+  assert.equal(await site.nodeOf('c').command(1, longTimeout), 6);
 });
 
 test('a wiped node votes again after it is removed and added', async (t) => {
@@ -116,7 +116,7 @@ test('a wiped node votes again after it is removed and added', async (t) => {
   await setVoters(site, 'ab');
   await setVoters(site, 'abc');
   await stop(site, 'b');
-  assert.equal(await site.nodeOf('c').command(1, patient), 6);
+  assert.equal(await site.nodeOf('c').command(1, longTimeout), 6);
 });
 
 test('a lost node is replaced in one step, and its replacement restarts with isJoining', async (t) => {
@@ -128,18 +128,18 @@ test('a lost node is replaced in one step, and its replacement restarts with isJ
   await assert.rejects(site.start('d'), /isJoining/);
   await (await site.start('d', { isJoining: true })).ready;
   await stop(site, 'b');
-  assert.equal(await site.nodeOf('d').command(1, patient), 6);
+  assert.equal(await site.nodeOf('d').command(1, longTimeout), 6);
 });
 
 test('a corrupt voter in a two-node cluster can be replaced while it runs', async (t) => {
   const site = await startSite(t, 'ab', rejoining);
   await site.damageLog('b');
-  await site.untilSaid('b', /only in a cluster of three or more voters/);
+  await site.untilReported('b', /only in a cluster of three or more voters/);
   await site.start('d', { isJoining: true });
   await setVoters(site, 'abd');
   await setVoters(site, 'ad');
   await stop(site, 'b');
-  assert.equal(await site.nodeOf('d').command(1, patient), 6);
+  assert.equal(await site.nodeOf('d').command(1, longTimeout), 6);
 });
 
 test("a two-node cluster recovers from the intact node's directory if the other cannot start", async (t) => {
@@ -154,8 +154,8 @@ test("a two-node cluster recovers from the intact node's directory if the other 
 test('a cluster with a corrupt majority can write a backup and replace its nodes one at a time', async (t) => {
   const site = await startSite(t, 'abc');
   for (const id of 'bc') await site.damageLog(id);
-  for (const id of 'bc') await site.untilSaid(id, /is damaged/);
-  await site.nodeOf('b').backup(join(site.root, 'backup'), patient);
+  for (const id of 'bc') await site.untilReported(id, /is damaged/);
+  await site.nodeOf('b').backup(join(site.root, 'backup'), longTimeout);
   for (const id of 'de') await site.start(id, { isJoining: true });
   await setVoters(site, 'acd');
   await stop(site, 'b');
@@ -172,9 +172,9 @@ test('a corrupt node heals once its peer is started, and its old files can be de
   await stop(site, 'bc');
   await site.damageLog('c');
   await site.start('c');
-  await site.untilSaid('c', /Start the nodes that do not answer/);
+  await site.untilReported('c', /Start the nodes that do not answer/);
   await site.start('b');
-  await site.untilSaid('c', /intact again/);
+  await site.untilReported('c', /intact again/);
   rmSync(join(site.root, 'c', 'damaged'), { recursive: true });
   await site.start('c');
   await assertSum(site, 'c', 5);
@@ -185,7 +185,7 @@ test('a node with unidentifiable files rejoins after its directory is moved away
   const directory = join(site.root, 'c');
   await stop(site, 'c');
   for (const file of [...allOf(directory, '.json'), ...allOf(directory, '.wal')])
-    await changeBit(file, 0);
+    await flipBit(file, 0);
   await assert.rejects(
     site.start('c'),
     /move .* away, and start the node with the option rejoinAs/,
@@ -213,10 +213,10 @@ test('a single node starts after its corrupt cluster.json is deleted', async (t)
   // Without that file, the node counts every address as a voter.
   site.addresses = await freeAddresses('a');
   await stop(site, 'a');
-  await changeBit(file, 30);
+  await flipBit(file, 30);
   await assert.rejects(site.start('a'), /Delete cluster\.json/);
   rmSync(file);
-  assert.equal(await (await site.start('a')).command(1, patient), 6);
+  assert.equal(await (await site.start('a')).command(1, longTimeout), 6);
 });
 
 test('a node starts after a missing log segment is put back', async (t) => {
@@ -226,7 +226,7 @@ test('a node starts after a missing log segment is put back', async (t) => {
   renameSync(segment, join(site.root, 'moved'));
   await assert.rejects(site.start('a'), /missing/);
   renameSync(join(site.root, 'moved'), segment);
-  assert.equal(await (await site.start('a')).command(1, patient), 6);
+  assert.equal(await (await site.start('a')).command(1, longTimeout), 6);
 });
 
 test('a lossless repair can be undone, and peers accept the repaired node', async (t) => {
@@ -234,28 +234,28 @@ test('a lossless repair can be undone, and peers accept the repaired node', asyn
   const directory = join(site.root, 'b');
   const file = join(directory, 'store.json');
   await stop(site, 'b');
-  await changeBit(file, 35);
+  await flipBit(file, 35);
   assert.match(wal('verify', directory).stdout, /without any loss/);
   assert.equal(wal('repair', directory, '--yes').status, 0);
   renameSync(`${file}.damaged`, file);
   await assert.rejects(site.start('b'), /store\.json.* is damaged/);
   assert.equal(wal('repair', directory, '--yes').status, 0);
   rmSync(`${file}.damaged`);
-  assert.equal(await (await site.start('b')).command(1, patient), 6);
+  assert.equal(await (await site.start('b')).command(1, longTimeout), 6);
 });
 
 for (const isRecovery of [false, true]) {
   test(`a single node ${isRecovery ? 'recovers from' : 'starts on'} a log that wal repair has truncated`, async (t) => {
     const site = await startSite(t, 'a');
     const directory = join(site.root, 'a');
-    for (const amount of [7654321, 1, 1]) await site.nodeOf('a').command(amount, patient);
+    for (const amount of [7654321, 1, 1]) await site.nodeOf('a').command(amount, longTimeout);
     await stop(site, 'a');
     const segment = firstOf(directory, '.wal');
-    await changeBit(segment, readFileSync(segment).indexOf('7654321'));
+    await flipBit(segment, readFileSync(segment).indexOf('7654321'));
     await assert.rejects(site.start('a'), /needs a backup or a repair/);
     assert.equal(wal('repair', directory, '--yes').status, 0);
     await (isRecovery ? recover(site, 'a', 'a') : site.start('a'));
-    assert.equal(await site.nodeOf('a').command(1, patient), 6);
+    assert.equal(await site.nodeOf('a').command(1, longTimeout), 6);
   });
 }
 
@@ -284,7 +284,7 @@ test('a cluster with an unencodable state can be recovered after its snapshot me
     compareStates: false,
     machine: () => (isFixed ? new Sum() : new Unencodable()),
   });
-  await assert.rejects(site.nodeOf('a').backup(join(site.root, 'backup'), patient), /NaN/);
+  await assert.rejects(site.nodeOf('a').backup(join(site.root, 'backup'), longTimeout), /NaN/);
   await assert.rejects(recover(site, 'a', 'a'), /NaN/);
   isFixed = true;
   await recover(site, 'a', 'a');
@@ -300,7 +300,7 @@ test('leadership returns to a preferred node until it restarts without its prior
   ] as const) {
     await cluster.start('c', { settings: { priority } });
     await cluster.clock.advance(5000);
-    await passing(cluster.clock, cluster.node('a').transferLeadership('b'));
+    await advanceUntilSettled(cluster.clock, cluster.node('a').transferLeadership('b'));
     await cluster.clock.advance(5000);
     assert.equal(cluster.node('a').leader, leader);
   }
@@ -326,7 +326,10 @@ test('a diverged node with a machine version is repaired by a restart with the r
   await cluster.start('ab');
   await cluster.start('c', { machine: doublingFrom(0) });
   await cluster.command('a', 5);
-  assert.match(`${await passing(cluster.clock, cluster.node('c').stopped)}`, /Restart it with/);
+  assert.match(
+    `${await advanceUntilSettled(cluster.clock, cluster.node('c').stopped)}`,
+    /Restart it with/,
+  );
   await cluster.start('c');
   await cluster.clock.advance(comparisonMs);
   assert.equal(await cluster.query('c'), 5);
@@ -344,7 +347,7 @@ for (const version of [{}, { machineVersion: 1 }]) {
     await cluster.clock.advance(comparisonMs);
     await assert.rejects(cluster.query('c'), /replace the node/);
     await cluster.start('d', { isJoining: true });
-    await passing(cluster.clock, cluster.node('a').changeMembership([...'abd']));
+    await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abd']));
     await cluster.clock.advance(comparisonMs);
     assert.equal(await cluster.query('d'), 20);
   });
@@ -381,7 +384,10 @@ test('a node with a local value in its snapshot serves again with compareStates:
   await cluster.start('ab');
   await cluster.start('c', { machine: withZone(2) });
   await cluster.command('a', 5);
-  assert.match(`${await passing(cluster.clock, cluster.node('c').stopped)}`, /state is wrong/);
+  assert.match(
+    `${await advanceUntilSettled(cluster.clock, cluster.node('c').stopped)}`,
+    /state is wrong/,
+  );
   await cluster.start('ab', { compareStates: false });
   await cluster.start('c', { compareStates: false, machine: withZone(2) });
   await cluster.clock.advance(comparisonMs);

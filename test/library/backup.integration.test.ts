@@ -19,7 +19,7 @@ import {
   startNode,
 } from '../../src/library/index.ts';
 import type { Text } from '../../src/library/text.ts';
-import { type Question, TextMachine } from '../../src/library/text-machine.ts';
+import { type QueryRequest, TextMachine } from '../../src/library/text-machine.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import type { Operation, Outcome } from '../../src/replica/index.ts';
@@ -32,7 +32,7 @@ function directoryFor(t: TestContext): string {
 }
 
 /** Advances virtual time until a promise settles, while also letting real file I/O complete. */
-async function passing<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
+async function advanceUntilSettled<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const settle = (): void => {
     isSettled = true;
@@ -47,9 +47,9 @@ async function backupOfSix(t: TestContext, changes: Partial<SumOptions> = {}): P
   const path = join(directoryFor(t), 'backup');
   const clock = new VirtualClock();
   const node = await startAlone({ clock, ...changes });
-  await passing(clock, node.command(6));
-  await passing(clock, node.backup(path));
-  await passing(clock, node.stop());
+  await advanceUntilSettled(clock, node.command(6));
+  await advanceUntilSettled(clock, node.backup(path));
+  await advanceUntilSettled(clock, node.stop());
   return path;
 }
 
@@ -68,24 +68,24 @@ test('a new cluster starts from a backup that a follower has written', async (t)
   const path = join(directory, 'backup');
   writeFileSync(path, 'an older backup');
   const old = await startSums();
-  for (const node of old.nodes) await passing(old.clock, node.command(2));
+  for (const node of old.nodes) await advanceUntilSettled(old.clock, node.command(2));
   const leader = leaderOf(old);
   const follower = old.nodes.find((node) => node !== leader);
   // The backup includes commands completed on other nodes, even if the follower had not received them yet.
-  await passing(old.clock, leader.command(10));
-  await passing(old.clock, follower?.backup(path) ?? Promise.reject());
+  await advanceUntilSettled(old.clock, leader.command(10));
+  await advanceUntilSettled(old.clock, follower?.backup(path) ?? Promise.reject());
   assert.deepEqual(readdirSync(directory), ['backup'], 'nothing is left beside it');
-  await passing(old.clock, leader.command(100));
+  await advanceUntilSettled(old.clock, leader.command(100));
 
   const { clock, nodes, start } = await startSums({ backup: path });
   const [a, b, c] = nodes;
-  assert.equal(await passing(clock, a?.query('sum') ?? Promise.reject()), 16);
-  assert.equal(await passing(clock, b?.command(1) ?? Promise.reject()), 17);
-  assert.equal(await passing(clock, c?.query('sum') ?? Promise.reject()), 17);
+  assert.equal(await advanceUntilSettled(clock, a?.query('sum') ?? Promise.reject()), 16);
+  assert.equal(await advanceUntilSettled(clock, b?.command(1) ?? Promise.reject()), 17);
+  assert.equal(await advanceUntilSettled(clock, c?.query('sum') ?? Promise.reject()), 17);
   // A node that joins has no backup, and gets the state from the others.
   const d = await start('d', { isJoining: true, backup: undefined as never });
-  await passing(clock, a?.changeMembership(['a', 'b', 'c', 'd']) ?? Promise.reject());
-  assert.equal(await passing(clock, d.query('sum')), 17);
+  await advanceUntilSettled(clock, a?.changeMembership(['a', 'b', 'c', 'd']) ?? Promise.reject());
+  assert.equal(await advanceUntilSettled(clock, d.query('sum')), 17);
 });
 
 test('a node restored into a directory restarts without the backup file', async (t) => {
@@ -155,10 +155,10 @@ test('a restore from a backup can be retried after an interruption at any write'
       );
     }
     const node = await startAlone({ clock, storage: { store }, backup });
-    assert.equal(await passing(clock, node.command(1)), 7);
+    assert.equal(await advanceUntilSettled(clock, node.command(1)), 7);
     await node.stop();
     const again = await startAlone({ clock, storage: { store }, backup });
-    assert.equal(await passing(clock, again.command(1)), 8);
+    assert.equal(await advanceUntilSettled(clock, again.command(1)), 8);
     await again.stop();
   }
 });
@@ -168,10 +168,10 @@ test('a node that already has data ignores the backup option', async (t) => {
   const clock = new VirtualClock();
   const storage = { store: new MemoryStore<LoggedCommand>() };
   const first = await startAlone({ clock, storage });
-  await passing(clock, first.query('sum'));
+  await advanceUntilSettled(clock, first.query('sum'));
   await first.stop();
   const second = await startAlone({ clock, storage, backup });
-  assert.equal(await passing(clock, second.query('sum')), 0);
+  assert.equal(await advanceUntilSettled(clock, second.query('sum')), 0);
 });
 
 test('a truncated, corrupt or foreign backup file is rejected with the reason', async (t) => {
@@ -189,9 +189,9 @@ test('a truncated, corrupt or foreign backup file is rejected with the reason', 
     await refused(whole.subarray(0, bytes), /is truncated\. Use another backup/);
   }
   for (let at = 0; at < whole.length; at++) {
-    const spoilt = Buffer.from(whole);
-    spoilt[at] = (spoilt[at] ?? 0) ^ 1;
-    await refused(spoilt, /is damaged|is truncated|is not a node backup|has format/);
+    const corrupted = Buffer.from(whole);
+    corrupted[at] = (corrupted[at] ?? 0) ^ 1;
+    await refused(corrupted, /is damaged|is truncated|is not a node backup|has format/);
   }
   await refused(Buffer.from('#!/bin/sh\n'), /is not a node backup/);
   const newer = Buffer.from(whole.toString('latin1').replace('backup 1', 'backup 2'), 'latin1');
@@ -210,7 +210,7 @@ test('a backup of a newer machine version is rejected, and one of an older versi
   await assert.rejects(startAlone({ backup }), /runs a machine without a version: upgrade it/);
   const clock = new VirtualClock();
   const node = await startAlone({ backup, machineVersion: 4, clock });
-  assert.equal(await passing(clock, node.query('sum')), 6);
+  assert.equal(await advanceUntilSettled(clock, node.query('sum')), 6);
 });
 
 test('invalid backup options and arguments are rejected up front', async () => {
@@ -221,7 +221,10 @@ test('invalid backup options and arguments are rejected up front', async () => {
   const node = await startAlone({ clock });
   await assert.rejects(node.backup(''), { name: 'TypeError', message: /needs the path of a file/ });
   const missing = join(tmpdir(), 'raftwright-no-such-directory', 'backup');
-  await assert.rejects(passing(clock, node.backup(missing)), /cannot be written: ENOENT/);
+  await assert.rejects(
+    advanceUntilSettled(clock, node.backup(missing)),
+    /cannot be written: ENOENT/,
+  );
   await node.stop();
   await assert.rejects(node.backup('x'), { reason: 'stopped', mayHaveHappened: false });
 });
@@ -229,12 +232,15 @@ test('invalid backup options and arguments are rejected up front', async () => {
 test('backup fails without a leader, because the local state could be stale', async (t) => {
   const directory = directoryFor(t);
   const { clock, network, nodes } = await startSums({ timeoutMs: 700 });
-  await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   network.isolate('a');
-  await assert.rejects(passing(clock, nodes[0]?.backup(join(directory, 'x')) ?? Promise.reject()), {
-    name: 'OperationError',
-    mayHaveHappened: false,
-  });
+  await assert.rejects(
+    advanceUntilSettled(clock, nodes[0]?.backup(join(directory, 'x')) ?? Promise.reject()),
+    {
+      name: 'OperationError',
+      mayHaveHappened: false,
+    },
+  );
   assert.deepEqual(readdirSync(directory), []);
 });
 
@@ -243,15 +249,15 @@ test('nodes restored from different backups never mix their states', async (t) =
   const path = join(directoryFor(t), 'other');
   const clock = new VirtualClock();
   const other = await startAlone({ clock });
-  await passing(clock, other.command(5));
-  await passing(clock, other.backup(path));
+  await advanceUntilSettled(clock, other.command(5));
+  await advanceUntilSettled(clock, other.backup(path));
   const cluster = await startSums({ timeoutMs: 3000 }, (id) => {
     if (id === 'a') return { backup: six };
     return id === 'b' ? { backup: path } : {};
   });
   // Depending on the first leader, a command may take effect on one of the two states, or on none.
   for (const node of cluster.nodes) {
-    await passing(cluster.clock, node.command(1)).catch((error: unknown) => {
+    await advanceUntilSettled(cluster.clock, node.command(1)).catch((error: unknown) => {
       assert.ok(error instanceof OperationError);
     });
   }
@@ -319,7 +325,7 @@ test('commands are applied while a backup is written, and are not included in it
   const path = join(directoryFor(t), 'backup');
   const clock = new VirtualClock();
   const { node, machine } = await startParts({ clock });
-  for (const byte of [1, 2, 3, 4]) await passing(clock, node.command(byte));
+  for (const byte of [1, 2, 3, 4]) await advanceUntilSettled(clock, node.command(byte));
   let later: Promise<number> = Promise.reject(new Error('the second part was not read'));
   later.catch(() => {});
   let isWritten = false;
@@ -328,12 +334,12 @@ test('commands are applied while a backup is written, and are not included in it
       later = node.command(5).finally(() => assert.equal(isWritten, false));
     });
   };
-  await passing(clock, node.backup(path));
+  await advanceUntilSettled(clock, node.backup(path));
   isWritten = true;
-  assert.equal(await passing(clock, later), 5);
+  assert.equal(await advanceUntilSettled(clock, later), 5);
   await node.stop();
   const next = await startParts({ clock, backup: path });
-  assert.equal(await passing(clock, next.node.query(null)), 10);
+  assert.equal(await advanceUntilSettled(clock, next.node.query(null)), 10);
   await next.node.stop();
 });
 
@@ -343,9 +349,11 @@ test('stopping a node during a backup leaves the previous backup file intact', a
   writeFileSync(path, 'an older backup');
   const clock = new VirtualClock();
   const { node, machine } = await startParts({ clock });
-  for (const byte of [1, 2, 3, 4]) await passing(clock, node.command(byte));
+  for (const byte of [1, 2, 3, 4]) await advanceUntilSettled(clock, node.command(byte));
   machine.onSecond = () => queueMicrotask(() => void node.stop());
-  const backup = assert.rejects(passing(clock, node.backup(path)), { reason: 'stopped' });
+  const backup = assert.rejects(advanceUntilSettled(clock, node.backup(path)), {
+    reason: 'stopped',
+  });
   await node.stopped;
   assert.deepEqual(readdirSync(directory), ['backup'], 'when it has stopped, all is closed');
   assert.equal(readFileSync(path, 'utf8'), 'an older backup');
@@ -366,7 +374,7 @@ test('a backup restarts when a snapshot from the leader replaces the state', asy
   const backups = new Backups<undefined>({
     host: realHost,
     replica: {
-      async submit(operation: Operation<Text, Question<undefined>>): Promise<Outcome<Text>> {
+      async submit(operation: Operation<Text, QueryRequest<undefined>>): Promise<Outcome<Text>> {
         assert.ok(operation.kind === 'query');
         asked++;
         return { kind: 'done', result: machine.query(operation.query), index: asLogIndex(asked) };

@@ -68,7 +68,7 @@ export async function startSums(
 }
 
 /** Advances virtual time until a promise settles. */
-export async function passing<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
+export async function advanceUntilSettled<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const settle = (): void => {
     isSettled = true;

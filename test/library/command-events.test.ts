@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type LoggedCommand, startNode } from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
-import { leaderOf, passing, Sum, type SumNode, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSums } from './cluster.ts';
 
 type Event = readonly [command: number, result: number, index: number];
 
@@ -21,7 +21,7 @@ test('onCommand reports every command once, in log order, on every node', async 
   const { clock, network, nodes } = cluster;
   const indices: number[] = [];
   const add = async (node: SumNode | undefined, amount: number): Promise<void> => {
-    const outcome = await passing(
+    const outcome = await advanceUntilSettled(
       clock,
       node?.submit({ kind: 'command', command: amount }, { timeoutMs: 20_000 }) ?? reject(),
     );
@@ -72,12 +72,13 @@ test('after a restart, onCommand reports the commands since the last snapshot ag
     });
   const before: Event[] = [];
   const first = await start(before);
-  for (let amount = 1; amount <= 20; amount++) await passing(clock, first.command(amount));
+  for (let amount = 1; amount <= 20; amount++)
+    await advanceUntilSettled(clock, first.command(amount));
   await first.stop();
   assert.equal(before.length, 20);
   const after: Event[] = [];
   const second = await start(after);
-  await passing(clock, second.command(21));
+  await advanceUntilSettled(clock, second.command(21));
   const again = after.slice(0, -1);
   assert.ok(again.length > 0 && again.length < 10, `${again.length} commands`);
   assert.deepEqual(again, before.slice(-again.length));
@@ -117,8 +118,11 @@ test('onCommand receives copies, and undefined for a result that cannot be encod
       },
     },
   });
-  await passing(clock, node.command({ title: 'Ulysses' }));
+  await advanceUntilSettled(clock, node.command({ title: 'Ulysses' }));
   assert.deepEqual(node.queryStale(), [{ title: 'Ulysses' }]);
-  await assert.rejects(passing(clock, node.command({ title: 'none' })), /has taken effect/);
+  await assert.rejects(
+    advanceUntilSettled(clock, node.command({ title: 'none' })),
+    /has taken effect/,
+  );
   assert.deepEqual(results, [[], undefined]);
 });

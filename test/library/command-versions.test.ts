@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { startNode } from '../../src/library/index.ts';
 import { hangMs } from '../support/process.ts';
 import { temporaryDirectory } from '../system/package/packed.ts';
-import { passing, Sum } from './cluster.ts';
+import { advanceUntilSettled, Sum } from './cluster.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
 /** Returns the version of each command. */
@@ -67,8 +67,8 @@ test('a command that is sent before its node has joined gets the current machine
   await cluster.start('abc');
   await cluster.start('d', { isJoining: true });
   const early = cluster.node('d').command(1);
-  await passing(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
-  assert.equal(await passing(cluster.clock, early), 2);
+  await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
+  assert.equal(await advanceUntilSettled(cluster.clock, early), 2);
 });
 
 test('the leader raises the machine version of a command from a follower that missed the upgrade', async () => {
@@ -81,7 +81,7 @@ test('the leader raises the machine version of a command from a follower that mi
   await cluster.start('c');
   assert.equal(await cluster.command('c'), 2);
   cluster.network.heal();
-  assert.equal(await passing(cluster.clock, delayed), 2);
+  assert.equal(await advanceUntilSettled(cluster.clock, delayed), 2);
 });
 
 test('a restored cluster keeps its machine version while one of its nodes is absent', async () => {
@@ -104,12 +104,12 @@ test('commands keep their order while they wait for the machine version to be kn
     await cluster.clock.advance(1);
   }
   const expected = sums.map((_, position) => position + 1);
-  assert.deepEqual(await passing(cluster.clock, Promise.all(sums)), expected);
+  assert.deepEqual(await advanceUntilSettled(cluster.clock, Promise.all(sums)), expected);
 });
 
 test('nodes report their machine versions even if waiting commands fill maxOpenRequests', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2, maxOpenRequests: 1 });
   await cluster.start('abc');
   const sent = [...'abc'].map((id) => cluster.node(id).command(1));
-  assert.equal(await passing(cluster.clock, Promise.any(sent)), 2);
+  assert.equal(await advanceUntilSettled(cluster.clock, Promise.any(sent)), 2);
 });

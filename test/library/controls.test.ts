@@ -4,7 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeControl, parseControl } from '../../src/library/control-request.ts';
 import { LocalNetwork } from '../../src/library/index.ts';
-import { leaderOf, passing, type SumCluster, type SumNode, startSums } from './cluster.ts';
+import {
+  advanceUntilSettled,
+  leaderOf,
+  type SumCluster,
+  type SumNode,
+  startSums,
+} from './cluster.ts';
 
 interface Elected extends SumCluster {
   readonly leader: SumNode;
@@ -15,7 +21,7 @@ interface Elected extends SumCluster {
 /** A cluster with a leader that all nodes know. */
 async function elected(changes: Parameters<typeof startSums>[0] = {}): Promise<Elected> {
   const cluster = await startSums(changes);
-  for (const node of cluster.nodes) await passing(cluster.clock, node.command(1));
+  for (const node of cluster.nodes) await advanceUntilSettled(cluster.clock, node.command(1));
   const leader = leaderOf(cluster);
   const [follower, other] = cluster.nodes.filter((node) => node !== leader);
   assert.ok(follower !== undefined && other !== undefined);
@@ -27,29 +33,29 @@ const votersOf = (node: SumNode): string[] => [...node.status().membership.voter
 test('a follower forwards changeMembership to the leader', async () => {
   const { clock, leader, follower, start } = await elected();
   const d = await start('d', { isJoining: true });
-  await passing(clock, follower.changeMembership(['a', 'b', 'c', 'd']));
+  await advanceUntilSettled(clock, follower.changeMembership(['a', 'b', 'c', 'd']));
   assert.deepEqual(votersOf(leader), ['a', 'b', 'c', 'd']);
-  assert.equal(await passing(clock, d.query('sum')), 3);
-  await passing(clock, d.changeMembership(['a', 'b', 'c'], ['d']));
+  assert.equal(await advanceUntilSettled(clock, d.query('sum')), 3);
+  await advanceUntilSettled(clock, d.changeMembership(['a', 'b', 'c'], ['d']));
   assert.deepEqual(leader.status().membership.learners, ['d']);
 });
 
 test('a follower forwards transferLeadership to the leader, and can be the target itself', async () => {
   const { clock, leader, follower, other } = await elected();
-  await passing(clock, follower.transferLeadership(follower.id));
+  await advanceUntilSettled(clock, follower.transferLeadership(follower.id));
   await clock.advance(100);
   assert.equal(follower.status().role, 'leader');
-  await passing(clock, leader.transferLeadership(other.id));
+  await advanceUntilSettled(clock, leader.transferLeadership(other.id));
   await clock.advance(100);
   assert.equal(other.status().role, 'leader');
-  await passing(clock, follower.transferLeadership());
+  await advanceUntilSettled(clock, follower.transferLeadership());
   assert.notEqual(other.status().role, 'leader');
 });
 
 test("the leader's rejection of a forwarded admin request reaches the caller unchanged", async () => {
   const { clock, leader, follower } = await elected();
   for (const node of [leader, follower]) {
-    await assert.rejects(passing(clock, node.changeMembership(['a', 'b', 'dd'])), {
+    await assert.rejects(advanceUntilSettled(clock, node.changeMembership(['a', 'b', 'dd'])), {
       name: 'OperationError',
       reason: 'invalid',
       mayHaveHappened: false,
@@ -58,7 +64,7 @@ test("the leader's rejection of a forwarded admin request reaches the caller unc
         'and over TCP also give every node its address, with addNode of the network. The operation ' +
         'has had no effect, and will have none.',
     });
-    await assert.rejects(passing(clock, node.transferLeadership('dd')), {
+    await assert.rejects(advanceUntilSettled(clock, node.transferLeadership('dd')), {
       reason: 'invalid',
       mayHaveHappened: false,
     });
@@ -74,12 +80,12 @@ test('a forwarded admin request is retransmitted if responses are lost, and exec
   network.isolate(follower.id);
   await clock.advance(1000);
   assert.equal(other.status().role, 'leader');
-  await passing(clock, other.transferLeadership(leader.id));
+  await advanceUntilSettled(clock, other.transferLeadership(leader.id));
   await clock.advance(100);
   assert.equal(leader.status().role, 'leader', 'it leads again, in another term');
   const { currentTerm } = leader.status();
   network.heal();
-  await passing(clock, asked);
+  await advanceUntilSettled(clock, asked);
   await clock.advance(1000);
   const { role, currentTerm: later } = leader.status();
   assert.deepEqual([role, later], ['leader', currentTerm], 'and was not asked to hand over again');
@@ -88,10 +94,10 @@ test('a forwarded admin request is retransmitted if responses are lost, and exec
 test('an admin request sent to a deposed leader is retried on the next leader', async () => {
   const { clock, network, leader, follower, other } = await elected();
   network.isolate(follower.id);
-  await passing(clock, leader.transferLeadership(other.id));
+  await advanceUntilSettled(clock, leader.transferLeadership(other.id));
   network.heal();
   assert.equal(follower.leader, leader.id, 'it has not heard of the new leader yet');
-  await passing(clock, follower.changeMembership([other.id, follower.id]));
+  await advanceUntilSettled(clock, follower.changeMembership([other.id, follower.id]));
   assert.deepEqual(votersOf(other), [other.id, follower.id].sort());
 });
 
@@ -100,7 +106,7 @@ test('a forwarded admin request has an unknown outcome if the leader stops respo
   const asked = follower.changeMembership(['a', 'b']);
   await clock.advance(0);
   const stopping = leader.stop();
-  await assert.rejects(passing(clock, asked), {
+  await assert.rejects(advanceUntilSettled(clock, asked), {
     reason: 'leadershipLost',
     mayHaveHappened: true,
     message: new RegExp(
@@ -112,9 +118,9 @@ test('a forwarded admin request has an unknown outcome if the leader stops respo
 
 test('an admin request fails with mayHaveHappened false if there is no leader', async () => {
   const { clock, leader, follower, other } = await elected({ timeoutMs: 1000 });
-  await passing(clock, Promise.all([leader.stop(), other.stop()]));
+  await advanceUntilSettled(clock, Promise.all([leader.stop(), other.stop()]));
   await clock.advance(2000);
-  await assert.rejects(passing(clock, follower.changeMembership(['a', 'b'])), {
+  await assert.rejects(advanceUntilSettled(clock, follower.changeMembership(['a', 'b'])), {
     reason: 'noLeader',
     mayHaveHappened: false,
   });
@@ -125,7 +131,7 @@ test('a stopping node fails its forwarded admin requests, and reports whether th
   const asked = follower.changeMembership(['a', 'b', 'c']);
   network.isolate(leader.id);
   const rejected = assert.rejects(asked, { reason: 'stopped', mayHaveHappened: true });
-  await passing(clock, follower.stop());
+  await advanceUntilSettled(clock, follower.stop());
   await rejected;
   await assert.rejects(follower.transferLeadership(), {
     reason: 'stopped',
@@ -135,10 +141,10 @@ test('a stopping node fails its forwarded admin requests, and reports whether th
 
 test('a node can request its own removal from the cluster', async () => {
   const { clock, leader, follower, other } = await elected();
-  await passing(clock, follower.changeMembership([leader.id, other.id]));
+  await advanceUntilSettled(clock, follower.changeMembership([leader.id, other.id]));
   assert.deepEqual(votersOf(leader), [leader.id, other.id].sort());
-  await passing(clock, follower.stop());
-  assert.equal(await passing(clock, other.command(1)), 4);
+  await advanceUntilSettled(clock, follower.stop());
+  assert.equal(await advanceUntilSettled(clock, other.command(1)), 4);
 });
 
 test('a malformed control message from a peer is rejected', () => {
@@ -174,8 +180,8 @@ test('on a high-latency network, changeMembership succeeds right after a leaders
   const { clock, nodes } = await startSums({ network: new LocalNetwork({ delayMs: 300 }) });
   await clock.advance(30_000);
   const [next, other] = nodes.filter(({ id, leader }) => id !== leader) as [SumNode, SumNode];
-  await passing(clock, other.transferLeadership(next.id));
-  await passing(clock, next.changeMembership([next.id, other.id]));
+  await advanceUntilSettled(clock, other.transferLeadership(next.id));
+  await advanceUntilSettled(clock, next.changeMembership([next.id, other.id]));
 });
 
 test('the default operation timeout scales with the election timeout, but an explicit one does not', async () => {
@@ -186,6 +192,6 @@ test('the default operation timeout scales with the election timeout, but an exp
   const follower = nodes.find((node) => node !== leader) as SumNode;
   network.isolate(leader.id);
   const exact = assert.rejects(follower.command(1, { timeoutMs: 3000 }));
-  await passing(clock, follower.command(2));
+  await advanceUntilSettled(clock, follower.command(2));
   await exact;
 });

@@ -14,9 +14,9 @@ import {
   TcpNetwork,
 } from '../../src/library/index.ts';
 import { Registry } from '../../src/observe/metrics/index.ts';
-import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, until } from '../transport/tcp-world.ts';
 
-export const patient = { timeoutMs: 600_000 };
+export const longTimeout = { timeoutMs: 600_000 };
 
 /** Returns the machine of the node with this directory, and other options. */
 type OptionsOf<C, Q, R, S> = (
@@ -53,7 +53,7 @@ export class Site<C, Q, R, S> {
   async found(command: C, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<void> {
     this.addresses = await freeAddresses(...this.#nodes);
     const all = await Promise.all(this.#nodes.map((id) => this.start(id, more)));
-    for (const node of all) await node.command(command, patient);
+    for (const node of all) await node.command(command, longTimeout);
   }
 
   async start(id: string, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<RaftNode<C, Q, R>> {
@@ -64,7 +64,7 @@ export class Site<C, Q, R, S> {
     const node = await this.library.startNode({
       id,
       nodes: this.#nodes,
-      clock: turningClock,
+      clock: eventLoopClock,
       storage: { directory: join(this.root, id) },
       network: new this.library.TcpNetwork({ addresses: this.addresses }),
       metrics: { registry, version: '1' },
@@ -89,7 +89,7 @@ export class Site<C, Q, R, S> {
     return this.eventsOf(id).flatMap(({ kind }) => (kind === 'waiting' ? [] : kind));
   }
 
-  untilSaid(id: string, wanted: RegExp): Promise<void> {
+  untilReported(id: string, wanted: RegExp): Promise<void> {
     return until(`${id} says ${wanted}`, () =>
       this.eventsOf(id).some(({ message }) => wanted.test(message)),
     );
@@ -106,7 +106,7 @@ export class Site<C, Q, R, S> {
 
   /** Changes a bit in an early record of a node's log. */
   damageLog(id: string): Promise<void> {
-    return changeBit(firstOf(join(this.root, id), '.wal'), 250);
+    return flipBit(firstOf(join(this.root, id), '.wal'), 250);
   }
 
   /** The quarantine folders of a node. */
@@ -130,7 +130,7 @@ export const allOf = (directory: string, suffix: string): string[] =>
 export const firstOf = (directory: string, suffix: string): string =>
   allOf(directory, suffix)[0] ?? assert.fail(`${directory} has no ${suffix}`);
 
-export async function changeBit(path: string, position: number): Promise<void> {
+export async function flipBit(path: string, position: number): Promise<void> {
   const file = await open(path, 'r+');
   const { buffer } = await file.read(Buffer.alloc(1), 0, 1, position);
   await file.write(Buffer.of(buffer.readUInt8() ^ 1), 0, 1, position);

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Network, type Standing, startNode, TcpNetwork } from '../../src/library/index.ts';
 import { repositoryFile, run } from '../support/process.ts';
-import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, until } from '../transport/tcp-world.ts';
 import { Sum, type SumNode, type SumOptions } from './cluster.ts';
 
-const patient = { timeoutMs: 600_000 };
+const longTimeout = { timeoutMs: 600_000 };
 
 /** Nodes a, b and c, each with its directory. */
 async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
@@ -29,7 +29,7 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
       id,
       nodes,
       machine: () => new Sum(),
-      clock: turningClock,
+      clock: eventLoopClock,
       storage: { directory: join(root, id) },
       network: new TcpNetwork({ addresses }),
       observer: { onStanding: (standing) => standings.set(id, standing) },
@@ -57,7 +57,7 @@ test('a wiped node is excluded from the cluster, reports why, and rejoins with r
   const { start, untilStanding, wipe, running } = await site(t);
   const [a] = await Promise.all([start('a'), start('b'), start('c')]);
   await untilStanding('admitted', 'a', 'b', 'c');
-  await a.command(5, patient);
+  await a.command(5, longTimeout);
   await wipe('c');
   const refused = await start('c');
   await untilStanding('lost', 'c');
@@ -75,18 +75,18 @@ test('a wiped node is excluded from the cluster, reports why, and rejoins with r
       c.queryStale('sum') === 5
     );
   });
-  assert.equal(await running.get('b')?.query('sum', patient), 5);
+  assert.equal(await running.get('b')?.query('sum', longTimeout), 5);
 });
 
 test('a cluster from an earlier release gets its ID once all nodes are upgraded, and loses no command', async (t) => {
   const { start, untilStanding, wipe, earlier } = await site(t);
   const ids = ['a', 'b', 'c'];
   const [a] = await Promise.all(ids.map((id) => start(id, { network: earlier() })));
-  await a?.command(1, patient);
+  await a?.command(1, longTimeout);
   for (const [at, id] of ids.entries()) {
     const node = await start(id);
     if (id !== 'c') await untilStanding('unidentified', id);
-    assert.equal(await node.command(1, patient), at + 2);
+    assert.equal(await node.command(1, longTimeout), at + 2);
   }
   await untilStanding('admitted', ...ids);
   await wipe('a');
@@ -117,7 +117,7 @@ test('a node reads format 1 of cluster.json, and reports the cause if the file i
   }
   await writeFile(file, text);
   const node = await start('a');
-  assert.equal(await node.query('sum', patient), 7);
+  assert.equal(await node.query('sum', longTimeout), 7);
   await node.stop();
   const idIn = (json: string): unknown => JSON.parse(json).state.cluster.id;
   assert.equal(idIn(await readFile(file, 'utf8')), idIn(text));

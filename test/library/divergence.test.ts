@@ -6,7 +6,7 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type Divergence, type LoggedCommand, startNode } from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
 import {
-  passing,
+  advanceUntilSettled,
   Sum,
   type SumCluster,
   type SumNode,
@@ -15,7 +15,7 @@ import {
 } from './cluster.ts';
 
 /** A faulty state machine whose state does not depend only on its commands. */
-class Wrong extends Sum {
+class DivergingSum extends Sum {
   readonly #error: () => number;
 
   constructor(error: () => number) {
@@ -30,24 +30,24 @@ class Wrong extends Sum {
   }
 }
 
-interface Told {
+interface ObservedCluster {
   readonly cluster: SumCluster;
   /** The divergences reported to each node. */
   readonly told: { readonly [id: string]: Divergence[] };
 }
 
 /** Starts three nodes. `errors` gives the amount by which a node miscounts each command. */
-async function startWrong(
+async function startDiverging(
   errors: { readonly [id: string]: () => number },
   changes: Partial<SumOptions> = {},
-): Promise<Told> {
+): Promise<ObservedCluster> {
   const told: { readonly [id: string]: Divergence[] } = { a: [], b: [], c: [] };
   const cluster = await startSums(changes, (id) => ({
-    machine: () => new Wrong(errors[id] ?? (() => 0)),
+    machine: () => new DivergingSum(errors[id] ?? (() => 0)),
     observer: { onDiverged: (divergence) => told[id]?.push(divergence) },
   }));
   for (let amount = 1; amount <= 3; amount++) {
-    await passing(cluster.clock, cluster.nodes[0]?.command(amount) ?? Promise.reject());
+    await advanceUntilSettled(cluster.clock, cluster.nodes[0]?.command(amount) ?? Promise.reject());
   }
   await cluster.clock.advance(15_000);
   return { cluster, told };
@@ -56,7 +56,7 @@ async function startWrong(
 const haltOf = (node: SumNode | undefined): string | null => node?.status().haltReason ?? null;
 
 test('nodes with equal states report no divergence, and the log of an idle cluster does not grow', async () => {
-  const { cluster, told } = await startWrong({}, { machineVersion: 1 });
+  const { cluster, told } = await startDiverging({}, { machineVersion: 1 });
   assert.deepEqual(told, { a: [], b: [], c: [] });
   const [a] = cluster.nodes;
   const { lastIndex } = a?.status() ?? {};
@@ -65,14 +65,14 @@ test('nodes with equal states report no divergence, and the log of an idle clust
 });
 
 test('a node whose state differs from a majority stops, and says what differs', async () => {
-  const { cluster, told } = await startWrong({ b: () => 1 }, { machineVersion: 1 });
+  const { cluster, told } = await startDiverging({ b: () => 1 }, { machineVersion: 1 });
   const [a, b, c] = cluster.nodes;
   assert.match(
     haltOf(b) ?? '',
     /^the machines have diverged .* at index \d+ of the log: the values or results of b differ .*replace the node/,
   );
   assert.deepEqual([haltOf(a), haltOf(c)], [null, null]);
-  assert.equal(await passing(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
+  assert.equal(await advanceUntilSettled(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
   for (const id of ['a', 'c']) {
     const [divergence, ...more] = told[id] ?? [];
     assert.deepEqual([divergence?.nodes, more.length], [['b'], 0]);
@@ -82,7 +82,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
 });
 
 test('a diverged node without machineVersion is reported to all observers, and keeps running', async () => {
-  const { cluster, told } = await startWrong({ b: () => 1 });
+  const { cluster, told } = await startDiverging({ b: () => 1 });
   for (const node of cluster.nodes) {
     assert.equal(haltOf(node), null);
     assert.deepEqual(
@@ -95,7 +95,7 @@ test('a diverged node without machineVersion is reported to all observers, and k
 test('if no majority has the same state, all nodes report the divergence and none stops', async () => {
   let chance = 1;
   const error = (): number => chance++;
-  const { cluster, told } = await startWrong(
+  const { cluster, told } = await startDiverging(
     { a: error, b: error, c: error },
     { machineVersion: 1 },
   );
@@ -109,7 +109,7 @@ test('if no majority has the same state, all nodes report the divergence and non
 });
 
 test('states are not compared with compareStates: false', async () => {
-  const { cluster, told } = await startWrong({ b: () => 1 }, { compareStates: false });
+  const { cluster, told } = await startDiverging({ b: () => 1 }, { compareStates: false });
   assert.deepEqual(told, { a: [], b: [], c: [] });
   assert.equal(haltOf(cluster.nodes[1]), null);
 });
@@ -128,12 +128,12 @@ async function startChanged(version: Partial<SumOptions>): Promise<{
       storage,
       clock,
       ...version,
-      machine: () => new Wrong(() => error),
+      machine: () => new DivergingSum(() => error),
       observer: { onDiverged: (divergence) => told.push(divergence) },
     });
   const storage = { store: new MemoryStore<LoggedCommand>() };
   const before = await start(0);
-  await passing(clock, before.command(5));
+  await advanceUntilSettled(clock, before.command(5));
   await clock.advance(10_000);
   await before.stop();
   assert.deepEqual(told, []);
@@ -169,7 +169,7 @@ test('the hash of a state is the same in every release', async (t) => {
     clock,
     seed: 1,
   });
-  await passing(clock, node.command(5));
+  await advanceUntilSettled(clock, node.command(5));
   await clock.advance(10_000);
   await node.stop();
   const written = JSON.stringify(write.mock.calls.map((call) => call.arguments));

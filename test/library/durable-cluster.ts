@@ -11,7 +11,7 @@ import {
   type RaftNode,
 } from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
-import { passing } from './cluster.ts';
+import { advanceUntilSettled } from './cluster.ts';
 
 export type Options = NodeOptions<unknown, unknown, unknown, unknown>;
 export type AnyNode = RaftNode<unknown, unknown, unknown>;
@@ -62,14 +62,14 @@ export class DurableCluster {
   }
 
   async ready(ids: string): Promise<void> {
-    for (const id of ids) await passing(this.clock, this.node(id).ready);
+    for (const id of ids) await advanceUntilSettled(this.clock, this.node(id).ready);
   }
 
   command(id: string, command: unknown = 1): Promise<unknown> {
-    return passing(this.clock, this.node(id).command(command));
+    return advanceUntilSettled(this.clock, this.node(id).command(command));
   }
 
   query(id: string, query?: unknown): Promise<unknown> {
-    return passing(this.clock, this.node(id).query(query));
+    return advanceUntilSettled(this.clock, this.node(id).query(query));
   }
 }

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
 import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
-import { turningClock, until } from '../transport/tcp-world.ts';
-import { patient, Site } from './damaged-site.ts';
+import { eventLoopClock, until } from '../transport/tcp-world.ts';
+import { longTimeout, Site } from './damaged-site.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);
 
@@ -48,13 +48,13 @@ test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async
   site.library = current;
   for (const id of 'abc') {
     const node = await site.start(id, more);
-    assert.equal(await node.command(note, patient), 2);
+    assert.equal(await node.command(note, longTimeout), 2);
     // Leaves time for a comparison between the releases.
-    await new Promise<void>((resolve) => turningClock.after(7000, resolve));
+    await new Promise<void>((resolve) => eventLoopClock.after(7000, resolve));
   }
   site.library = earlier;
   const downgraded = await site.start('a', more);
-  assert.equal(await downgraded.query(null, patient), 6);
+  assert.equal(await downgraded.query(null, longTimeout), 6);
   assert.deepEqual(divergences, []);
 });
 
@@ -72,7 +72,7 @@ test('a cluster that halted under 0.5.0 on an undefined snapshot field starts af
     }
   }
   const node = await site.start('a', { machine: () => new Logging() });
-  await node.command(note, patient);
+  await node.command(note, longTimeout);
   assert.deepEqual(versions, [0, 2], 'the logged command keeps the version that 0.5.0 gave it');
 });
 
@@ -87,22 +87,22 @@ test('a node that halted under 0.5.0 on a differently ordered snapshot starts af
   site.library = earlier;
   await site.found(note);
   const stopping = await site.start('c', reversed);
-  await site.nodeOf('a').command({ text: 'b' }, patient);
+  await site.nodeOf('a').command({ text: 'b' }, longTimeout);
   assert.match(`${await stopping.stopped}`, /different states/);
   site.library = current;
-  assert.equal(await (await site.start('c', reversed)).query(null, patient), 4);
+  assert.equal(await (await site.start('c', reversed)).query(null, longTimeout), 4);
 });
 
 test('a backup and a directory of 0.5.0 are restored with their machine version', async (t) => {
   const site = new Site(t, options, ['a']);
   site.library = earlier;
   await site.found(note);
-  await site.nodeOf('a').backup(join(site.root, 'backup'), patient);
+  await site.nodeOf('a').backup(join(site.root, 'backup'), longTimeout);
   site.library = current;
   for (const source of ['backup', 'a']) {
     const backup = join(site.root, source);
     const node = await site.start('a', { backup, cluster: 'new', storage: 'memory' });
-    assert.equal(await node.command(note, patient), 2);
-    assert.equal(await node.query(null, patient), 2);
+    assert.equal(await node.command(note, longTimeout), 2);
+    assert.equal(await node.query(null, longTimeout), 2);
   }
 });

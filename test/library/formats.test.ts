@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { bytesFormat, jsonFormat, startNode } from '../../src/library/index.ts';
-import { leaderOf, passing, Sum, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, startSums } from './cluster.ts';
 
 /** A command format that accepts only numbers up to a limit. */
-const upTo = (most: number) =>
+const upTo = (max: number) =>
   jsonFormat((value) => {
-    if (typeof value === 'number' && value <= most) return value;
-    throw new TypeError(`a command is a number up to ${most}`);
+    if (typeof value === 'number' && value <= max) return value;
+    throw new TypeError(`a command is a number up to ${max}`);
   });
 
 test('a command that the leader cannot decode is not appended, whichever node submits it', async () => {
@@ -21,18 +21,18 @@ test('a command that the leader cannot decode is not appended, whichever node su
   const old = { formats: { command: upTo(10) }, observer };
   const cluster = await startSums(old);
   const { clock, nodes, start } = cluster;
-  await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const d = await start('d', { isJoining: true, formats: { command: upTo(20) } });
   const leader = leaderOf(cluster);
-  await passing(clock, leader.changeMembership(['a', 'b', 'c', 'd']));
-  await assert.rejects(passing(clock, d.command(11, { timeoutMs: 2000 })), {
+  await advanceUntilSettled(clock, leader.changeMembership(['a', 'b', 'c', 'd']));
+  await assert.rejects(advanceUntilSettled(clock, d.command(11, { timeoutMs: 2000 })), {
     reason: 'timedOut',
     mayHaveHappened: true,
   });
   assert.match(faults[0] ?? '', /^d: a command cannot be read: a command is a number up to 10/);
   // No node has stopped.
   const sums = nodes.map((node) => node.command(1));
-  assert.deepEqual([...(await passing(clock, Promise.all(sums)))].sort(), [2, 3, 4]);
+  assert.deepEqual([...(await advanceUntilSettled(clock, Promise.all(sums)))].sort(), [2, 3, 4]);
 });
 
 test('the error for an undecodable result says that the command has taken effect', async () => {
@@ -47,12 +47,15 @@ test('the error for an undecodable result says that the command has taken effect
     clock,
     formats,
   });
-  await assert.rejects(passing(clock, node.command(11)), {
+  await assert.rejects(advanceUntilSettled(clock, node.command(11)), {
     name: 'TypeError',
     message: /^the command has taken effect, but a result cannot be read: a command is a number/,
   });
-  await assert.rejects(passing(clock, node.query('sum')), /^TypeError: a result cannot be read/);
-  assert.equal(await passing(clock, node.command(-1)), 10);
+  await assert.rejects(
+    advanceUntilSettled(clock, node.query('sum')),
+    /^TypeError: a result cannot be read/,
+  );
+  assert.equal(await advanceUntilSettled(clock, node.command(-1)), 10);
 });
 
 test('maxCommandBytes limits the encoded size of both text and binary commands', async () => {
@@ -72,7 +75,10 @@ test('maxCommandBytes limits the encoded size of both text and binary commands',
     formats: { command: bytesFormat },
     maxCommandBytes: 1000,
   });
-  assert.equal(await passing(clock, node.command(new Uint8Array(1000).fill(255))), 1000);
+  assert.equal(
+    await advanceUntilSettled(clock, node.command(new Uint8Array(1000).fill(255))),
+    1000,
+  );
   await assert.rejects(node.command(new Uint8Array(1001).fill(255)), /a command of 1001 bytes/);
   await node.stop();
 });

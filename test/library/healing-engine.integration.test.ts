@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import type { MachineEngine } from '../../src/lsm/index.ts';
 import { type Disk, nodeDisk } from '../../src/persistence/index.ts';
 import { until } from '../transport/tcp-world.ts';
-import { allOf, changeBit, patient, Site } from './damaged-site.ts';
+import { allOf, flipBit, longTimeout, Site } from './damaged-site.ts';
 import { Words } from './words.ts';
 
 const value = (at: number): string => `value ${at}`.padEnd(200);
@@ -47,13 +47,14 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
   });
   t.after(() => Promise.all([...engines.values()].map((engine) => engine.close())));
   await site.found(['first', '']);
-  for (let at = 0; at < 50; at++) await site.nodeOf('c').command([`key ${at}`, value(at)], patient);
+  for (let at = 0; at < 50; at++)
+    await site.nodeOf('c').command([`key ${at}`, value(at)], longTimeout);
   const engine = engines.get(join(site.root, 'c')) ?? assert.fail();
   await engine.engine.flush();
   await engine.engine.compacted();
   const tables = join(site.root, 'c-words');
   const damageTables = async (): Promise<void> => {
-    for (const table of allOf(tables, '.table')) await changeBit(table, 10).catch(() => {});
+    for (const table of allOf(tables, '.table')) await flipBit(table, 10).catch(() => {});
   };
   return { site, engine, tables, damageTables };
 }
@@ -61,10 +62,10 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
 test('a node heals itself when a scrub finds a corrupt SSTable, and keeps its state machine object', async (t) => {
   const { site, engine, tables, damageTables } = await words(t, 'voter');
   await damageTables();
-  await site.untilSaid('c', /intact again/);
+  await site.untilReported('c', /intact again/);
   assert.match(site.eventsOf('c')[0]?.where ?? '', /c-words\/\d+\.table/);
   for (let at = 0; at < 50; at++)
-    assert.equal(await site.nodeOf('c').query(`key ${at}`, patient), value(at));
+    assert.equal(await site.nodeOf('c').query(`key ${at}`, longTimeout), value(at));
   assert.ok(await engine.engine.get(Buffer.from('key 7')));
   const [folder = ''] = allOf(join(tables, 'damaged'), 'Z');
   assert.notDeepEqual(allOf(folder, '.table'), []);
@@ -73,36 +74,36 @@ test('a node heals itself when a scrub finds a corrupt SSTable, and keeps its st
 test('a node heals itself when a command reads a corrupt SSTable', async (t) => {
   const { site, damageTables } = await words(t, 'voter');
   await damageTables();
-  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
-  await site.untilSaid('c', /intact again/);
-  assert.equal(await site.nodeOf('c').query('first', patient), 'new');
+  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
+  await site.untilReported('c', /intact again/);
+  assert.equal(await site.nodeOf('c').query('first', longTimeout), 'new');
 });
 
 test('a corrupt SSTable halts a node with advice to set rejoinAs, and the node heals once it is set', async (t) => {
   const { site, engine, damageTables } = await words(t);
   await damageTables();
-  await site.nodeOf('a').command(['first', 'new'], patient);
+  await site.nodeOf('a').command(['first', 'new'], longTimeout);
   assert.match(
     (await site.nodeOf('c').stopped) ?? '',
     /^\S+\.table.* is damaged: .*the option rejoinAs/,
   );
   await engine.close();
   const c = await site.start('c', { rejoinAs: 'voter' });
-  await site.untilSaid('c', /intact again/);
-  assert.equal(await c.query('first', patient), 'new');
+  await site.untilReported('c', /intact again/);
+  assert.equal(await c.query('first', longTimeout), 'new');
 });
 
 test('a node retries an unreadable SSTable, and continues with the same files', async (t) => {
   const { site, tables } = await words(t, 'voter');
   failing.add(tables);
-  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
-  await site.untilSaid('c', /\.table cannot be read: EIO/);
+  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
+  await site.untilReported('c', /\.table cannot be read: EIO/);
   await until('c has given up its replica', () => site.nodeOf('c').leader === null);
   assert.match(site.probe('c', 'readyz'), /cannot be read/);
   assert.equal(site.probe('c', 'livez'), '');
   failing.delete(tables);
   await site.nodeOf('c').ready;
-  assert.equal(await site.nodeOf('c').query('first', patient), 'new');
+  assert.equal(await site.nodeOf('c').query('first', longTimeout), 'new');
   assert.deepEqual(
     [[...new Set(site.stepsOf('c'))], site.foldersOf('c')],
     [['unreadable', 'healed'], []],

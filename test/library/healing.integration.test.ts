@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { LocalNetwork, OperationError, TcpNetwork } from '../../src/library/index.ts';
 import { StoreRefusal } from '../../src/persistence/index.ts';
-import { passed, until } from '../transport/tcp-world.ts';
+import { sleep, until } from '../transport/tcp-world.ts';
 import { Sum, type SumOptions } from './cluster.ts';
-import { changeBit, firstOf, patient, Site } from './damaged-site.ts';
+import { firstOf, flipBit, longTimeout, Site } from './damaged-site.ts';
 
 const rejoining = { rejoinAs: 'voter' } as const;
 
@@ -41,13 +41,13 @@ test('a running leader heals itself from corruption, and its RaftNode keeps its 
     },
   });
   await until('a knows the version', () => a.commandVersion === 2);
-  while (a.leader !== 'a') await a.transferLeadership('a').catch(() => passed(100));
+  while (a.leader !== 'a') await a.transferLeadership('a').catch(() => sleep(100));
   await site.damageLog('a');
   let [done, unknown, shown, refusedReads] = [3, 0, 0, 0];
   const isHealed = (): boolean => site.stepsOf('a').includes('healed');
   const write = async (): Promise<void> => {
     while (!isHealed()) {
-      const outcome = await a.submit({ kind: 'command', command: 1 }, patient);
+      const outcome = await a.submit({ kind: 'command', command: 1 }, longTimeout);
       assert.ok(outcome.kind === 'done' || outcome.reason === 'timedOut', JSON.stringify(outcome));
       if (outcome.kind === 'done') done++;
       else unknown++;
@@ -71,7 +71,7 @@ test('a running leader heals itself from corruption, and its RaftNode keeps its 
   });
   await writing;
   assert.equal(answers, done - 3 + unknown);
-  const sum = await a.query('sum', patient);
+  const sum = await a.query('sum', longTimeout);
   assert.ok(sum >= done && sum <= done + unknown && refusedReads > 0, `${sum} ${done} ${unknown}`);
   assert.deepEqual(
     indices,
@@ -88,7 +88,7 @@ test('a running leader heals itself from corruption, and its RaftNode keeps its 
   assert.ok(readdirSync(folder).includes('0000000001.wal'));
   await until('a is ready', () => site.probe('a', 'readyz') === '');
   await site.nodeOf('b').stop();
-  assert.equal(await a.command(1, patient), sum + 1, 'it votes again');
+  assert.equal(await a.command(1, longTimeout), sum + 1, 'it votes again');
   await a.stop();
   assert.equal(await a.stopped, null);
 });
@@ -103,11 +103,11 @@ test('startNode names any corrupt file and suggests rejoinAs, and heals the node
       readdirSync(directory).some((name) => name.endsWith(suffix)),
     );
     await site.nodeOf('c').stop();
-    await changeBit(firstOf(directory, suffix), 30);
+    await flipBit(firstOf(directory, suffix), 30);
     await assert.rejects(site.start('c'), refusalWith(RegExp(`${suffix}.*the option rejoinAs`)));
     const c = await site.start('c', rejoining);
-    assert.equal(await c.command(1, patient), 4 + at);
-    await site.untilSaid('c', /intact again/);
+    assert.equal(await c.command(1, longTimeout), 4 + at);
+    await site.untilReported('c', /intact again/);
     assert.deepEqual([site.clusterOf('c'), site.foldersOf('c').length], [cluster, at + 1]);
   }
   const sizes = (): string =>
@@ -119,11 +119,11 @@ test('startNode names any corrupt file and suggests rejoinAs, and heals the node
   assert.ok(existsSync(join(directory, 'notes.txt')));
 
   await site.damageLog('c');
-  await site.untilSaid('c', /Replace the disk.* healed 3 times.*delete .*damaged$/);
-  assert.equal(await site.nodeOf('c').command(1, patient), 7);
+  await site.untilReported('c', /Replace the disk.* healed 3 times.*delete .*damaged$/);
+  assert.equal(await site.nodeOf('c').command(1, longTimeout), 7);
   await assert.rejects(site.start('c', rejoining), refusalWith(/healed 3 times/));
   await rm(join(directory, 'damaged'), { recursive: true });
-  assert.equal(await (await site.start('c', rejoining)).query('sum', patient), 7);
+  assert.equal(await (await site.start('c', rejoining)).query('sum', longTimeout), 7);
 });
 
 test('without rejoinAs a corrupt node is not ready, gives up leadership permanently, and still votes', async (t) => {
@@ -135,16 +135,16 @@ test('without rejoinAs a corrupt node is not ready, gives up leadership permanen
   });
   await until('a leads', () => a.leader === 'a');
   await site.damageLog('a');
-  await site.untilSaid('a', /0000000001\.wal.* is damaged: .*the option rejoinAs/);
+  await site.untilReported('a', /0000000001\.wal.* is damaged: .*the option rejoinAs/);
   for (const text of [site.probe('a', 'readyz'), a.explain(), a.status().damage?.message ?? '']) {
     assert.match(text, /0000000001\.wal/);
   }
   await until('another node leads', () => a.leader === 'b' || a.leader === 'c');
   roles.length = 0;
-  await passed(4000);
+  await sleep(4000);
   assert.ok(roles.filter((role) => role === 'leader').length <= 1, roles.join());
   await site.nodeOf('b').stop();
-  assert.equal(await a.command(1, patient), 4);
+  assert.equal(await a.command(1, longTimeout), 4);
   assert.deepEqual([site.stepsOf('a'), site.foldersOf('a')], [['found'], []]);
 });
 
@@ -156,7 +156,7 @@ test('if two of three nodes are corrupt, they keep their files, form no new clus
     await site.damageLog(id);
   }
   const [b, c] = [await site.start('b', rejoining), await site.start('c', rejoining)];
-  await site.untilSaid(
+  await site.untilReported(
     'b',
     /is waiting for an intact majority to approve.*a is intact, c is damaged too/,
   );
@@ -166,8 +166,8 @@ test('if two of three nodes are corrupt, they keep their files, form no new clus
   const refusal = { reason: 'noLeader', mayHaveHappened: false };
   await assert.rejects(b.command(1, { timeoutMs: 100 }), { ...refusal, message: /is damaged/ });
   await assert.rejects(b.transferLeadership(), refusal);
-  const open = [b.command(1, patient), b.backup(join(site.root, 'backup'), patient)].map((it) =>
-    assert.rejects(it, { reason: 'stopped', mayHaveHappened: false }),
+  const open = [b.command(1, longTimeout), b.backup(join(site.root, 'backup'), longTimeout)].map(
+    (it) => assert.rejects(it, { reason: 'stopped', mayHaveHappened: false }),
   );
   await b.leave();
   await Promise.all(open);
@@ -178,8 +178,8 @@ test('if two of three nodes are corrupt, they keep their files, form no new clus
 
   // The disk failure turns out to be transient.
   await site.damageLog('c');
-  assert.equal(await c.query('sum', patient), 3);
-  await site.untilSaid('c', /intact again.*can be read again/);
+  assert.equal(await c.query('sum', longTimeout), 3);
+  await site.untilReported('c', /intact again.*can be read again/);
   assert.deepEqual(site.foldersOf('c'), []);
 });
 
@@ -189,22 +189,22 @@ test('a repair is not approved if a peer has corruption that it had not yet dete
   await site.damageLog('c');
   await site.damageLog('b');
   await site.start('c', rejoining);
-  await site.untilSaid('c', /b is damaged too/);
-  await site.untilSaid('b', /c is damaged too/);
-  assert.equal(await site.nodeOf('a').command(1, patient), 4);
+  await site.untilReported('c', /b is damaged too/);
+  await site.untilReported('b', /c is damaged too/);
+  assert.equal(await site.nodeOf('a').command(1, longTimeout), 4);
   assert.deepEqual([site.foldersOf('b'), site.foldersOf('c')], [[], []]);
 });
 
 test('a corrupt single node keeps its files, and can write a backup from memory', async (t) => {
   const site = await sums(t, rejoining, ['a']);
   await site.damageLog('a');
-  await site.untilSaid('a', /0000000001\.wal.*No other voter has a copy/);
+  await site.untilReported('a', /0000000001\.wal.*No other voter has a copy/);
   const backup = join(site.root, 'backup');
-  await site.nodeOf('a').backup(backup, patient);
+  await site.nodeOf('a').backup(backup, longTimeout);
   await assert.rejects(site.start('a', rejoining), refusalWith(/0000000001\.wal.*No other voter/));
   assert.deepEqual(site.foldersOf('a'), []);
   const a = await site.start('a', { backup, storage: { directory: join(site.root, 'new') } });
-  assert.equal(await a.query('sum', patient), 1);
+  assert.equal(await a.query('sum', longTimeout), 1);
 });
 
 test('startNode rejects a corrupt directory immediately if its repair can never be approved', async (t) => {
@@ -224,17 +224,17 @@ test('a node of a two-node cluster starts after its corrupt cluster.json is dele
   const site = await sums(t, rejoining, ['a', 'b']);
   const file = join(site.root, 'a', 'cluster.json');
   await site.nodeOf('a').stop();
-  await changeBit(file, 30);
+  await flipBit(file, 30);
   await assert.rejects(site.start('a', rejoining), refusalWith(/Delete cluster\.json/));
   await rm(file);
-  assert.equal(await (await site.start('a', rejoining)).command(1, patient), 3);
+  assert.equal(await (await site.start('a', rejoining)).command(1, longTimeout), 3);
 });
 
 test('a node does not quarantine a corrupt directory that belongs to another node', async (t) => {
   const site = await sums(t);
   const directory = join(site.root, 'b');
   await site.nodeOf('b').stop();
-  await changeBit(join(directory, 'store.json'), 30);
+  await flipBit(join(directory, 'store.json'), 30);
   await assert.rejects(
     site.start('c', { ...rejoining, storage: { directory } }),
     refusalWith(/Cannot verify that the files belong/),
@@ -245,7 +245,7 @@ test('a node does not quarantine a corrupt directory that belongs to another nod
 test('self-healing resumes after a restart, keeps added peer addresses, and ignores the backup option', async (t) => {
   const old = await sums(t, {}, ['a']);
   const backup = join(old.root, 'backup');
-  await old.nodeOf('a').backup(backup, patient);
+  await old.nodeOf('a').backup(backup, longTimeout);
   const site = await sums(t, { ...rejoining, backup });
   const { c: own = '', ...others } = site.addresses;
   const network = new TcpNetwork({ addresses: { c: own } });
@@ -253,23 +253,22 @@ test('self-healing resumes after a restart, keeps added peer addresses, and igno
   for (const [id, address] of Object.entries(others)) network.addNode(id, address);
   await writeFile(backup, 'no backup');
   await site.damageLog('c');
-  await site.untilSaid('c', /has moved its damaged files/);
+  await site.untilReported('c', /has moved its damaged files/);
   const c = await site.start('c', { ...rejoining, backup, network });
   assert.throws(() => c.queryStale('sum'), /is fetching a new copy/);
-  await site.untilSaid('c', /intact again/);
+  await site.untilReported('c', /intact again/);
   assert.equal(c.queryStale('sum'), 4);
 });
 
 test('a corrupt metadata file is rewritten from memory, and the node stays ready', async (t) => {
   const site = await sums(t, {}, ['a']);
   // While the log grows, cluster.json is replaced anyway.
-  await passed(1000);
-  for (const name of ['store.json', 'cluster.json'])
-    await changeBit(join(site.root, 'a', name), 30);
-  await site.untilSaid('a', /store\.json.* is damaged.*rewritten it/);
-  await site.nodeOf('a').command(1, patient);
+  await sleep(1000);
+  for (const name of ['store.json', 'cluster.json']) await flipBit(join(site.root, 'a', name), 30);
+  await site.untilReported('a', /store\.json.* is damaged.*rewritten it/);
+  await site.nodeOf('a').command(1, longTimeout);
   assert.deepEqual([site.probe('a', 'readyz'), site.nodeOf('a').status().damage], ['', null]);
-  assert.equal(await (await site.start('a')).query('sum', patient), 2);
+  assert.equal(await (await site.start('a')).query('sum', longTimeout), 2);
 });
 
 test('all nodes can be wiped and rejoined in turn, each as soon as the previous one is ready', async (t) => {
@@ -283,7 +282,7 @@ test('all nodes can be wiped and rejoined in turn, each as soon as the previous 
     const { voters, outgoing } = node.status().committedMembership;
     assert.deepEqual([voters.length, outgoing, site.probe(id, 'readyz')], [3, [], '']);
   }
-  assert.equal(await site.nodeOf('b').query('sum', patient), 3);
+  assert.equal(await site.nodeOf('b').query('sum', longTimeout), 3);
   for (const id of ['a', 'b']) await site.nodeOf(id).stop();
   const c = await site.start('c');
   await Promise.all([assert.rejects(c.ready, { reason: 'stopped' }), c.stop()]);

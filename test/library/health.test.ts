@@ -6,7 +6,14 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type LoggedCommand, startNode } from '../../src/library/index.ts';
 import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
 import { type LogStore, MemoryStore } from '../../src/persistence/index.ts';
-import { leaderOf, passing, Sum, type SumCluster, type SumNode, startSums } from './cluster.ts';
+import {
+  advanceUntilSettled,
+  leaderOf,
+  Sum,
+  type SumCluster,
+  type SumNode,
+  startSums,
+} from './cluster.ts';
 
 interface Watched extends SumCluster {
   /** The response of a node's `/livez` or `/readyz`: `ok`, or the failing checks. */
@@ -43,7 +50,7 @@ async function startWatched(t: TestContext): Promise<Watched> {
 }
 
 async function elected(cluster: SumCluster): Promise<{ leader: SumNode; others: SumNode[] }> {
-  await passing(cluster.clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(cluster.clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   return { leader, others: cluster.nodes.filter((node) => node !== leader) };
 }
@@ -78,14 +85,14 @@ test('nodes of a healthy cluster are alive and ready', async (t) => {
 test('a stopped leader reports itself as neither leader nor healthy', async (t) => {
   const cluster = await startWatched(t);
   const { leader } = await elected(cluster);
-  await passing(cluster.clock, leader.stop());
+  await advanceUntilSettled(cluster.clock, leader.stop());
   await assertStopped(cluster, leader, /it was asked to/);
 });
 
 test('a leader whose state machine has thrown reports itself as neither leader nor healthy', async (t) => {
   const cluster = await startWatched(t);
   const { leader } = await elected(cluster);
-  await assert.rejects(passing(cluster.clock, leader.command(666, { timeoutMs: 300 })));
+  await assert.rejects(advanceUntilSettled(cluster.clock, leader.command(666, { timeoutMs: 300 })));
   await assertStopped(cluster, leader, /the machine threw/);
   assert.throws(
     () => leader.queryStale('sum'),
@@ -105,10 +112,10 @@ test('a leader whose log store has failed reports itself as neither leader nor h
   }
   const store = new Filling();
   const node = await cluster.start('d', { nodes: ['d'], storage: { store } });
-  await passing(cluster.clock, node.command(1));
+  await advanceUntilSettled(cluster.clock, node.command(1));
   assert.equal(node.status().role, 'leader');
   isFull = true;
-  await assert.rejects(passing(cluster.clock, node.command(1)));
+  await assert.rejects(advanceUntilSettled(cluster.clock, node.command(1)));
   const { role, haltReason } = node.status();
   assert.deepEqual([role, haltReason], ['follower', 'ENOSPC: the disk is full']);
   assert.match(await cluster.probe(node, 'livez'), /ENOSPC/);
@@ -132,14 +139,17 @@ test('a removed node fails /readyz, and its errors say that it is not a member',
   const { leader, others } = await elected(cluster);
   const [removed, kept] = others;
   assert.ok(removed !== undefined && kept !== undefined);
-  await passing(cluster.clock, leader.changeMembership([leader.id, kept.id]));
+  await advanceUntilSettled(cluster.clock, leader.changeMembership([leader.id, kept.id]));
   await cluster.clock.advance(2000);
   assert.equal(removed.leader, null);
   assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is not a member of/);
   assert.equal(await cluster.probe(removed, 'livez'), 'ok');
   // Once it has missed an entry, it can no longer catch up.
-  await passing(cluster.clock, leader.command(1));
-  await assert.rejects(passing(cluster.clock, removed.query('sum')), /it is not a member of \[/);
+  await advanceUntilSettled(cluster.clock, leader.command(1));
+  await assert.rejects(
+    advanceUntilSettled(cluster.clock, removed.query('sum')),
+    /it is not a member of \[/,
+  );
   assert.equal(await cluster.probe(kept, 'readyz'), 'ok');
 });
 
@@ -151,7 +161,7 @@ test('a partitioned learner stops reporting a leader', async (t) => {
     await cluster.probe(learner, 'readyz'),
     /member failed: d is not a member of the cluster/,
   );
-  await passing(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
+  await advanceUntilSettled(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
   await cluster.clock.advance(500);
   assert.equal(await cluster.probe(learner, 'readyz'), 'ok');
   cluster.network.isolate('d');
@@ -163,7 +173,7 @@ test('a partitioned learner stops reporting a leader', async (t) => {
 test('operations on a stopped node fail with mayHaveHappened false', async () => {
   const cluster = await startSums();
   const { leader } = await elected(cluster);
-  await passing(cluster.clock, leader.stop());
+  await advanceUntilSettled(cluster.clock, leader.stop());
   const asked = [
     () => leader.command(1),
     () => leader.query('sum'),
@@ -192,7 +202,7 @@ test('a restarted node can reuse its metrics registry, even after a failed start
   const options = { id: 'a', nodes: ['a'], machine, clock, metrics: { registry, version: '1' } };
   await assert.rejects(startNode({ ...options, storage: { store: refusing } }), /in use/);
   const first = await startNode({ ...options, storage: { store } });
-  assert.equal(await passing(clock, first.command(1)), 1);
+  assert.equal(await advanceUntilSettled(clock, first.command(1)), 1);
   await assert.rejects(
     startNode({ ...options, storage: 'memory' }),
     /registry is in use by a running node/,
@@ -201,7 +211,7 @@ test('a restarted node can reuse its metrics registry, even after a failed start
   await first.stop();
   assert.match(await probe('livez'), /the node has stopped: it was asked to/);
   const second = await startNode({ ...options, storage: { store } });
-  assert.equal(await passing(clock, second.command(1)), 2);
+  assert.equal(await advanceUntilSettled(clock, second.command(1)), 2);
   assert.equal(await probe('livez'), 'ok\n');
   assert.equal(await probe('readyz'), 'ok\n');
   await second.stop();
@@ -213,7 +223,7 @@ test('a node whose state has diverged is alive but not ready, and emits a proces
   const { leader } = await elected(cluster);
   const machine = (): Sum => Object.assign(new Sum(), { total: 100 });
   const learner = await cluster.start('d', { isJoining: true, machine });
-  await passing(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
+  await advanceUntilSettled(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
   await cluster.clock.advance(7000);
   assert.match(await cluster.probe(learner, 'readyz'), /^consistent failed: .* state is wrong/);
   assert.equal(await cluster.probe(learner, 'livez'), 'ok');

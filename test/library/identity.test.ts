@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { LocalNetwork, startNode } from '../../src/library/index.ts';
-import { passing, Sum, type SumNode, type SumOptions } from './cluster.ts';
+import { advanceUntilSettled, Sum, type SumNode, type SumOptions } from './cluster.ts';
 
 interface Pair {
   readonly clock: VirtualClock;
@@ -29,27 +29,27 @@ async function startPair(ofA: Partial<SumOptions>, ofB: Partial<SumOptions>): Pr
   };
 }
 
-async function assertApart({ clock, nodes: [a, b] }: Pair): Promise<void> {
+async function assertIsolated({ clock, nodes: [a, b] }: Pair): Promise<void> {
   const answers = Promise.allSettled([a, b].map((node) => node.command(1, { timeoutMs: 2000 })));
-  for (const answer of await passing(clock, answers)) {
+  for (const answer of await advanceUntilSettled(clock, answers)) {
     assert.ok(answer.status === 'rejected' && answer.reason.reason === 'noLeader');
   }
 }
 
-async function assertTogether({ clock, nodes: [a, b] }: Pair): Promise<void> {
+async function assertConnected({ clock, nodes: [a, b] }: Pair): Promise<void> {
   const answers = Promise.all([a, b].map((node) => node.command(1, { timeoutMs: 2000 })));
-  assert.deepEqual([...(await passing(clock, answers))].sort(), [1, 2]);
+  assert.deepEqual([...(await advanceUntilSettled(clock, answers))].sort(), [1, 2]);
 }
 
 test('nodes form one cluster regardless of the order of the names in the nodes option', async () => {
-  await assertTogether(await startPair({}, { nodes: ['b', 'a'] }));
-  await assertTogether(await startPair({ cluster: 'x' }, { cluster: 'x' }));
-  await assertApart(await startPair({ cluster: 'x' }, { cluster: 'y' }));
+  await assertConnected(await startPair({}, { nodes: ['b', 'a'] }));
+  await assertConnected(await startPair({ cluster: 'x' }, { cluster: 'x' }));
+  await assertIsolated(await startPair({ cluster: 'x' }, { cluster: 'y' }));
 });
 
 test('nodes with different initial members ignore each other, even with the same cluster name', async () => {
   const nodes = ['a', 'b', 'c'];
-  await assertApart(await startPair({ cluster: 'x' }, { cluster: 'x', nodes }));
+  await assertIsolated(await startPair({ cluster: 'x' }, { cluster: 'x', nodes }));
   // This list of names is too long to be included in the cluster name, so it is hashed.
   const [many, others] = [1, 2].map((last) => [
     'a',
@@ -57,14 +57,14 @@ test('nodes with different initial members ignore each other, even with the same
     ...Array.from({ length: 300 }, (_, count) => `member ${count}`),
     `${last}`,
   ]) as [string[], string[]];
-  await assertApart(
+  await assertIsolated(
     await startPair({ cluster: 'x', nodes: many }, { cluster: 'x', nodes: others }),
   );
 });
 
 test('nodes with different leaseReads settings ignore each other', async () => {
-  await assertApart(await startPair({ leaseReads: true }, {}));
-  await assertTogether(await startPair({ leaseReads: true }, { settings: { leaseReads: true } }));
+  await assertIsolated(await startPair({ leaseReads: true }, {}));
+  await assertConnected(await startPair({ leaseReads: true }, { settings: { leaseReads: true } }));
 });
 
 test('a node refuses to restart with different initial members, even with the same cluster name', async (t) => {

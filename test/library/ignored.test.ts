@@ -87,7 +87,10 @@ test('the simulator and the checkers reject invalid arguments', async () => {
     [() => checker.checkHistory(js([])), /readHistory/],
     [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /unknown option model/],
     [() => checker.checkKafka([], js({ linearisable: true })), /did you mean linearizable/],
-    [() => checker.checkListAppend([], js(['serialisable'])), /array of these names: .*serializable/],
+    [
+      () => checker.checkListAppend([], js(['serialisable'])),
+      /array of these names: .*serializable/,
+    ],
   ]);
 });
 

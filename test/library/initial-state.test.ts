@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startNode } from '../../src/library/index.ts';
 import { temporaryDirectory } from '../system/package/packed.ts';
-import { passing } from './cluster.ts';
+import { advanceUntilSettled } from './cluster.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
 /** Loads its state from `file`, and saves it after each command. */
@@ -73,7 +73,7 @@ test('a joining node is reset if its machine has the file of an earlier node', a
   await cluster.command('a', 100);
   const file = { text: '{"balance":100}' };
   await cluster.start('d', { isJoining: true, machine: () => new Account(file) });
-  await passing(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
+  await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
   assert.deepEqual(await cluster.query('d'), { balance: 100 });
 });
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type Settings, startNode, TcpNetwork } from '../../src/library/index.ts';
-import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, until } from '../transport/tcp-world.ts';
 
 /** A state machine that stores strings with many characters that JSON escapes. */
 class Texts {
@@ -41,7 +41,7 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
       network,
       settings,
       maxCommandBytes: 1000,
-      clock: turningClock,
+      clock: eventLoopClock,
     });
     t.after(() => node.stop());
     return node;

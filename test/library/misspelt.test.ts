@@ -10,9 +10,9 @@ import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
 import { FileStore } from '../../src/persistence/index.ts';
 import { Replica } from '../../src/replica/index.ts';
 import { connect } from '../../src/store/client/index.ts';
-import { passing, Sum, type SumNode } from './cluster.ts';
+import { advanceUntilSettled, Sum, type SumNode } from './cluster.ts';
 
-const alone = (more: object = {}): never => {
+const singleNodeOptions = (more: object = {}): never => {
   const clock = new VirtualClock();
   return {
     id: 'a',
@@ -24,7 +24,7 @@ const alone = (more: object = {}): never => {
   } as never;
 };
 
-const inStart: readonly [more: object, message: RegExp][] = [
+const invalidOptions: readonly [more: object, message: RegExp][] = [
   [{ timeout: 100 }, /startNode: unknown option timeout: did you mean timeoutMs/],
   [{ leaseRead: true }, /did you mean leaseReads/],
   [{ maxOpenRequest: 5 }, /did you mean maxOpenRequests/],
@@ -48,16 +48,16 @@ const inStart: readonly [more: object, message: RegExp][] = [
   [{ machine: async () => new Sum() }, /machine must not be async/],
 ];
 
-for (const [more, message] of inStart) {
+for (const [more, message] of invalidOptions) {
   test(`startNode rejects the invalid options ${JSON.stringify(more)}`, async () => {
-    await assert.rejects(startNode(alone(more)), { name: 'TypeError', message });
+    await assert.rejects(startNode(singleNodeOptions(more)), { name: 'TypeError', message });
   });
 }
 
 test('startNode ignores unrelated properties in its options', async () => {
   const settings = { snapshotEntries: undefined };
   const others = { port: 80, name: 'x', server: {}, logLevel: 3, node: 'a' };
-  const node = await startNode(alone({ ...others, settings }));
+  const node = await startNode(singleNodeOptions({ ...others, settings }));
   await node.stop();
 });
 
@@ -75,16 +75,19 @@ test('startNode rejects a state machine with a missing or async method', async (
     [{ apply, query: async () => 1, snapshot, restore }, /query of the machine is async/],
   ];
   for (const [methods, message] of cases) {
-    await assert.rejects(startNode(alone(machineOf(methods))), { name: 'TypeError', message });
+    await assert.rejects(startNode(singleNodeOptions(machineOf(methods))), {
+      name: 'TypeError',
+      message,
+    });
   }
   await assert.rejects(
-    startNode(alone({ machine: () => undefined })),
+    startNode(singleNodeOptions({ machine: () => undefined })),
     /must return a state machine/,
   );
 });
 
 test('submit rejects a misspelt operation kind instead of treating it as a query', async () => {
-  const options = alone();
+  const options = singleNodeOptions();
   const node: SumNode = await startNode(options);
   const submit = (operation: unknown): Promise<unknown> => node.submit(operation as never);
   await assert.rejects(
@@ -101,7 +104,7 @@ test('submit rejects a misspelt operation kind instead of treating it as a query
   );
   await assert.rejects(node.command(5, { timeout: 5 } as never), /did you mean timeoutMs/);
   const { clock } = options as { readonly clock: VirtualClock };
-  assert.equal(await passing(clock, node.query('sum')), 0);
+  assert.equal(await advanceUntilSettled(clock, node.query('sum')), 0);
 });
 
 test('public APIs other than startNode also report misspelt options', async () => {
@@ -122,17 +125,29 @@ test('public APIs other than startNode also report misspelt options', async () =
       /LocalNetwork: unknown option delay: did you mean delayMs/,
     ],
     [() => new LocalNetwork(5 as never), /LocalNetwork needs options/],
-    [() => new FileStore({ dsik: {} } as never), /FileStore: unknown option dsik: did you mean disk/],
-    [() => new MaelstromNode({ maxLineByte: 5 } as never), /MaelstromNode: unknown option maxLineByte/],
+    [
+      () => new FileStore({ dsik: {} } as never),
+      /FileStore: unknown option dsik: did you mean disk/,
+    ],
+    [
+      () => new MaelstromNode({ maxLineByte: 5 } as never),
+      /MaelstromNode: unknown option maxLineByte/,
+    ],
     [() => connect({ hosts: endpoints } as never), /endpoints: specify at least one server/],
-    [() => connect({ endpoints, timeout: 5 } as never), /connect: unknown option timeout: did you mean/],
+    [
+      () => connect({ endpoints, timeout: 5 } as never),
+      /connect: unknown option timeout: did you mean/,
+    ],
     [() => connect({ endpoints, timeoutMs: Number.NaN }), /timeoutMs must be above 0: NaN/],
     [() => new Registry({ combinationMax: 5 } as never), /did you mean combinationsMax/],
   ];
   for (const [make, message] of made) assert.throws(make, { name: 'TypeError', message });
   const promised: readonly [promise: Promise<unknown>, message: RegExp][] = [
     [Replica.start({ sede: 1 } as never), /Replica.start: unknown option sede: did you mean seed/],
-    [simulate({ seed: 1, plan: { node: 3 } } as never), /plan: unknown option node: did you mean nodes/],
+    [
+      simulate({ seed: 1, plan: { node: 3 } } as never),
+      /plan: unknown option node: did you mean nodes/,
+    ],
     [simulate({ seed: 1, machin: () => new Sum() } as never), /did you mean machine/],
     [serveMetrics({ registry: new Registry(), port: 1 } as never), /needs the option basePort/],
     [serveMetrics({ registery: new Registry() } as never), /did you mean registry/],

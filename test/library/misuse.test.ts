@@ -13,9 +13,9 @@ import {
   type NetworkPlace,
   startNode,
 } from '../../src/library/index.ts';
-import { passing, Sum, type SumNode, type SumOptions, startSums } from './cluster.ts';
+import { advanceUntilSettled, Sum, type SumNode, type SumOptions, startSums } from './cluster.ts';
 
-function alone(changes: Partial<SumOptions> = {}): SumOptions {
+function singleNodeOptions(changes: Partial<SumOptions> = {}): SumOptions {
   const clock = new VirtualClock();
   return { id: 'a', nodes: ['a'], machine: () => new Sum(), storage: 'memory', clock, ...changes };
 }
@@ -59,13 +59,13 @@ const cases: readonly [rule: string, changes: Partial<SumOptions>, message: RegE
 
 for (const [rule, changes, message] of cases) {
   test(`startNode rejects ${rule}`, async () => {
-    await assert.rejects(startNode(alone(changes)), { name: 'TypeError', message });
+    await assert.rejects(startNode(singleNodeOptions(changes)), { name: 'TypeError', message });
   });
 }
 
 test('startNode, command and changeMembership reject missing or invalid arguments', async () => {
   await assert.rejects(startNode(undefined as never), /startNode needs options: { id, nodes/);
-  const node = await startNode(alone());
+  const node = await startNode(singleNodeOptions());
   await assert.rejects(node.command(1, 100 as never), /options must be an object: { timeoutMs }/);
   await assert.rejects(
     node.changeMembership('ab' as never),
@@ -84,7 +84,9 @@ test('a node whose data directory is rejected does not register with the network
     }
   }
   const start = (id: string): Promise<SumNode> =>
-    startNode(alone({ id, nodes: [id], network: new Watched(), storage: { directory } }));
+    startNode(
+      singleNodeOptions({ id, nodes: [id], network: new Watched(), storage: { directory } }),
+    );
   const a = await start('a');
   await assert.rejects(start('a'), { name: 'StoreRefusal', problem: 'inUse' });
   await a.stop();
@@ -98,7 +100,7 @@ test('the error for an unusable data directory names the directory', async () =>
   const file = join(parent, 'file');
   await writeFile(file, '');
   const network = new LocalNetwork();
-  await assert.rejects(startNode(alone({ network, storage: { directory: file } })), {
+  await assert.rejects(startNode(singleNodeOptions({ network, storage: { directory: file } })), {
     message: new RegExp(`storage.directory ${file} cannot be used: EEXIST`),
   });
   await rm(parent, { recursive: true });
@@ -113,14 +115,17 @@ test('startNode rejects a state machine instance that has already been used', as
     next = null;
     return made;
   };
-  const node = await startNode(alone({ machine: create }));
+  const node = await startNode(singleNodeOptions({ machine: create }));
   await node.stop();
   next = machine;
   await assert.rejects(
-    startNode(alone({ machine: create })),
+    startNode(singleNodeOptions({ machine: create })),
     /must return a new instance on each call/,
   );
-  await assert.rejects(startNode(alone({ machine: () => machine })), /must return a new instance/);
+  await assert.rejects(
+    startNode(singleNodeOptions({ machine: () => machine })),
+    /must return a new instance/,
+  );
 });
 
 test('startNode rejects a state machine whose initial state is not deterministic', async () => {
@@ -130,7 +135,7 @@ test('startNode rejects a state machine whose initial state is not deterministic
     sum.total = count++;
     return sum;
   };
-  await assert.rejects(startNode(alone({ machine })), /initial state must be the same/);
+  await assert.rejects(startNode(singleNodeOptions({ machine })), /initial state must be the same/);
 });
 
 test('startNode rejects a state machine whose restore merges instead of replacing', async () => {
@@ -141,7 +146,7 @@ test('startNode rejects a state machine whose restore merges instead of replacin
     }
   }
   await assert.rejects(
-    startNode(alone({ machine: () => new Adding() })),
+    startNode(singleNodeOptions({ machine: () => new Adding() })),
     /does not reproduce the state/,
   );
 });
@@ -162,7 +167,7 @@ test('startNode rejects a snapshot whose contents JSON would drop, and suggests 
       this.names = names;
     }
   }
-  const { machine: _machine, ...rest } = alone();
+  const { machine: _machine, ...rest } = singleNodeOptions();
   await assert.rejects(startNode({ ...rest, machine: () => new Names() } as never), {
     name: 'TypeError',
     message:
@@ -172,18 +177,18 @@ test('startNode rejects a snapshot whose contents JSON would drop, and suggests 
 });
 
 test('a command that would not survive a JSON round trip is rejected without effect', async () => {
-  const options = alone();
+  const options = singleNodeOptions();
   const node = await startNode(options);
   const asked = { command: (command: unknown) => node.command(command as number) };
   await assert.rejects(asked.command(Number.NaN), /it is NaN: JSON has no such number/);
   await assert.rejects(asked.command({ when: new Date(0) }), /\.when is a Date: use date.getTime/);
   await assert.rejects(asked.command([1, undefined]), /\[1\] is undefined: leave it out/);
   await assert.rejects(asked.command('x'.repeat(2 ** 20)), /maxCommandBytes is 1048576/);
-  assert.equal(await passing(options.clock as VirtualClock, node.query('sum')), 0);
+  assert.equal(await advanceUntilSettled(options.clock as VirtualClock, node.query('sum')), 0);
 });
 
 test('a command that its format rejects is never appended to the log', async () => {
-  const options = alone();
+  const options = singleNodeOptions();
   const { jsonFormat } = await import('../../src/library/index.ts');
   const command = jsonFormat((value) => {
     if (typeof value !== 'number') throw new TypeError('a command is a number');
@@ -191,7 +196,7 @@ test('a command that its format rejects is never appended to the log', async () 
   });
   const node = await startNode({ ...options, formats: { command } });
   await assert.rejects(node.command('five' as never), /a command is a number$/);
-  assert.equal(await passing(options.clock as VirtualClock, node.command(5)), 5);
+  assert.equal(await advanceUntilSettled(options.clock as VirtualClock, node.command(5)), 5);
 });
 
 test('bytesFormat supports a binary state machine, and copies the bytes', async () => {
@@ -220,7 +225,7 @@ test('bytesFormat supports a binary state machine, and copies the bytes', async 
   const sent = Uint8Array.of(255, 0, 128);
   const answer = node.command(sent);
   sent[0] = 1;
-  const given = await passing(clock, answer);
+  const given = await advanceUntilSettled(clock, answer);
   assert.deepEqual([...given], [255, 0, 128]);
   given[0] = 1;
   assert.deepEqual([...node.queryStale()], [255, 0, 128]);
@@ -243,7 +248,7 @@ test("a state machine's apply may return undefined", async () => {
   const clock = new VirtualClock();
   const machine = () => new Silent();
   const node = await startNode({ id: 'a', nodes: ['a'], machine, storage: 'memory', clock });
-  assert.equal(await passing(clock, node.command('x')), undefined);
+  assert.equal(await advanceUntilSettled(clock, node.command('x')), undefined);
 });
 
 test('LocalNetwork rejects a second node with the same name', async () => {
@@ -253,14 +258,14 @@ test('LocalNetwork rejects a second node with the same name', async () => {
 
 test('an in-memory node cannot restart under the same name', async () => {
   const { clock, nodes, start } = await startSums();
-  await passing(clock, nodes[1]?.command(1) ?? Promise.reject());
-  await passing(clock, nodes[1]?.stop() ?? Promise.resolve());
+  await advanceUntilSettled(clock, nodes[1]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[1]?.stop() ?? Promise.resolve());
   await assert.rejects(start('b'), /must not restart under the same name/);
 });
 
 test('a failed startNode can be retried under the same name', async () => {
   const network = new LocalNetwork();
-  const options = alone({ network, nodes: ['a', 'b'] });
+  const options = singleNodeOptions({ network, nodes: ['a', 'b'] });
   await assert.rejects(
     startNode({ ...options, settings: { heartbeatTicks: 1000 } }),
     /heartbeatTicks/,
@@ -273,12 +278,15 @@ test('a data directory can be used only by its own node, and by one process at a
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-test-'));
   t.after(() => rm(directory, { recursive: true }));
   const storage = { directory, segmentBytes: 4096 };
-  const node = await startNode(alone({ storage }));
-  await assert.rejects(startNode(alone({ storage })), /in use by process [0-9]+ \(this one\)/);
+  const node = await startNode(singleNodeOptions({ storage }));
+  await assert.rejects(
+    startNode(singleNodeOptions({ storage })),
+    /in use by process [0-9]+ \(this one\)/,
+  );
   await node.stop();
-  const other = alone({ storage, id: 'b', nodes: ['b'] });
+  const other = singleNodeOptions({ storage, id: 'b', nodes: ['b'] });
   await assert.rejects(startNode(other), /directory of node a.*and this is node b/);
-  const again = await startNode(alone({ storage }));
+  const again = await startNode(singleNodeOptions({ storage }));
   await again.stop();
   assert.equal(await again.stopped, null);
 });

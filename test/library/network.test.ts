@@ -14,18 +14,18 @@ import {
 import { Registry } from '../../src/observe/metrics/registry.ts';
 import { encodeCbor } from '../../src/transport/cbor.ts';
 import { decodePacket } from '../../src/transport/packets.ts';
-import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
-import { leaderOf, passing, Sum, startSums } from './cluster.ts';
+import { eventLoopClock, freeAddresses, until } from '../transport/tcp-world.ts';
+import { advanceUntilSettled, leaderOf, Sum, startSums } from './cluster.ts';
 
 test('a new node receives a snapshot in chunks if the entries it needs have been compacted', async () => {
   const settings = { snapshotEntries: 5, trailingEntries: 1, maxSnapshotChunkBytes: 7 };
   const cluster = await startSums({ settings });
   const { clock, nodes, start } = cluster;
   for (let amount = 1; amount <= 20; amount++) {
-    await passing(clock, nodes[0]?.command(amount) ?? Promise.reject());
+    await advanceUntilSettled(clock, nodes[0]?.command(amount) ?? Promise.reject());
   }
   const d = await start('d', { isJoining: true });
-  await passing(clock, leaderOf(cluster).changeMembership(['a', 'b', 'c', 'd']));
+  await advanceUntilSettled(clock, leaderOf(cluster).changeMembership(['a', 'b', 'c', 'd']));
   assert.ok(d.status().snapshotIndex > 0, 'it has a snapshot');
   assert.equal(d.queryStale('sum'), 210);
 });
@@ -110,13 +110,13 @@ for (const relaying of [true, false]) {
     const follower = nodes.find((node) => node !== leader) ?? assert.fail();
     cut = [leader.id, follower.id];
     await clock.advance(3000);
-    assert.equal(await passing(clock, leader.command(1)), 1);
-    const read = passing(clock, follower.query('sum', { timeoutMs: 1000 }));
+    assert.equal(await advanceUntilSettled(clock, leader.command(1)), 1);
+    const read = advanceUntilSettled(clock, follower.query('sum', { timeoutMs: 1000 }));
     if (relaying) assert.equal(await read, 1);
     else await assert.rejects(read, { reason: 'noLeader' });
     assert.deepEqual([...kinds].sort(), relaying ? ['direct', 'relayed', 'survey'] : ['direct']);
     cut = [];
-    assert.equal(await passing(clock, follower.command(2)), 3);
+    assert.equal(await advanceUntilSettled(clock, follower.command(2)), 3);
   });
 }
 
@@ -124,7 +124,10 @@ test('a node without relaying does not join a cluster that relays', async () => 
   const cluster = await startSums();
   await cluster.clock.advance(1000);
   const d = await cluster.start('d', { isJoining: true, relaying: false });
-  await passing(cluster.clock, leaderOf(cluster).changeMembership(['a', 'b', 'c'], ['d']));
+  await advanceUntilSettled(
+    cluster.clock,
+    leaderOf(cluster).changeMembership(['a', 'b', 'c'], ['d']),
+  );
   await cluster.clock.advance(3000);
   assert.equal(d.status().currentTerm, 0);
 });
@@ -141,7 +144,7 @@ async function startOverTcp(t: TestContext): Promise<{
     names.map((id, position) => {
       const network = networks[position] as TcpNetwork;
       const machine = () => new Sum();
-      const clock = turningClock;
+      const clock = eventLoopClock;
       return startNode({ id, nodes: names, machine, storage: 'memory', network, clock });
     }),
   );
@@ -163,7 +166,7 @@ test('a TCP cluster serves requests, adds a node, and removes a node', async (t)
     machine: () => new Sum(),
     storage: 'memory',
     network: new TcpNetwork({ addresses: { ...addresses, d: atD } }),
-    clock: turningClock,
+    clock: eventLoopClock,
   });
   t.after(() => d.stop());
   const leader = nodes.find((node) => node.leader === node.id);
@@ -184,7 +187,7 @@ test("over TCP, each node's metrics include the round-trip times to its peers", 
     nodes.map(async (id) => {
       const metrics = { registry: new Registry(), version: '1' };
       const network = new TcpNetwork({ addresses });
-      const options = { id, nodes, network, metrics, clock: turningClock };
+      const options = { id, nodes, network, metrics, clock: eventLoopClock };
       const node = await startNode({ ...options, machine: () => new Sum(), storage: 'memory' });
       t.after(() => node.stop());
       return metrics.registry;
@@ -258,21 +261,25 @@ test('messages to a member with an unknown address are relayed through a third n
   const { clock, nodes } = cluster;
   const [a, b] = nodes;
   assert.ok(a !== undefined && b !== undefined);
-  assert.equal(await passing(clock, a.command(1)), 1);
-  if (leaderOf(cluster) !== a) await passing(clock, leaderOf(cluster).transferLeadership('a'));
+  assert.equal(await advanceUntilSettled(clock, a.command(1)), 1);
+  if (leaderOf(cluster) !== a)
+    await advanceUntilSettled(clock, leaderOf(cluster).transferLeadership('a'));
   await clock.advance(3000);
-  assert.equal(await passing(clock, b.command(1)), 2);
+  assert.equal(await advanceUntilSettled(clock, b.command(1)), 2);
   assert.equal(leaderOf(cluster), a);
-  await Promise.all(nodes.map((node) => passing(clock, node.stop())));
+  await Promise.all(nodes.map((node) => advanceUntilSettled(clock, node.stop())));
 });
 
 test('changeMembership settles even if the leader is partitioned', async () => {
   const cluster = await startSums();
   const { clock, network, nodes } = cluster;
-  await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   const change = leader.changeMembership(['a', 'b']);
   network.isolate(leader.id);
-  await assert.rejects(passing(clock, change), { reason: 'leadershipLost', mayHaveHappened: true });
-  await Promise.all(nodes.map((node) => passing(clock, node.stop())));
+  await assert.rejects(advanceUntilSettled(clock, change), {
+    reason: 'leadershipLost',
+    mayHaveHappened: true,
+  });
+  await Promise.all(nodes.map((node) => advanceUntilSettled(clock, node.stop())));
 });

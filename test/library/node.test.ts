@@ -4,25 +4,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { OperationError, startNode } from '../../src/library/index.ts';
-import { leaderOf, passing, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, startSums } from './cluster.ts';
 
 test('commands and queries can be submitted to any node', async () => {
   const { clock, nodes } = await startSums();
   const [a, b, c] = nodes;
-  assert.equal(await passing(clock, a?.command(5) ?? Promise.reject()), 5);
-  assert.equal(await passing(clock, b?.command(7) ?? Promise.reject()), 12);
-  assert.equal(await passing(clock, c?.query('sum') ?? Promise.reject()), 12);
-  assert.deepEqual(await passing(clock, Promise.all(nodes.map((node) => node.stop()))), [
-    undefined,
-    undefined,
-    undefined,
-  ]);
+  assert.equal(await advanceUntilSettled(clock, a?.command(5) ?? Promise.reject()), 5);
+  assert.equal(await advanceUntilSettled(clock, b?.command(7) ?? Promise.reject()), 12);
+  assert.equal(await advanceUntilSettled(clock, c?.query('sum') ?? Promise.reject()), 12);
+  assert.deepEqual(
+    await advanceUntilSettled(clock, Promise.all(nodes.map((node) => node.stop()))),
+    [undefined, undefined, undefined],
+  );
 });
 
 test('submit returns the outcome and log index instead of throwing', async () => {
   const cluster = await startSums();
   const [a] = cluster.nodes;
-  const done = await passing(
+  const done = await advanceUntilSettled(
     cluster.clock,
     a?.submit({ kind: 'command', command: 4 }) ?? Promise.reject(),
   );
@@ -37,25 +36,28 @@ test('submit returns the outcome and log index instead of throwing', async () =>
 test('a query without a quorum fails with mayHaveHappened false', async () => {
   const cluster = await startSums();
   const { clock, network } = cluster;
-  await passing(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   network.isolate(leader.id);
-  await assert.rejects(passing(clock, leader.query('sum', { timeoutMs: 700 })), (error) => {
-    assert.ok(error instanceof OperationError);
-    assert.equal(error.mayHaveHappened, false);
-    assert.match(error.message, /The operation has had no effect/);
-    return true;
-  });
+  await assert.rejects(
+    advanceUntilSettled(clock, leader.query('sum', { timeoutMs: 700 })),
+    (error) => {
+      assert.ok(error instanceof OperationError);
+      assert.equal(error.mayHaveHappened, false);
+      assert.match(error.message, /The operation has had no effect/);
+      return true;
+    },
+  );
 });
 
 test('a command that reached a leader but timed out fails with mayHaveHappened true', async () => {
   const cluster = await startSums();
   const { clock, network } = cluster;
-  await passing(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   const answer = leader.command(2, { timeoutMs: 700 });
   network.isolate(leader.id);
-  await assert.rejects(passing(clock, answer), (error) => {
+  await assert.rejects(advanceUntilSettled(clock, answer), (error) => {
     assert.ok(error instanceof OperationError);
     assert.equal(error.mayHaveHappened, true);
     assert.equal(error.reason, 'timedOut');
@@ -68,20 +70,20 @@ test('a command that reached a leader but timed out fails with mayHaveHappened t
 test('an exception in query reaches only the caller, and stops no node', async () => {
   const { clock, nodes } = await startSums();
   const [a] = nodes;
-  await passing(clock, a?.command(1) ?? Promise.reject());
-  await assert.rejects(passing(clock, a?.query('nonsense') ?? Promise.reject()), {
+  await advanceUntilSettled(clock, a?.command(1) ?? Promise.reject());
+  await assert.rejects(advanceUntilSettled(clock, a?.query('nonsense') ?? Promise.reject()), {
     name: 'RangeError',
     message: 'no such question',
   });
   assert.throws(() => a?.queryStale('nonsense'), RangeError);
   assert.equal(a?.queryStale('sum'), 1);
-  assert.equal(await passing(clock, a?.query('sum') ?? Promise.reject()), 1);
+  assert.equal(await advanceUntilSettled(clock, a?.query('sum') ?? Promise.reject()), 1);
 });
 
 test('an exception in apply stops each node that applies the command, with the reason', async () => {
   const { clock, nodes } = await startSums();
   const [a] = nodes;
-  await passing(clock, a?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, a?.command(1) ?? Promise.reject());
   const stopped: string[] = [];
   for (const node of nodes) {
     void node.stopped.then((reason) => {
@@ -90,7 +92,10 @@ test('an exception in apply stops each node that applies the command, with the r
     });
   }
   const answer = a?.command(666, { timeoutMs: 900 }) ?? Promise.reject();
-  await assert.rejects(passing(clock, answer), { name: 'OperationError', mayHaveHappened: true });
+  await assert.rejects(advanceUntilSettled(clock, answer), {
+    name: 'OperationError',
+    mayHaveHappened: true,
+  });
   await clock.advance(5000);
   assert.equal(stopped.length, 2, 'the last one has nobody to elect it');
   const first = nodes.find((node) => node.id === stopped[0]);
@@ -118,41 +123,41 @@ test('an unencodable result stops no node, and the error says that the command h
   const machine = () => new Visitors();
   const node = await startNode({ id: 'a', nodes: ['a'], machine, storage: 'memory', clock });
   await assert.rejects(
-    passing(clock, node.command('anna')),
+    advanceUntilSettled(clock, node.command('anna')),
     /has taken effect, but a result cannot be written: JSON cannot carry this: it is a Set/,
   );
-  assert.equal(await passing(clock, node.query()), 1);
+  assert.equal(await advanceUntilSettled(clock, node.query()), 1);
 });
 
 test('leave() transfers leadership before stopping, and loses no command', async () => {
   const cluster = await startSums();
   const { clock, nodes } = cluster;
-  await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   const others = nodes.filter((node) => node !== leader);
-  await passing(clock, leader.leave());
+  await advanceUntilSettled(clock, leader.leave());
   await clock.advance(20);
   assert.ok(
     others.some((node) => node.status().role === 'leader'),
     'there was no election timeout',
   );
-  assert.equal(await passing(clock, others[0]?.command(1) ?? Promise.reject()), 2);
+  assert.equal(await advanceUntilSettled(clock, others[0]?.command(1) ?? Promise.reject()), 2);
 });
 
 test('a node started with isJoining becomes a member through changeMembership', async () => {
   const cluster = await startSums();
   const { clock, nodes, start } = cluster;
-  await passing(clock, nodes[0]?.command(3) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
   const d = await start('d', { isJoining: true });
-  await passing(clock, leaderOf(cluster).changeMembership(['a', 'b', 'd']));
+  await advanceUntilSettled(clock, leaderOf(cluster).changeMembership(['a', 'b', 'd']));
   assert.deepEqual(d.status().membership.voters, ['a', 'b', 'd']);
-  assert.equal(await passing(clock, d.query('sum')), 3);
+  assert.equal(await advanceUntilSettled(clock, d.query('sum')), 3);
 });
 
 test('changeMembership rejects a new member with an unknown address, and changes nothing', async () => {
   const cluster = await startSums();
   const { clock, nodes } = cluster;
-  await passing(clock, nodes[0]?.command(3) ?? Promise.reject());
+  await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
   const leader = leaderOf(cluster);
   for (const [voters, learners] of [
     [['a', 'b', 'dd'], []],
@@ -168,13 +173,13 @@ test('changeMembership rejects a new member with an unknown address, and changes
   // An existing member may be offline.
   const away = nodes.find((node) => node !== leader);
   await away?.stop();
-  await passing(clock, leader.changeMembership(['a', 'b', 'c']));
+  await advanceUntilSettled(clock, leader.changeMembership(['a', 'b', 'c']));
 });
 
 test('the errors of a joining node say that it is not a member yet', async () => {
   const { clock, start } = await startSums();
   const d = await start('d', { isJoining: true });
-  await assert.rejects(passing(clock, d.query('sum')), {
+  await assert.rejects(advanceUntilSettled(clock, d.query('sum')), {
     reason: 'noLeader',
     message: /node d: .*it is not a member of \[a, b, c\]; call changeMembership on a member/,
   });
@@ -184,7 +189,7 @@ test('removed nodes can be stopped as soon as changeMembership resolves', async 
   for (let seed = 1; seed <= 5; seed++) {
     const cluster = await startSums();
     const { clock, nodes, start } = cluster;
-    await passing(clock, nodes[0]?.command(3) ?? Promise.reject());
+    await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
     const [d, e] = await Promise.all(['d', 'e'].map((id) => start(id, { isJoining: true, seed })));
     const leader = leaderOf(cluster);
     // Stop them immediately, including the leader, so that anything it has not replicated is lost.
@@ -192,9 +197,9 @@ test('removed nodes can be stopped as soon as changeMembership resolves', async 
       assert.deepEqual(leader.status().membership.outgoing, []);
       await Promise.all(nodes.map((node) => node.stop()));
     });
-    await passing(clock, change);
-    assert.equal(await passing(clock, d?.command(1) ?? Promise.reject()), 4);
-    assert.equal(await passing(clock, e?.query('sum') ?? Promise.reject()), 4);
+    await advanceUntilSettled(clock, change);
+    assert.equal(await advanceUntilSettled(clock, d?.command(1) ?? Promise.reject()), 4);
+    assert.equal(await advanceUntilSettled(clock, e?.query('sum') ?? Promise.reject()), 4);
   }
 });
 
@@ -221,8 +226,8 @@ test('commands and results are copied, so mutating them does not affect the stat
   const book = { title: 'Ulysses' };
   const answer = node.command(book);
   book.title = 'changed after it was sent';
-  const [given] = await passing(clock, answer);
+  const [given] = await advanceUntilSettled(clock, answer);
   if (given !== undefined) given.title = 'changed by who was answered';
-  assert.deepEqual(await passing(clock, node.query()), [{ title: 'Ulysses' }]);
+  assert.deepEqual(await advanceUntilSettled(clock, node.query()), [{ title: 'Ulysses' }]);
   assert.deepEqual(node.queryStale(), [{ title: 'Ulysses' }]);
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { LocalNetwork, startNode } from '../../src/library/index.ts';
 import type { Clock, Outcome } from '../../src/replica/index.ts';
-import { leaderOf, passing, Sum, type SumNode, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSums } from './cluster.ts';
 
 /** A single node. Its machine blocks the event loop: time passes, but no timer fires. */
 async function startSlowNode() {
@@ -32,7 +32,7 @@ async function startSlowNode() {
     clock,
     seed: 1,
   });
-  await passing(virtual, node.ready);
+  await advanceUntilSettled(virtual, node.ready);
   return { clock: virtual, node, stats };
 }
 
@@ -53,7 +53,10 @@ const submitMany = (
 for (const operation of operations) {
   test(`a ${operation.kind} burst that fits its deadline succeeds without blocking the event loop`, async () => {
     const { clock, node, stats } = await startSlowNode();
-    const outcomes = await passing(clock, Promise.all(submitMany(node, 900, operation)));
+    const outcomes = await advanceUntilSettled(
+      clock,
+      Promise.all(submitMany(node, 900, operation)),
+    );
     assert.deepEqual(new Set(outcomes), new Set(['done']));
     assert.ok(stats.longestBlockMs <= 10, `${stats.longestBlockMs} ms`);
   });
@@ -65,7 +68,7 @@ for (const operation of operations) {
     await clock.advance(4000);
     stop();
     const stoppedMs = clock.now();
-    const outcomes = await passing(clock, Promise.all(pending));
+    const outcomes = await advanceUntilSettled(clock, Promise.all(pending));
     assert.deepEqual(new Set(outcomes), new Set(['done', 'refused overloaded']));
     assert.equal(stats.operations, outcomes.filter((name) => name === 'done').length);
     assert.ok(stats.operations > 3600, `${stats.operations} operations`);
@@ -77,12 +80,12 @@ test('queued commands fail with noLeader without a quorum, and with stopped when
   const cluster = await startSums();
   const { clock, nodes } = cluster;
   const [last, ...others] = nodes as [SumNode, ...SumNode[]];
-  await passing(clock, Promise.all(others.map((node) => node.stop())));
+  await advanceUntilSettled(clock, Promise.all(others.map((node) => node.stop())));
   await clock.advance(10_000);
-  const expired = await passing(clock, Promise.all(submitMany(last, 500)));
+  const expired = await advanceUntilSettled(clock, Promise.all(submitMany(last, 500)));
   assert.deepEqual(new Set(expired), new Set(['refused noLeader']));
   const pending = submitMany(last, 500);
-  await passing(clock, last.stop());
+  await advanceUntilSettled(clock, last.stop());
   assert.deepEqual(new Set(await Promise.all(pending)), new Set(['refused stopped']));
 });
 
@@ -93,7 +96,7 @@ test('a large command does not overtake the small ones that are queued before it
   const pending = lengths.map((length) =>
     leaderOf(cluster).submit({ kind: 'command', command: 'x'.repeat(length) as never }),
   );
-  const outcomes = await passing(cluster.clock, Promise.all(pending));
+  const outcomes = await advanceUntilSettled(cluster.clock, Promise.all(pending));
   const indexes = outcomes.map((it) => (it.kind === 'done' ? it.index : assert.fail(it.reason)));
   assert.deepEqual(
     indexes,
@@ -105,6 +108,9 @@ test('an idle cluster with long round trips serves a burst that fits its deadlin
   const cluster = await startSums({ network: new LocalNetwork({ delayMs: 75 }) });
   await cluster.clock.advance(10_000);
   const follower = cluster.nodes.find((node) => node !== leaderOf(cluster)) as SumNode;
-  const outcomes = await passing(cluster.clock, Promise.all(submitMany(follower, 3000)));
+  const outcomes = await advanceUntilSettled(
+    cluster.clock,
+    Promise.all(submitMany(follower, 3000)),
+  );
   assert.deepEqual(new Set(outcomes), new Set(['done']));
 });

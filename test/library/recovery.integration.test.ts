@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { repositoryFile } from '../support/process.ts';
 import { until } from '../transport/tcp-world.ts';
 import { Sum } from './cluster.ts';
-import { changeBit, patient, Site } from './damaged-site.ts';
+import { flipBit, longTimeout, Site } from './damaged-site.ts';
 import { Words } from './words.ts';
 
 const sums = () => ({ machine: () => new Sum(), rejoinAs: 'voter' as const });
@@ -33,7 +33,7 @@ for (const order of ['abc', 'cba']) {
   test(`a cluster recovers from one surviving directory when its nodes start in the order ${order}`, async (t) => {
     const site = new Site(t, sums);
     await site.found(5);
-    await site.nodeOf('a').query('sum', patient);
+    await site.nodeOf('a').query('sum', longTimeout);
     for (const id of 'bc') await site.nodeOf(id).stop();
     rmSync(join(site.root, 'b'), { recursive: true });
     const wiped = await site.start('b');
@@ -45,16 +45,16 @@ for (const order of ['abc', 'cba']) {
     const [first = '', second = '', last = ''] = order;
     const old = last === 'c' ? await site.start('c') : null;
     for (const id of [first, second]) await site.start(id, recovering(site.root, id));
-    assert.equal(await site.nodeOf(first).command(1000, patient), 1015);
+    assert.equal(await site.nodeOf(first).command(1000, longTimeout), 1015);
     if (old !== null) await assert.rejects(old.query('sum'), { reason: 'noLeader' });
     const late = await site.start(last, recovering(site.root, last));
-    assert.equal(await late.query('sum', patient), 1015);
+    assert.equal(await late.query('sum', longTimeout), 1015);
     assert.match(
       late.explain(),
       /ends at index (\d+) .* up to index \1 are included.* may be missing/,
     );
     const { backup: _, ...afterwards } = recovering(site.root, first);
-    assert.equal(await (await site.start(first, afterwards)).query('sum', patient), 1015);
+    assert.equal(await (await site.start(first, afterwards)).query('sum', longTimeout), 1015);
     assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
   });
 }
@@ -62,7 +62,7 @@ for (const order of ['abc', 'cba']) {
 test('each misconfigured quorum loss recovery is rejected with advice that fixes it', async (t) => {
   const site = new Site(t, sums);
   await site.found(5, { machineVersion: 2 });
-  await site.nodeOf('a').query('sum', patient);
+  await site.nodeOf('a').query('sum', longTimeout);
   const right = { ...recovering(site.root, 'b'), nodes: ['b'], machineVersion: 2 };
   const rejects = (changes: object, message: RegExp): Promise<void> =>
     assert.rejects(site.start('b', { ...right, ...changes }), message);
@@ -77,7 +77,7 @@ test('each misconfigured quorum loss recovery is rejected with advice that fixes
   await rejects({ backup: empty }, /its log is empty/);
   const node = await site.start('b', right);
   assert.equal(node.commandVersion, 2);
-  assert.equal(await node.query('sum', patient), 15);
+  assert.equal(await node.query('sum', longTimeout), 15);
 });
 
 test('recovery rejects a corrupt surviving directory, and accepts a repaired copy', async (t) => {
@@ -85,12 +85,12 @@ test('recovery rejects a corrupt surviving directory, and accepts a repaired cop
   await site.found(5);
   await site.nodeOf('a').stop();
   const options = recovering(site.root, 'a');
-  await changeBit(join(options.backup, 'store.json'), 35);
+  await flipBit(join(options.backup, 'store.json'), 35);
   await assert.rejects(site.start('a', options), /store\.json.*`raftwright wal repair` on a copy/);
   const backup = join(site.root, 'copy');
   cpSync(options.backup, backup, { recursive: true });
   assert.equal(raftwright('wal', 'repair', backup, '--yes').status, 0);
-  assert.equal(await (await site.start('a', { ...options, backup })).query('sum', patient), 5);
+  assert.equal(await (await site.start('a', { ...options, backup })).query('sum', longTimeout), 5);
 });
 
 test("a cluster that uses MachineEngine recovers from a copy of a surviving node's SSTables", async (t) => {
@@ -110,9 +110,9 @@ test("a cluster that uses MachineEngine recovers from a copy of a surviving node
   };
   await site.found(['first', 'in a table']);
   while (site.nodeOf('a').status().snapshotIndex === 0) {
-    await site.nodeOf('a').command(['filler', 'x'.repeat(200)], patient);
+    await site.nodeOf('a').command(['filler', 'x'.repeat(200)], longTimeout);
   }
-  await site.nodeOf('a').command(['last', 'in the log'], patient);
+  await site.nodeOf('a').command(['last', 'in the log'], longTimeout);
   await stop();
   const options = recovering(site.root, 'a');
   const { directory } = options.storage;
@@ -121,8 +121,8 @@ test("a cluster that uses MachineEngine recovers from a copy of a surviving node
   cpSync(join(options.backup, 'tables'), join(directory, 'tables'), { recursive: true });
   for (const _ of ['recovery', 'restart']) {
     const node = await site.start('a', { ...options, ...wordsIn(directory) });
-    assert.equal(await node.query('first', patient), 'in a table');
-    assert.equal(await node.query('last', patient), 'in the log');
+    assert.equal(await node.query('first', longTimeout), 'in a table');
+    assert.equal(await node.query('last', longTimeout), 'in the log');
     await stop();
   }
   assert.deepEqual(modificationTimes(options.backup), before);
@@ -131,7 +131,7 @@ test("a cluster that uses MachineEngine recovers from a copy of a surviving node
 test('raftwright restore refers the user to startNode when given a library directory or backup', async (t) => {
   const site = new Site(t, sums, ['a']);
   await site.found(5);
-  await site.nodeOf('a').backup(join(site.root, 'backup'), patient);
+  await site.nodeOf('a').backup(join(site.root, 'backup'), longTimeout);
   await site.nodeOf('a').stop();
   const before = modificationTimes(join(site.root, 'a'));
   for (const source of ['a', 'backup']) {
@@ -158,5 +158,5 @@ test('recovery to a state that contradicts the logged state hashes requires comp
   };
   await assert.rejects(site.start('a', changed), /its state differs .* compareStates: false/);
   const node = await site.start('a', { ...changed, compareStates: false });
-  assert.equal(await node.query('sum', patient), 0);
+  assert.equal(await node.query('sum', longTimeout), 0);
 });

@@ -9,7 +9,7 @@ import { fingerprintOf, fingerprintOfSnapshot } from '../../src/library/fingerpr
 import { bytesFormat, startNode } from '../../src/library/index.ts';
 import { hangMs, repositoryFile } from '../support/process.ts';
 import { temporaryDirectory } from '../system/package/packed.ts';
-import { passing, Sum } from './cluster.ts';
+import { advanceUntilSettled, Sum } from './cluster.ts';
 import { DurableCluster, type Options } from './durable-cluster.ts';
 
 /** Stores the note of each seat. A command without a note leaves an undefined field. */
@@ -171,7 +171,7 @@ test('a diverged node without machineVersion refuses requests and leadership, bu
 
   await cluster.start('c', wrong);
   await assert.rejects(cluster.query('c'), refusal, 'a restart does not hide it');
-  await passing(cluster.clock, cluster.node('b').leave());
+  await advanceUntilSettled(cluster.clock, cluster.node('b').leave());
   assert.equal(await cluster.command('a', 1), 6);
   await cluster.start('c');
   assert.equal(await cluster.query('c'), 6, 'the right program repairs it');
@@ -189,7 +189,10 @@ test('a diverged node with binary snapshots is detected by its command results',
   await cluster.start('ab');
   await cluster.start('c', { machine: () => binary(new Doubling()) });
   await cluster.command('a');
-  assert.match(`${await passing(cluster.clock, cluster.node('c').stopped)}`, /state is wrong/);
+  assert.match(
+    `${await advanceUntilSettled(cluster.clock, cluster.node('c').stopped)}`,
+    /state is wrong/,
+  );
 });
 
 test('a node that diverges during a rolling deployment serves again once a majority is upgraded', async () => {

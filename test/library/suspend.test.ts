@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { LocalNetwork, realClock, startNode } from '../../src/library/index.ts';
 import { stepClock, suspend } from '../support/suspend.ts';
-import { passing, Sum } from './cluster.ts';
+import { advanceUntilSettled, Sum } from './cluster.ts';
 
 test('a leader serves no lease read after its host was suspended', async () => {
   const clock = Object.assign(new VirtualClock(), {
@@ -23,10 +23,13 @@ test('a leader serves no lease read after its host was suspended', async () => {
   const nodes = await Promise.all(
     ids.map((id, seed) => startNode({ ...shared, id, seed, machine: () => new Sum() })),
   );
-  await passing(clock, Promise.all(nodes.map((node) => node.command(1, { timeoutMs: 30_000 }))));
+  await advanceUntilSettled(
+    clock,
+    Promise.all(nodes.map((node) => node.command(1, { timeoutMs: 30_000 }))),
+  );
   const leader = nodes.find((node) => node.status().role === 'leader');
   assert.ok(leader);
-  const read = () => passing(clock, leader.query('sum', { timeoutMs: 100 }));
+  const read = () => advanceUntilSettled(clock, leader.query('sum', { timeoutMs: 100 }));
 
   network.isolate(leader.id);
   stepClock(60_000);

@@ -15,7 +15,7 @@ import {
 } from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
 import { repositoryFile } from '../support/process.ts';
-import { passing } from './cluster.ts';
+import { advanceUntilSettled } from './cluster.ts';
 
 /** Counts names. From version 3 on, a command may count by more than one: `anna*5`. */
 class Tally {
@@ -93,24 +93,24 @@ const reject = (): Promise<never> => Promise.reject(new Error('there is no such 
 test('apply receives a new machine version only once every member runs it', async () => {
   const { clock, start, machines } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 2)));
-  await passing(clock, nodes[0]?.command('anna') ?? reject());
+  await advanceUntilSettled(clock, nodes[0]?.command('anna') ?? reject());
   await clock.advance(4000);
   assert.deepEqual(
     nodes.map((node) => node.commandVersion),
     [2, 2, 2],
   );
-  await passing(clock, nodes[0]?.command('ben') ?? reject());
+  await advanceUntilSettled(clock, nodes[0]?.command('ben') ?? reject());
   // Upgrade one node at a time, while the others keep serving.
   for (const [position, id] of ['a', 'b', 'c'].entries()) {
     assert.equal(nodes[0]?.commandVersion, 2);
-    await passing(clock, nodes[position]?.stop() ?? reject());
+    await advanceUntilSettled(clock, nodes[position]?.stop() ?? reject());
     nodes[position] = await start(id, 3);
-    await passing(clock, nodes[position]?.command('anna*5') ?? reject());
+    await advanceUntilSettled(clock, nodes[position]?.command('anna*5') ?? reject());
     await clock.advance(4000);
   }
   assert.equal(nodes[1]?.commandVersion, 3);
-  assert.equal(await passing(clock, nodes[1]?.command('anna*5') ?? reject()), 11);
-  assert.equal(await passing(clock, nodes[2]?.query('anna*5') ?? reject()), 2);
+  assert.equal(await advanceUntilSettled(clock, nodes[1]?.command('anna*5') ?? reject()), 11);
+  assert.equal(await advanceUntilSettled(clock, nodes[2]?.query('anna*5') ?? reject()), 2);
   assert.equal(machines.get('c')?.told.at(-1), 3);
   assert.ok(machines.get('c')?.told.includes(2), 'commands of old are told apart');
 });
@@ -119,30 +119,34 @@ test('a node with an outdated machine version refuses to start, and leaves its l
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);
-  await passing(clock, nodes[0]?.command('anna*5') ?? reject());
+  await advanceUntilSettled(clock, nodes[0]?.command('anna*5') ?? reject());
   await clock.advance(1000);
-  await passing(clock, nodes[2]?.stop() ?? reject());
+  await advanceUntilSettled(clock, nodes[2]?.stop() ?? reject());
   const message =
     /the log has commands of machine version 3, but this node \(c\) runs version 2: upgrade it/;
   await assert.rejects(start('c', 2), message);
   await assert.rejects(start('c', null), /runs a machine without a version: upgrade it/);
   const upgraded = await start('c', 3);
-  assert.equal(await passing(clock, upgraded.query('anna')), 5);
+  assert.equal(await advanceUntilSettled(clock, upgraded.query('anna')), 5);
 });
 
 test('a running node with an outdated machine version refuses commands of a newer version', async () => {
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);
-  await passing(clock, nodes[2]?.stop() ?? reject());
+  await advanceUntilSettled(clock, nodes[2]?.stop() ?? reject());
   const older = await start('c', 2);
-  await passing(clock, nodes[0]?.command('anna*5') ?? reject());
+  await advanceUntilSettled(clock, nodes[0]?.command('anna*5') ?? reject());
   await clock.advance(1000);
   assert.match(
     (await older.stopped) ?? '',
     /the log has commands of machine version 3, .* runs version 2/,
   );
-  assert.equal(await passing(clock, nodes[1]?.query('anna') ?? reject()), 5, 'the others go on');
+  assert.equal(
+    await advanceUntilSettled(clock, nodes[1]?.query('anna') ?? reject()),
+    5,
+    'the others go on',
+  );
 });
 
 test('a snapshot records the machine version that wrote it', async () => {
@@ -150,7 +154,7 @@ test('a snapshot records the machine version that wrote it', async () => {
   const settings = { snapshotEntries: 5, trailingEntries: 1 };
   const options = { nodes: ['a'], settings };
   const node = await start('a', 2, options);
-  for (let count = 0; count < 20; count++) await passing(clock, node.command('anna'));
+  for (let count = 0; count < 20; count++) await advanceUntilSettled(clock, node.command('anna'));
   await clock.advance(1000);
   assert.ok(node.status().snapshotIndex > 0);
   await node.stop();
@@ -159,7 +163,7 @@ test('a snapshot records the machine version that wrote it', async () => {
     /has a snapshot of machine version 2, .* runs version 1/,
   );
   const again = await start('a', 2, options);
-  assert.equal(await passing(clock, again.query('anna')), 20);
+  assert.equal(await advanceUntilSettled(clock, again.query('anna')), 20);
 });
 
 test('data of 0.1.0 opens, with or without a machine version', async (t) => {

@@ -41,7 +41,7 @@ test('BlockIndex returns the same positions as a linear scan', () => {
     for (const key of [...keys, ...wanted, ...others]) {
       const before = keys.filter((known) => compareKeys(known, key) < 0).length;
       const upTo = keys.filter((known) => compareKeys(known, key) <= 0).length;
-      assert.equal(index.firstFrom(key), before);
+      assert.equal(index.lowerBound(key), before);
       assert.equal(index.lastUpTo(key), upTo - 1);
     }
   }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addKey, createFilter, hashKey, mayHave } from '../../src/lsm/bloom.ts';
+import { addKey, createFilter, hashKey, mayContain } from '../../src/lsm/bloom.ts';
 
 const hashOf = (text: string): number => hashKey(Buffer.from(text), 0, text.length);
 
@@ -11,9 +11,10 @@ test('the Bloom filter has no false negatives, and at most 2 % false positives',
     const filter = createFilter(count);
     for (let key = 0; key < count; key++) addKey(filter, hashOf(`/registry/pods/${key}`));
     for (let key = 0; key < count; key++)
-      assert.ok(mayHave(filter, hashOf(`/registry/pods/${key}`)));
+      assert.ok(mayContain(filter, hashOf(`/registry/pods/${key}`)));
     let errors = 0;
-    for (let key = 0; key < 10_000; key++) if (mayHave(filter, hashOf(`/other/${key}`))) errors++;
+    for (let key = 0; key < 10_000; key++)
+      if (mayContain(filter, hashOf(`/other/${key}`))) errors++;
     assert.ok(errors < 200, `${errors} errors with ${count} keys`);
   }
 });

@@ -8,7 +8,7 @@ import { MemoryDisk } from '../persistence/memory-disk.ts';
 test('the compactor reports lag well before it stalls writes', () => {
   const stateWith = (newest: number) => {
     const levels = { current: { tables: [Array(newest), Array(100)] } };
-    const shape: CompactorOptions['shape'] = { newestTables: 4, firstBytes: 1, growth: 10 };
+    const shape: CompactorOptions['shape'] = { level0Tables: 4, level1Bytes: 1, growth: 10 };
     return new Compactor({
       levels,
       shape,
@@ -17,7 +17,7 @@ test('the compactor reports lag well before it stalls writes', () => {
   };
   assert.deepEqual(
     [0, 15, 16, 31, 32].map((newest) => {
-      const { isLagging, isFarBehind } = stateWith(newest);
+      const { isLagging, mustStallWrites: isFarBehind } = stateWith(newest);
       return [isLagging, isFarBehind];
     }),
     [

@@ -20,7 +20,7 @@ import { createRandom } from '../../src/raft/index.ts';
 import { disksAfter } from '../persistence/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../persistence/recorded-disk.ts';
 import { isDeep } from '../support/tiers.ts';
-import { bytesOf, PlainEngine, textOf, toChanges, toTexts } from './plain-engine.ts';
+import { bytesOf, ReferenceEngine, textOf, toChanges, toStrings } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
@@ -47,7 +47,7 @@ interface EnginePoint extends CrashPoint {
 }
 
 /** Writes until there are tables in three levels, and returns all points at which it could crash. */
-async function recordPoints(plain: PlainEngine, writes: number): Promise<EnginePoint[]> {
+async function recordPoints(plain: ReferenceEngine, writes: number): Promise<EnginePoint[]> {
   const disk = createDisk();
   const points: EnginePoint[] = [];
   const position = { durable: 0, written: 0 };
@@ -73,10 +73,10 @@ async function recordPoints(plain: PlainEngine, writes: number): Promise<EngineP
 }
 
 const allOf = async (engine: Engine): Promise<unknown> =>
-  toTexts(await engine.read(everything, Number.POSITIVE_INFINITY));
+  toStrings(await engine.read(everything, Number.POSITIVE_INFINITY));
 
 /** Opens the engine, and compares its contents with the reference at the same position. */
-async function check(disk: SimulatedDisk, plain: PlainEngine): Promise<number> {
+async function check(disk: SimulatedDisk, plain: ReferenceEngine): Promise<number> {
   const engine = await Engine.open(mountDisk(disk), options);
   try {
     const { index } = engine.position;
@@ -94,7 +94,7 @@ async function check(disk: SimulatedDisk, plain: PlainEngine): Promise<number> {
 }
 
 test('after a crash at any byte, the engine has all writes up to its reported position', async () => {
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   const points = await recordPoints(plain, isDeep ? 60 : 25);
   const random = createRandom(3);
   let crashes = 0;
@@ -189,7 +189,11 @@ function lastDisk(points: readonly EnginePoint[]): SimulatedDisk {
 }
 
 /** Whether a damaged disk is refused, with the name of the damaged file. */
-async function isRefused(disk: SimulatedDisk, plain: PlainEngine, name: string): Promise<boolean> {
+async function isRefused(
+  disk: SimulatedDisk,
+  plain: ReferenceEngine,
+  name: string,
+): Promise<boolean> {
   try {
     assert.equal(await check(disk, plain), plain.log.length);
     return false;
@@ -203,7 +207,7 @@ async function isRefused(disk: SimulatedDisk, plain: PlainEngine, name: string):
 }
 
 test('the engine reports a missing, bit-flipped or truncated file by name', async () => {
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   const sound = lastDisk(await recordPoints(plain, 60));
   assert.ok(sound.files.size >= 3, `${sound.files.size} files`);
   for (const [name, { length }] of sound.files) {
@@ -225,7 +229,7 @@ test('the engine reports a missing, bit-flipped or truncated file by name', asyn
 
 test('the engine rejects writes on a full disk, and accepts them again once space is freed', async () => {
   const disk = createDisk();
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   const engine = await Engine.open(mountDisk(disk), options);
   const random = createRandom(5);
   let failures = 0;

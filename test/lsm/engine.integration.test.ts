@@ -18,7 +18,7 @@ import { decodeManifest } from '../../src/lsm/manifest.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { isDeep } from '../support/tiers.ts';
-import { bytesOf, PlainEngine, textOf, toChanges, toRange, toTexts } from './plain-engine.ts';
+import { bytesOf, ReferenceEngine, textOf, toChanges, toRange, toStrings } from './plain-engine.ts';
 import { drawChanges, drawKey, drawRange } from './random-operations.ts';
 
 /** So small that a few writes fill memtables, tables, levels and the cache. */
@@ -34,14 +34,14 @@ const positionAt = (index: number): Position => ({
 
 interface OpenView {
   readonly view: View;
-  readonly plain: PlainEngine;
+  readonly plain: ReferenceEngine;
 }
 
 class Session {
   readonly #disk = new MemoryDisk();
   readonly #random: Random;
   readonly #options: EngineOptions;
-  #plain = new PlainEngine();
+  #plain = new ReferenceEngine();
   #views: OpenView[] = [];
   #snapshot: Snapshot | null = null;
   #engine!: Engine;
@@ -172,7 +172,7 @@ class Session {
     open.view.release();
   }
 
-  async #check(engine: Pick<View, 'get' | 'read'>, plain: PlainEngine): Promise<void> {
+  async #check(engine: Pick<View, 'get' | 'read'>, plain: ReferenceEngine): Promise<void> {
     for (let at = 0; at < 5; at++) {
       const key = drawKey(this.#random);
       const value = await engine.get(bytesOf(key));
@@ -181,7 +181,7 @@ class Session {
     const range = drawRange(this.#random);
     const limit = nextInteger(this.#random, 0, 2) === 0 ? 1000 : nextInteger(this.#random, 0, 9);
     for (const isReverse of [false, true]) {
-      const entries = toTexts(await engine.read(toRange(range), limit, isReverse));
+      const entries = toStrings(await engine.read(toRange(range), limit, isReverse));
       assert.deepEqual(entries, plain.read(range, limit, isReverse), JSON.stringify(range));
     }
   }
@@ -199,7 +199,7 @@ class Session {
     }
     for (const isReverse of [false, true]) {
       for (const limit of [3, 1000]) {
-        const entries = toTexts(loaded.read(toRange(range), limit, isReverse));
+        const entries = toStrings(loaded.read(toRange(range), limit, isReverse));
         assert.deepEqual(entries, this.#plain.read(range, limit, isReverse));
       }
     }
@@ -230,7 +230,7 @@ test('writeSorted rejects unsorted changes, and the engine accepts writes again 
     ]),
   );
   const entries = await engine.read({ from: bytesOf(''), to: null }, 10);
-  assert.deepEqual(toTexts(entries), [['', 'new']]);
+  assert.deepEqual(toStrings(entries), [['', 'new']]);
   await engine.close();
 });
 

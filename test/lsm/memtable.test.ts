@@ -4,14 +4,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashKey } from '../../src/lsm/bloom.ts';
 import { Memtable } from '../../src/lsm/memtable.ts';
-import { always } from '../../src/lsm/view.ts';
+import { latestWatermark } from '../../src/lsm/view.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 
 const everything = { from: new Uint8Array(0), to: null };
 
-function contents(memtable: Memtable, moment: number): [key: string, value: string][] {
+function contents(memtable: Memtable, watermark: number): [key: string, value: string][] {
   const found: [string, string][] = [];
-  const cursor = memtable.cursor(everything, moment, false);
+  const cursor = memtable.cursor(everything, watermark, false);
   cursor.start();
   for (; !cursor.isAtEnd; cursor.next()) {
     const text = (bytes: Uint8Array, start: number, end: number): string =>
@@ -52,15 +52,15 @@ test('the memtable finds keys that were inserted sequentially under several pref
       const value = isDeletion ? undefined : Buffer.from(`${at}`);
       memtable.set(bytes, hashKey(bytes, 0, bytes.length), value);
       plain.set(key, isDeletion ? 'deleted' : `${at}`);
-      if (at % 700 === 0) views.push({ moment: memtable.moment(), expected: sorted(plain) });
+      if (at % 700 === 0) views.push({ moment: memtable.pinWatermark(), expected: sorted(plain) });
     }
-    assert.deepEqual(contents(memtable, always), sorted(plain), `seed ${seed}`);
-    for (const { moment, expected } of views) {
-      assert.deepEqual(contents(memtable, moment), expected, `seed ${seed}`);
+    assert.deepEqual(contents(memtable, latestWatermark), sorted(plain), `seed ${seed}`);
+    for (const { moment: watermark, expected } of views) {
+      assert.deepEqual(contents(memtable, watermark), expected, `seed ${seed}`);
     }
     for (const [key, value] of plain) {
       const bytes = Buffer.from(key);
-      const node = memtable.find(bytes, hashKey(bytes, 0, bytes.length), always);
+      const node = memtable.find(bytes, hashKey(bytes, 0, bytes.length), latestWatermark);
       const found = memtable.valueOf(node);
       assert.equal(found === undefined ? 'deleted' : Buffer.from(found).toString(), value);
     }
@@ -75,19 +75,22 @@ test('a memtable scan skips all versions of a key in one step', () => {
   };
   set('lock', 'first');
   set('next', 'only');
-  const first = memtable.moment();
+  const first = memtable.pinWatermark();
   for (let version = 0; version < 100; version++) {
     set('lock', `${version}`);
-    memtable.moment();
+    memtable.pinWatermark();
   }
   assert.deepEqual(Object.fromEntries(contents(memtable, first)), { lock: 'first', next: 'only' });
   let reads = 0;
-  memtable.numbers = new Proxy(memtable.numbers, {
+  memtable.words = new Proxy(memtable.words, {
     get(numbers, at) {
       reads++;
       return Reflect.get(numbers, at);
     },
   });
-  assert.deepEqual(Object.fromEntries(contents(memtable, always)), { lock: '99', next: 'only' });
+  assert.deepEqual(Object.fromEntries(contents(memtable, latestWatermark)), {
+    lock: '99',
+    next: 'only',
+  });
   assert.ok(reads < 100, `the scan read ${reads} numbers`);
 });

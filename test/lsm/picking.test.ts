@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Compaction, pickCompaction, type Shape } from '../../src/lsm/picking.ts';
+import { type Compaction, type LevelLimits, pickCompaction } from '../../src/lsm/picking.ts';
 import type { Table } from '../../src/lsm/table.ts';
 import { bytesOf } from './plain-engine.ts';
 
-const shape: Shape = { newestTables: 4, firstBytes: 100, growth: 10 };
+const shape: LevelLimits = { level0Tables: 4, level1Bytes: 100, growth: 10 };
 
 function tableOf(smallest: string, largest: string, bytes: number): Table {
   const keys = { smallest: bytesOf(smallest), largest: bytesOf(largest) };

@@ -14,7 +14,7 @@ export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString
 export const toChanges = (changes: readonly PlainChange[]): readonly Change[] =>
   changes.map(([key, value]) => [bytesOf(key), value === undefined ? undefined : bytesOf(value)]);
 
-export const toTexts = (entries: Entries): readonly (readonly [string, string])[] =>
+export const toStrings = (entries: Entries): readonly (readonly [string, string])[] =>
   entries.map(([key, value]) => [textOf(key), textOf(value)]);
 
 export interface PlainRange {
@@ -27,7 +27,7 @@ export const toRange = ({ from, to }: PlainRange): KeyRange => ({
   to: to === null ? null : bytesOf(to),
 });
 
-export class PlainEngine {
+export class ReferenceEngine {
   /** The log of writes. The first entry has index 1. */
   readonly log: (readonly PlainChange[])[] = [];
   readonly #values = new Map<string, string>();
@@ -45,8 +45,8 @@ export class PlainEngine {
   }
 
   /** The contents after the first entries of the log. */
-  at(index: number): PlainEngine {
-    const past = new PlainEngine();
+  at(index: number): ReferenceEngine {
+    const past = new ReferenceEngine();
     for (const changes of this.log.slice(0, index)) past.write(changes);
     return past;
   }

@@ -5,14 +5,19 @@ import { test } from 'node:test';
 import { Engine, type EngineOptions, type Receiving, type Snapshot } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { bytesOf, PlainEngine, toChanges, toTexts } from './plain-engine.ts';
+import { bytesOf, ReferenceEngine, toChanges, toStrings } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
 
 const options: EngineOptions = { memtableBytes: 8000, tableBytes: 8000 };
 const everything = { from: new Uint8Array(0), to: null };
 const metadata = bytesOf('term 7');
 
-async function fill(engine: Engine, plain: PlainEngine, seed: number, last: number): Promise<void> {
+async function fill(
+  engine: Engine,
+  plain: ReferenceEngine,
+  seed: number,
+  last: number,
+): Promise<void> {
   const random = createRandom(seed);
   while (plain.log.length < last) {
     const changes = drawChanges(random);
@@ -23,10 +28,10 @@ async function fill(engine: Engine, plain: PlainEngine, seed: number, last: numb
 }
 
 async function contentsOf(engine: Pick<Engine, 'read'>): Promise<unknown> {
-  return toTexts(await engine.read(everything, Number.POSITIVE_INFINITY));
+  return toStrings(await engine.read(everything, Number.POSITIVE_INFINITY));
 }
 
-const contents = (plain: PlainEngine): unknown => plain.read({ from: '', to: null }, 1e9);
+const contents = (plain: ReferenceEngine): unknown => plain.read({ from: '', to: null }, 1e9);
 
 /** Sends the missing files, and stops after `bytes` bytes. */
 async function send(snapshot: Snapshot, receiving: Receiving, bytes: number): Promise<void> {
@@ -42,7 +47,7 @@ async function send(snapshot: Snapshot, receiving: Receiving, bytes: number): Pr
 }
 
 test('a chunked engine snapshot transfer resumes after the receiver restarts', async () => {
-  const [leaderPlain, followerPlain] = [new PlainEngine(), new PlainEngine()];
+  const [leaderPlain, followerPlain] = [new ReferenceEngine(), new ReferenceEngine()];
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, leaderPlain, 1, 300);
   const snapshot = await leader.snapshot();
@@ -91,7 +96,7 @@ test('a chunked engine snapshot transfer resumes after the receiver restarts', a
 });
 
 test('SSTables shared with an earlier snapshot are not transferred again, and are verified only once', async (t) => {
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, plain, 1, 300);
   await leader.flush();
@@ -124,7 +129,7 @@ test('SSTables shared with an earlier snapshot are not transferred again, and ar
 });
 
 test('a snapshot file that is corrupted in transit is requested again', async () => {
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   const disk = new MemoryDisk();
   const leader = await Engine.open(disk, options);
   await fill(leader, plain, 1, 100);
@@ -154,7 +159,7 @@ for (const [when, sentBytes] of [
 ] as const) {
   test(`a received snapshot file that is deleted ${when} is reported as damaged`, async () => {
     const leader = await Engine.open(new MemoryDisk(), options);
-    await fill(leader, new PlainEngine(), 1, 200);
+    await fill(leader, new ReferenceEngine(), 1, 200);
     const snapshot = await leader.snapshot();
     const disk = new MemoryDisk();
     const follower = await Engine.open(disk, options);
@@ -171,7 +176,7 @@ for (const [when, sentBytes] of [
 test('an engine snapshot has the contents at the time of the call, and openAt restores them', async () => {
   const disk = new MemoryDisk();
   let engine = await Engine.open(disk, options);
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   await fill(engine, plain, 1, 200);
   const taking = engine.snapshot();
   const expected = contents(plain);
@@ -203,11 +208,11 @@ test('an engine snapshot has the contents at the time of the call, and openAt re
 
 test('an engine that has filled the disk reopens by deleting its unreferenced files', async () => {
   const leader = await Engine.open(new MemoryDisk(), options);
-  await fill(leader, new PlainEngine(), 1, 300);
+  await fill(leader, new ReferenceEngine(), 1, 300);
   const sent = await leader.snapshot();
   const disk = new MemoryDisk();
   const { engine } = await Engine.openAt(disk, null, options);
-  const plain = new PlainEngine();
+  const plain = new ReferenceEngine();
   await fill(engine, plain, 2, 100);
   const { manifest } = await engine.snapshot();
   const expected = contents(plain);
@@ -251,7 +256,7 @@ test('an engine snapshot taken after a disk-full error has the contents at the t
 });
 
 test('a snapshot stored with Receiving.keep can be installed later, even after a restart', async () => {
-  const [leaderPlain, plain] = [new PlainEngine(), new PlainEngine()];
+  const [leaderPlain, plain] = [new ReferenceEngine(), new ReferenceEngine()];
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, leaderPlain, 1, 300);
   const sent = await leader.snapshot();

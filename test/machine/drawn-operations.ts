@@ -19,31 +19,31 @@ type Random = () => number;
 
 export type AnyKit = MachineKit<unknown, unknown, unknown, unknown>;
 
-export interface DrawnMachine {
+export interface MachineFixture {
   readonly name: string;
   readonly kit: AnyKit;
   draw(random: Random): Operation<unknown, unknown>;
 }
 
-function drawn<C, Q, R, S, M extends StateMachine<C, Q, R, S>>(
+function fixture<C, Q, R, S, M extends StateMachine<C, Q, R, S>>(
   name: string,
   kit: MachineKit<C, Q, R, S, M>,
   draw: (random: Random) => Operation<C, Q>,
-): DrawnMachine {
+): MachineFixture {
   return { name, kit, draw };
 }
 
-const whole = (random: Random, below: number): number => Math.floor(random() * below);
+const randomInteger = (random: Random, below: number): number => Math.floor(random() * below);
 
 /** Unusual JSON values. Inexact numbers are excluded, because the simulator's copies cannot hold them. */
 const oddValues = ['null', '"é\\n\\u2028"', '[]', '{"__proto__":1}', '1.5', '-7', '"1"'];
 
 function value(random: Random): Json {
-  if (random() < 0.7) return whole(random, 100);
-  return parseJson(oddValues[whole(random, oddValues.length)] ?? 'null');
+  if (random() < 0.7) return randomInteger(random, 100);
+  return parseJson(oddValues[randomInteger(random, oddValues.length)] ?? 'null');
 }
 
-const key = (random: Random): string => ['a', 'b', '__proto__'][whole(random, 3)] ?? '';
+const key = (random: Random): string => ['a', 'b', '__proto__'][randomInteger(random, 3)] ?? '';
 
 function microOperation(random: Random, isReadOnly: boolean): MicroOperation {
   if (isReadOnly || random() < 0.4) return { kind: 'read', key: key(random) };
@@ -51,21 +51,21 @@ function microOperation(random: Random, isReadOnly: boolean): MicroOperation {
   return { kind, key: key(random), value: random() < 0.1 ? [value(random)] : value(random) };
 }
 
-export const drawnMachines: readonly DrawnMachine[] = [
-  drawn('key-value', keyValueKit, (random): Operation<KeyValueCommand, KeyValueQuery> => {
+export const machineFixtures: readonly MachineFixture[] = [
+  fixture('key-value', keyValueKit, (random): Operation<KeyValueCommand, KeyValueQuery> => {
     if (random() < 0.4) return { kind: 'query', query: { kind: 'read', key: key(random) } };
     const command = { kind: 'write', key: key(random), value: value(random) } as const;
     return { kind: 'command', command };
   }),
-  drawn('transactions', transactionsKit, (random) => {
+  fixture('transactions', transactionsKit, (random) => {
     const isReadOnly = random() < 0.3;
-    const length = 1 + whole(random, 4);
+    const length = 1 + randomInteger(random, 4);
     const operations = Array.from({ length }, () => microOperation(random, isReadOnly));
     return isReadOnly
       ? { kind: 'query', query: operations }
       : { kind: 'command', command: operations };
   }),
-  drawn('logs', logsKit, (random): Operation<LogsCommand, LogsQuery> => {
+  fixture('logs', logsKit, (random): Operation<LogsCommand, LogsQuery> => {
     const chance = random();
     if (chance < 0.4) {
       return {
@@ -73,21 +73,21 @@ export const drawnMachines: readonly DrawnMachine[] = [
         command: { kind: 'send', key: key(random), message: value(random) },
       };
     }
-    const offset = [key(random), whole(random, 10)] as const;
+    const offset = [key(random), randomInteger(random, 10)] as const;
     if (chance < 0.6) return { kind: 'command', command: { kind: 'commit', offsets: [offset] } };
     if (chance < 0.8) return { kind: 'query', query: { kind: 'poll', from: [offset] } };
     return { kind: 'query', query: { kind: 'committed', keys: [key(random)] } };
   }),
-  drawn('set', setKit, (random) =>
+  fixture('set', setKit, (random) =>
     random() < 0.4
       ? { kind: 'query', query: { kind: 'read' } }
       : { kind: 'command', command: { kind: 'add', element: value(random) } },
   ),
-  drawn('counter', counterKit, (random) =>
+  fixture('counter', counterKit, (random) =>
     random() < 0.4
       ? { kind: 'query', query: { kind: 'read' } }
-      : { kind: 'command', command: { kind: 'add', delta: whole(random, 9) - 4 } },
+      : { kind: 'command', command: { kind: 'add', delta: randomInteger(random, 9) - 4 } },
   ),
-  drawn('unique ids', uniqueIdsKit, () => ({ kind: 'command', command: { kind: 'generate' } })),
-  drawn('echo', echoKit, (random) => ({ kind: 'query', query: value(random) })),
+  fixture('unique ids', uniqueIdsKit, () => ({ kind: 'command', command: { kind: 'generate' } })),
+  fixture('echo', echoKit, (random) => ({ kind: 'query', query: value(random) })),
 ];

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ExactNumber } from '../../src/machine/json.ts';
-import { jsonFault } from '../../src/machine/json-fault.ts';
+import { findJsonProblem } from '../../src/machine/json-fault.ts';
 import { bytesFormat, jsonFormat } from '../../src/machine/json-format.ts';
 
 const anything = jsonFormat((value) => value as unknown);
 
-const carried: readonly unknown[] = [
+const serializable: readonly unknown[] = [
   null,
   true,
   0,
@@ -23,7 +23,7 @@ const carried: readonly unknown[] = [
 ];
 
 test('jsonFormat round-trips JSON values', () => {
-  for (const value of carried) {
+  for (const value of serializable) {
     assert.deepEqual(anything.decode(anything.encode(value)), value);
   }
 });
@@ -37,8 +37,8 @@ class Point {
   x = 1;
 }
 
-const circle: { self?: unknown } = {};
-circle.self = circle;
+const circular: { self?: unknown } = {};
+circular.self = circular;
 
 const refused: readonly [value: unknown, fault: RegExp][] = [
   [undefined, /^it is undefined/],
@@ -56,12 +56,12 @@ const refused: readonly [value: unknown, fault: RegExp][] = [
   [new Array(2), /^\[0\] is undefined/],
   [{ [Symbol('x')]: 1 }, /a symbol for a name/],
   [{ toJSON: () => 1 }, /a toJSON/],
-  [circle, /nested more than 500 levels deep: a circle\?/],
+  [circular, /nested more than 500 levels deep: a circle\?/],
 ];
 
 for (const [value, fault] of refused) {
   test(`jsonFormat rejects a non-JSON value with the error: ${fault.source}`, () => {
-    assert.match(jsonFault(value) ?? '', fault);
+    assert.match(findJsonProblem(value) ?? '', fault);
     assert.throws(() => anything.encode(value), {
       name: 'TypeError',
       message: /JSON cannot carry/,

@@ -7,7 +7,7 @@ import {
   parseJson,
   stringifyJson,
 } from '../../src/machine/json.ts';
-import { costInWorks } from '../support/cost.ts';
+import { relativeCpuCost } from '../support/cost.ts';
 
 test('parseJson and stringifyJson round-trip values, including numbers beyond double precision', () => {
   const texts = [
@@ -129,7 +129,7 @@ test('canonicalJson returns equal strings exactly for equal values', () => {
 test('canonicalJson takes linear time for a long number with many zeros', async () => {
   const zeros = '0'.repeat(1_000_000);
   const canonical = (last: number): string => canonicalJson(parseJson(`1${zeros}${last}`));
-  const works = await costInWorks(() => assert.notEqual(canonical(1), canonical(2)));
+  const works = await relativeCpuCost(() => assert.notEqual(canonical(1), canonical(2)));
   // Quadratic time would take minutes, thousands of times the reference workload.
   assert.ok(works < 100, `${works} works`);
 });

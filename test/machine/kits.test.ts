@@ -6,16 +6,16 @@ import { parseJson, stringifyJson } from '../../src/machine/json.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { createRandom, nextFraction } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';
-import { type DrawnMachine, drawnMachines } from './drawn-operations.ts';
+import { type MachineFixture, machineFixtures } from './drawn-operations.ts';
 
-function operationsOf({ draw }: DrawnMachine, count: number): Operation<unknown, unknown>[] {
+function operationsOf({ draw }: MachineFixture, count: number): Operation<unknown, unknown>[] {
   const random = createRandom(7);
   return Array.from({ length: count }, () => draw(() => nextFraction(random)));
 }
 
-const throughText = (value: unknown): unknown => parseJson(stringifyJson(value));
+const jsonRoundTrip = (value: unknown): unknown => parseJson(stringifyJson(value));
 
-for (const drawn of drawnMachines) {
+for (const drawn of machineFixtures) {
   const { name, kit } = drawn;
   const operations = operationsOf(drawn, 300);
 
@@ -24,10 +24,10 @@ for (const drawn of drawnMachines) {
     for (const operation of operations) {
       if (operation.kind === 'query') continue;
       const { command } = operation;
-      assert.deepEqual(kit.parseCommand(throughText(command)), command);
+      assert.deepEqual(kit.parseCommand(jsonRoundTrip(command)), command);
       const result = machine.apply(command);
-      assert.deepEqual(kit.parseResult(throughText(result)), result);
-      assert.deepEqual(other.apply(kit.parseCommand(throughText(command))), result);
+      assert.deepEqual(kit.parseResult(jsonRoundTrip(result)), result);
+      assert.deepEqual(other.apply(kit.parseCommand(jsonRoundTrip(command))), result);
       const format = jsonFormat((value) => kit.parseResult(value));
       assert.deepEqual(format.decode(format.encode(result)), result);
     }
@@ -119,14 +119,14 @@ test('parseCommand rejects a nearly valid command with an error that names the p
     ['counter', { kind: 'add', delta: 2 ** 53 }, /delta/],
     ['counter', { kind: 'add', delta: '1' }, /delta/],
   ] as const) {
-    const kit = drawnMachines.find((each) => each.name === name)?.kit;
+    const kit = machineFixtures.find((each) => each.name === name)?.kit;
     assert.throws(() => kit?.parseCommand(command), fault, stringifyJson(command));
   }
 });
 
 test('a snapshot with many items is encoded in small chunks', () => {
   for (const name of ['key-value', 'transactions', 'logs', 'set']) {
-    const kit = drawnMachines.find((each) => each.name === name)?.kit;
+    const kit = machineFixtures.find((each) => each.name === name)?.kit;
     assert.ok(kit !== undefined);
     const machine = kit.create();
     for (let count = 0; count < 10_000; count++) machine.apply(numbered(name, count));
@@ -138,7 +138,7 @@ test('a snapshot with many items is encoded in small chunks', () => {
 });
 
 test('a large snapshot is decoded in pieces that end at line boundaries', () => {
-  const kit = drawnMachines.find((each) => each.name === 'set')?.kit;
+  const kit = machineFixtures.find((each) => each.name === 'set')?.kit;
   assert.ok(kit !== undefined);
   // A piece ends with the line that crosses or ends at the one-megabyte boundary.
   for (const lengths of [[700_000, 700_000, 1], [2 ** 20 - 2, 5], [2 ** 20 - 3, 5], [2 ** 21]]) {
@@ -158,10 +158,10 @@ test('state machines preserve numbers beyond double precision through serializat
     ['logs', { kind: 'send', key: 'k', message: exact }, { kind: 'poll', from: [['k', 0]] }],
     ['set', { kind: 'add', element: exact }, { kind: 'read' }],
   ] as const) {
-    const kit = drawnMachines.find((each) => each.name === name)?.kit;
+    const kit = machineFixtures.find((each) => each.name === name)?.kit;
     assert.ok(kit !== undefined);
     const [machine, copy] = [kit.create(), kit.create()];
-    machine.apply(kit.parseCommand(throughText(command)));
+    machine.apply(kit.parseCommand(jsonRoundTrip(command)));
     copy.restore(kit.snapshots.decode(kit.snapshots.encode(machine.snapshot())));
     assert.match(stringifyJson(copy.query(query)), /\[9007199254740993,1\.0,1e400\]/, name);
   }

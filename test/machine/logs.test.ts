@@ -8,7 +8,7 @@ import {
   maxPolledMessages,
   type PolledLog,
 } from '../../src/machine/logs.ts';
-import { costInWorks } from '../support/cost.ts';
+import { relativeCpuCost } from '../support/cost.ts';
 
 const send = (machine: LogsMachine, key: string, message: Json) =>
   machine.apply({ kind: 'send', key, message });
@@ -81,7 +81,7 @@ test('the cost of a poll grows with the sum of keys and messages, not their prod
   const machine = new LogsMachine();
   for (let count = 0; count < maxPolledMessages; count++) send(machine, 'a', count);
   const ended = Array.from({ length: 200_000 }, (_, count): KeyOffset => [`ended ${count}`, 0]);
-  const works = await costInWorks(() => {
+  const works = await relativeCpuCost(() => {
     const result = machine.query({ kind: 'poll', from: [...ended, ['a', 0]] });
     assert.ok(result.kind === 'messages');
     assert.equal(result.polled[0]?.messages.length, maxPolledMessages);

@@ -9,15 +9,19 @@ import { deepUnless } from '../support/tiers.ts';
 import { type Answer, VirtualCluster } from './virtual-cluster.ts';
 
 /** For `ms`, writes at every node every 20 ms and reads in between. Waits for all replies. */
-async function serve(cluster: VirtualCluster, ms: number): Promise<readonly Answer[]> {
+async function runLoad(cluster: VirtualCluster, ms: number): Promise<readonly Answer[]> {
   const open: Promise<Answer>[] = [];
-  await ask(cluster, ms, open);
+  await sendLoad(cluster, ms, open);
   await cluster.clock.advance(1000);
   return await Promise.all(open);
 }
 
 /** Like `runLoad`, without waiting for the replies. */
-async function ask(cluster: VirtualCluster, ms: number, open: Promise<Answer>[]): Promise<void> {
+async function sendLoad(
+  cluster: VirtualCluster,
+  ms: number,
+  open: Promise<Answer>[],
+): Promise<void> {
   for (let elapsed = 0; elapsed < ms; elapsed += 20) {
     for (const [key, name] of cluster.names.entries()) {
       open.push(cluster.write(name, key, elapsed), cluster.read(name, 100));
@@ -40,10 +44,10 @@ for (const size of [3, 5]) {
     `${size} nodes in a majorities-ring partition serve all clients without an election`,
     async () => {
       const cluster = await VirtualCluster.start(size);
-      await serve(cluster, 500);
+      await runLoad(cluster, 500);
       const terms = cluster.terms;
       cluster.partition(drawPartition('majorities-ring', cluster.names, createRandom(3)));
-      const answers = await serve(cluster, 3000);
+      const answers = await runLoad(cluster, 3000);
       assert.ok(answers.every(isServed));
       assert.ok(longestMs(answers) < 250, `the longest took ${longestMs(answers)} ms`);
       assert.deepEqual(cluster.terms, terms);
@@ -53,13 +57,13 @@ for (const size of [3, 5]) {
 
 test('one-way ring partitions that change every second delay clients only briefly', async () => {
   const cluster = await VirtualCluster.start(3);
-  await serve(cluster, 500);
+  await runLoad(cluster, 500);
   const { terms } = cluster;
   const random = createRandom(8);
   const open: Promise<Answer>[] = [];
   for (let turn = 0; turn < 10; turn++) {
     cluster.partition(drawPartition('majorities-ring', cluster.names, random));
-    await ask(cluster, 1000, open);
+    await sendLoad(cluster, 1000, open);
   }
   await cluster.clock.advance(1000);
   const answers = await Promise.all(open);
@@ -70,7 +74,7 @@ test('one-way ring partitions that change every second delay clients only briefl
 
 test('a node without a direct link to the leader still serves its clients', async () => {
   const cluster = await VirtualCluster.start(3);
-  await serve(cluster, 500);
+  await runLoad(cluster, 500);
   const { leader, terms } = cluster;
   const [follower = ''] = cluster.followers;
   const bothWays: Grudge = new Map([
@@ -78,23 +82,23 @@ test('a node without a direct link to the leader still serves its clients', asyn
     [follower, new Set([leader])],
   ]);
   cluster.partition(bothWays);
-  const answers = await serve(cluster, 2000);
+  const answers = await runLoad(cluster, 2000);
   assert.ok(answers.every(isServed));
   assert.deepEqual(cluster.terms, terms);
 });
 
 test('messages are relayed around a broken link on a high-latency network', async () => {
   const cluster = await VirtualCluster.start(3, { meanMs: 50, distribution: 'exponential' });
-  await serve(cluster, 3000);
+  await runLoad(cluster, 3000);
   cluster.partition(drawPartition('majorities-ring', cluster.names, createRandom(3)));
-  const answers = await serve(cluster, 3000);
+  const answers = await runLoad(cluster, 3000);
   const served = answers.filter(isServed).length / answers.length;
   assert.ok(served > 0.9, `${served} of all`);
 });
 
 test('an isolated node waits until near the deadline and then returns a definite error', async () => {
   const cluster = await VirtualCluster.start(3);
-  await serve(cluster, 200);
+  await runLoad(cluster, 200);
   const [follower = ''] = cluster.followers;
   cluster.cutOff(follower);
   await cluster.clock.advance(600);
@@ -109,7 +113,7 @@ test('an isolated node waits until near the deadline and then returns a definite
 
 test('a request that arrives just before a partition heals is served afterwards', async () => {
   const cluster = await VirtualCluster.start(3);
-  await serve(cluster, 200);
+  await runLoad(cluster, 200);
   for (const node of [cluster.followers[0] ?? '', cluster.leader]) {
     cluster.cutOff(node);
     await cluster.clock.advance(1500);
@@ -124,7 +128,7 @@ test('a request that arrives just before a partition heals is served afterwards'
 
 test('a leader that has lost its quorum appends no new entries', async () => {
   const cluster = await VirtualCluster.start(3);
-  await serve(cluster, 200);
+  await runLoad(cluster, 200);
   const { leader } = cluster;
   cluster.cutOff(leader);
   const first = cluster.write(leader, 1, 1);

@@ -44,14 +44,14 @@ async function start(
 }
 
 /** A cluster of one, which is its own majority. */
-const alone = (): Promise<StreamedNode> => start(['n1']);
+const startSingleNode = (): Promise<StreamedNode> => start(['n1']);
 
 /** One node of three, whose peers never respond. */
-const forsaken = (clock: Clock, requestTimeoutMs?: number): Promise<StreamedNode> =>
+const startWithoutPeers = (clock: Clock, requestTimeoutMs?: number): Promise<StreamedNode> =>
   start(['n1', 'n2', 'n3'], clock, requestTimeoutMs);
 
 test('lin-kv replies to read, write and cas with exactly the expected fields and error codes', async () => {
-  const node = await alone();
+  const node = await startSingleNode();
   const absent = await node.ask({ type: 'read', key: 1 });
   assert.deepEqual([absent.type, absent['code']], ['error', 20]);
   assert.equal((await node.ask({ type: 'cas', key: 1, from: 0, to: 1 }))['code'], 20);
@@ -73,7 +73,7 @@ test('lin-kv replies to read, write and cas with exactly the expected fields and
 });
 
 test('cas with create_if_not_exists creates a missing key', async () => {
-  const node = await alone();
+  const node = await startSingleNode();
   const cas = { type: 'cas', key: 'k', from: 0, to: 1, create_if_not_exists: true };
   assert.equal((await node.ask(cas)).type, 'cas_ok');
   assert.equal((await node.ask(cas))['code'], 22);
@@ -81,7 +81,7 @@ test('cas with create_if_not_exists creates a missing key', async () => {
 });
 
 test('lin-kv accepts any JSON as keys and values, and returns it unchanged', async () => {
-  const node = await alone();
+  const node = await startSingleNode();
   const values = [
     'null',
     '""',
@@ -107,7 +107,7 @@ test('lin-kv accepts any JSON as keys and values, and returns it unchanged', asy
 });
 
 test('a lin-kv request with a missing field gets error 12 and changes nothing', async () => {
-  const node = await alone();
+  const node = await startSingleNode();
   for (const body of [
     { type: 'read' },
     { type: 'write', key: 1 },
@@ -122,7 +122,7 @@ test('a lin-kv request with a missing field gets error 12 and changes nothing', 
 });
 
 test('a value nested too deeply for peer messages is rejected by the receiving node', async () => {
-  const node = await alone();
+  const node = await startSingleNode();
   const nested = (levels: number): string => `${'['.repeat(levels)}${']'.repeat(levels)}`;
   const write = async (id: number, value: string): Promise<unknown> => {
     const body = `{"type":"write","msg_id":${id},"key":1,"value":${value}}`;
@@ -139,7 +139,7 @@ test('a value nested too deeply for peer messages is rejected by the receiving n
 
 test('a node without a leader returns a definite error before the deadline', async () => {
   const clock = new VirtualClock();
-  const node = await forsaken(clock, 200);
+  const node = await startWithoutPeers(clock, 200);
   const reply = node.ask({ type: 'write', key: 1, value: 1 });
   await clock.advance(199);
   assert.ok(
@@ -152,7 +152,7 @@ test('a node without a leader returns a definite error before the deadline', asy
 });
 
 test('peer messages with impossible contents are dropped and counted; the node keeps serving', async () => {
-  const node = await alone();
+  const node = await startSingleNode();
   const append = {
     type: 'appendRequest',
     term: 9,
@@ -176,7 +176,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
   assert.equal(asked['code'], 12, 'a client that waits for an answer gets one');
   assert.equal((await node.ask({ type: 'write', key: 1, value: 1 })).type, 'write_ok');
 
-  const cluster = await forsaken(withoutTicks);
+  const cluster = await startWithoutPeers(withoutTicks);
   malformed.length = 0;
   const nonsense: object[] = [
     { ...append, prevIndex: -1 },
@@ -209,7 +209,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
 });
 
 test('a node that is not the leader rejects a forwarded request', async () => {
-  const node = await forsaken(withoutTicks);
+  const node = await startWithoutPeers(withoutTicks);
   const command = { kind: 'openSession', owner: { node: 'n2', life: 1 } };
   node.send({ type: 'forwardRequest', id: 7, attempt: 2, command, timeoutMs: 500 }, 'n2');
   const { body, dest } = await node.next();
@@ -224,7 +224,7 @@ test('a node that is not the leader rejects a forwarded request', async () => {
 
 test('a node never sends to an ID outside node_ids, even if a peer lists it as a member', async () => {
   const clock = new VirtualClock();
-  const node = await forsaken(clock);
+  const node = await startWithoutPeers(clock);
   const membership = { voters: ['n1', 'n8'], outgoing: ['n9'], learners: [] };
   const snapshot = { index: 4, term: 1, membership: { index: 4, membership } };
   const data = Buffer.from('sessions1\u0001\0\0').toString('base64');

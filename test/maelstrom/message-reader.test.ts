@@ -13,7 +13,7 @@ function received(chunks: readonly string[], maxLineBytes = 200): Received[] {
 const line = (body: object): string => JSON.stringify({ src: 'c1', dest: 'n1', body });
 
 /** Summarizes the parsed lines. */
-function told(all: readonly Received[]): (string | null)[] {
+function summarize(all: readonly Received[]): (string | null)[] {
   return all.map((each) => (each.ok ? each.message.body.type : each.fault.slice(0, 8)));
 }
 
@@ -28,8 +28,8 @@ test('MessageReader delivers valid and malformed lines in input order', () => {
   ];
   const text = lines.join('\n');
   const expected = ['one', 'not JSON', '255 byte', 'three', 'body has', 'é'];
-  assert.deepEqual(told(received([text])), expected);
-  assert.deepEqual(told(received([...text])), expected, 'the same in single characters');
+  assert.deepEqual(summarize(received([text])), expected);
+  assert.deepEqual(summarize(received([...text])), expected, 'the same in single characters');
 });
 
 test('MessageReader extracts the return address from a rejected line if it is valid JSON', () => {

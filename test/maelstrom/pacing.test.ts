@@ -14,7 +14,7 @@ const [n1, n2, n3, n4, n5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => asNode
   NodeId,
 ];
 
-interface Departure {
+interface SentMessage {
   readonly to: NodeId;
   readonly kind: string;
   readonly atMs: number;
@@ -22,7 +22,7 @@ interface Departure {
 
 class Paced {
   readonly clock = new VirtualClock();
-  readonly sent: Departure[] = [];
+  readonly sent: SentMessage[] = [];
   unreachable: NodeId | null = null;
   load = 0;
   roundTripMs = 0;

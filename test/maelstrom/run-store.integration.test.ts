@@ -20,9 +20,9 @@ import { basename, dirname, join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { Child, patience, repositoryFile } from '../support/process.ts';
+import { Child, longTimeoutFlags, repositoryFile } from '../support/process.ts';
 
-const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...patience];
+const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...longTimeoutFlags];
 const wrapperScript = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
 const pipingScript = ['/bin/sh', '-c', '/bin/cat | "$@"; true', 'script', ...linKv];
 const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));
@@ -215,7 +215,15 @@ test('a node with a custom state machine recovers its data after a kill', async 
 });
 
 test('unique-ids repeats no ID when it is killed during writes and snapshots', async (t) => {
-  const flags = ['--machine', 'unique-ids', '--snapshot-entries', '5', '--seed', '1', ...patience];
+  const flags = [
+    '--machine',
+    'unique-ids',
+    '--snapshot-entries',
+    '5',
+    '--seed',
+    '1',
+    ...longTimeoutFlags,
+  ];
   const command = [repositoryFile('bin/raft-node'), ...flags];
   const jvm = new Jvm(t, { TMPDIR: temporary() }, command);
   await jvm.start();
@@ -326,7 +334,11 @@ for (const [how, command, end] of [
 test('a node of another workload starts empty even if its init looks like a restart', async () => {
   const env = { TMPDIR: temporary() };
   await readInNewProcess(linKv, env, 'c0', 'kill');
-  const node = new Child(repositoryFile('bin/raft-node'), ['--machine', 'echo', ...patience], env);
+  const node = new Child(
+    repositoryFile('bin/raft-node'),
+    ['--machine', 'echo', ...longTimeoutFlags],
+    env,
+  );
   node.process.stdin.end(
     `${JSON.stringify({ src: 'c9', dest: 'n0', body: { ...init, msg_id: 1 } })}\n`,
   );

@@ -33,17 +33,19 @@ function failing<Target extends object>(target: Target, fails: () => boolean): T
 }
 
 /** Opens and uses one disk twice, in a loop: first call 1 fails, then call 2, and so on. */
-async function failEachCall(live: (disk: Disk, life: number) => Promise<void>): Promise<void> {
+async function failEachCall(
+  use: (disk: Disk, incarnation: number) => Promise<void>,
+): Promise<void> {
   for (let failed = 1; ; failed++) {
     const disk = new MemoryDisk();
     let calls = 0;
     const faulty = failing(disk, () => ++calls === failed);
     try {
-      await live(faulty, 0);
+      await use(faulty, 0);
       // Files that a crash has left behind.
       for (const name of ['0000000099.snapshot.tmp', tableName(99)])
         disk.files.set(name, Buffer.of(1));
-      await live(faulty, 1);
+      await use(faulty, 1);
     } catch (error) {
       if (calls < failed) throw error;
     }
@@ -53,11 +55,11 @@ async function failEachCall(live: (disk: Disk, life: number) => Promise<void>): 
 }
 
 test('a log store closes its files after any failure', () =>
-  failEachCall(async (disk, life) => {
+  failEachCall(async (disk, incarnation) => {
     const store = new FileStore({ disk, node: 'n1', format: textFormat, segmentBytes: 600 });
     await store.load();
     try {
-      const last = 100 * life + 1;
+      const last = 100 * incarnation + 1;
       assert.ifError(await persist(store, chunk(metaAt(last), 0, bytes(9), false)));
       assert.ifError(await persist(store, chunk(metaAt(last), 9, bytes(9), true)));
       assert.ifError(await persist(store, { entries: commands(last + 1, last + 9) }));
@@ -68,10 +70,10 @@ test('a log store closes its files after any failure', () =>
   }));
 
 test('the LSM engine closes its files after any failure', () =>
-  failEachCall(async (disk, life) => {
+  failEachCall(async (disk, incarnation) => {
     const engine = await Engine.open(disk);
     try {
-      engine.write([[bytes(4), bytes(9)]], { index: life + 1, metadata: bytes(1) });
+      engine.write([[bytes(4), bytes(9)]], { index: incarnation + 1, metadata: bytes(1) });
       await engine.flush();
     } finally {
       await engine.close();
@@ -79,9 +81,9 @@ test('the LSM engine closes its files after any failure', () =>
   }));
 
 test('the LSM engine closes its SSTables if restoring a snapshot fails', () =>
-  failEachCall(async (disk, life) => {
+  failEachCall(async (disk, incarnation) => {
     const engine = await Engine.open(disk);
-    engine.write([[bytes(4), bytes(9)]], { index: life + 1, metadata: bytes(1) });
+    engine.write([[bytes(4), bytes(9)]], { index: incarnation + 1, metadata: bytes(1) });
     await engine.flush().finally(() => engine.close());
     const { levels } = await openFiles(disk, 0, await readManifest(disk, await disk.list()));
     await levels.close();

@@ -13,12 +13,12 @@ import {
 } from '../../src/persistence/index.ts';
 import { delayedHarness } from './delayed-store.ts';
 import { wrongDelayedStores } from './wrong-delayed-stores.ts';
-import { wrongKeepers } from './wrong-keepers.ts';
+import { wrongSnapshotStores } from './wrong-keepers.ts';
 import { inParts, wrongAboutParts } from './wrong-parts.ts';
 import { wrongWriters } from './wrong-writers.ts';
 
 /** A harness whose medium is the store itself, so a crash loses nothing. */
-function keptHarness(store: LogStore<string>): StoreHarness {
+function inMemoryHarness(store: LogStore<string>): StoreHarness {
   return {
     async open() {
       return store;
@@ -30,10 +30,10 @@ function keptHarness(store: LogStore<string>): StoreHarness {
 }
 
 for (const { rule, run } of storeConformance) {
-  test(`MemoryStore: ${rule}`, () => run(keptHarness(new MemoryStore())));
+  test(`MemoryStore: ${rule}`, () => run(inMemoryHarness(new MemoryStore())));
   test(`store with delayed writes: ${rule}`, () => run(delayedHarness()));
   test(`store with streaming snapshots: ${rule}`, () =>
-    run(keptHarness(inParts(new MemoryStore()))));
+    run(inMemoryHarness(inParts(new MemoryStore()))));
 }
 
 for (const { rule, run } of failingStoreConformance) {
@@ -58,9 +58,9 @@ async function firstBroken<Harness extends StoreHarness>(
   return null;
 }
 
-for (const { defect, create } of [...wrongWriters, ...wrongKeepers, ...wrongAboutParts]) {
+for (const { defect, create } of [...wrongWriters, ...wrongSnapshotStores, ...wrongAboutParts]) {
   test(`the conformance suite rejects a store that ${defect}`, async () => {
-    const harness = (): StoreHarness => keptHarness(create(new MemoryStore()));
+    const harness = (): StoreHarness => inMemoryHarness(create(new MemoryStore()));
     assert.notEqual(await firstBroken(storeConformance, harness), null);
   });
 }

@@ -29,7 +29,7 @@ import {
   type Entry,
   type SnapshotMeta,
 } from '../../src/raft/index.ts';
-import { type ComingWrite, type CrashPoint, recordDisk } from './recorded-disk.ts';
+import { type CrashPoint, type PendingWrite, recordDisk } from './recorded-disk.ts';
 
 export type OpenStore = (disk: Disk) => LogStore<string>;
 
@@ -49,7 +49,7 @@ export interface StorePoint extends CrashPoint {
   readonly model: LogStoreModel<string>;
 }
 
-const sound: SimulatedDiskFaults = {
+const noFaults: SimulatedDiskFaults = {
   diskMs: 0,
   diskFailure: 0,
   syncFailure: 0,
@@ -68,7 +68,7 @@ const nothing: StoreWrite<string> = {
 export async function recordScript(open: OpenStore, script: StoreScript): Promise<StorePoint[]> {
   const clock = new VirtualClock();
   // Writes that arrive while the disk is busy are batched.
-  const faults = { ...sound, diskMs: 1 };
+  const faults = { ...noFaults, diskMs: 1 };
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults });
   const model = new LogStoreModel<string>();
   const points: StorePoint[] = [];
@@ -121,11 +121,11 @@ async function problemAfter(
   if (!goesOn) return null;
   const after = model.copy();
   after.restart(loaded, found.parts);
-  return await problemOfGoingOn(open, store, after, loaded, disk);
+  return await problemAfterMoreWrites(open, store, after, loaded, disk);
 }
 
 /** Writes more to the recovered store, and checks that it retains all of the old and new data. */
-async function problemOfGoingOn(
+async function problemAfterMoreWrites(
   open: OpenStore,
   store: LogStore<string>,
   model: LogStoreModel<string>,
@@ -175,7 +175,7 @@ export function* disksAfter(
 ): Generator<{ readonly disk: SimulatedDisk; readonly what: string }> {
   const crashed = (survival: Survival, bytes: number): SimulatedDisk => {
     const copy = disk.copy();
-    copy.faults = sound;
+    copy.faults = noFaults;
     if (write !== null) writeTo(copy, write, bytes);
     copy.crash(survival);
     return copy;
@@ -193,12 +193,12 @@ export function* disksAfter(
     }
   }
   for (let sample = 0; sample < (length === 0 ? 2 : 12); sample++) {
-    const survival = drawSurvival(random, sound);
+    const survival = drawSurvival(random, noFaults);
     yield { disk: crashed(survival, length), what: `${next}: sample ${sample}` };
   }
 }
 
-function writeTo(disk: SimulatedDisk, { file, data, position }: ComingWrite, bytes: number): void {
+function writeTo(disk: SimulatedDisk, { file, data, position }: PendingWrite, bytes: number): void {
   disk.files.get(file)?.write(data.subarray(0, bytes), position);
 }
 
@@ -206,7 +206,7 @@ function writeTo(disk: SimulatedDisk, { file, data, position }: ComingWrite, byt
  * The lengths at which to tear a write. Writes of zeros are only sampled: at the end of a file they differ only in
  * length, and elsewhere they mostly overwrite other zeros.
  */
-function lengthsOf(disk: SimulatedDisk, write: ComingWrite | null, everyBytes: number): number[] {
+function lengthsOf(disk: SimulatedDisk, write: PendingWrite | null, everyBytes: number): number[] {
   if (write === null) return [0];
   const { file, data, position } = write;
   const { length } = data;
@@ -283,12 +283,12 @@ export async function killAtEveryPoint(
     const length = write?.data.length ?? 0;
     for (const bytes of new Set([0, length >> 1, length])) {
       const left = disk.copy();
-      left.faults = sound;
+      left.faults = noFaults;
       if (write !== null) writeTo(left, write, bytes);
       const problem =
         (await problemAfter(open, model, left.copy(), true)) ??
         (await problemInStartAfterKill(open, model, left.copy())) ??
-        (await problemOfRestingOn(open, model, left));
+        (await problemAfterPowerLoss(open, model, left));
       assert.equal(problem, null, `a kill before "${next}: ${bytes} bytes of it"`);
       kills++;
     }
@@ -313,7 +313,7 @@ async function problemInStartAfterKill(
 }
 
 /** The power fails when the next process has started, and has written nothing. */
-async function problemOfRestingOn(
+async function problemAfterPowerLoss(
   open: OpenStore,
   model: LogStoreModel<string>,
   disk: SimulatedDisk,
@@ -356,7 +356,7 @@ export async function damage(
 export function lastDisk(points: readonly StorePoint[]): SimulatedDisk {
   const disk = points.at(-1)?.disk.copy();
   assert.ok(disk !== undefined);
-  disk.faults = sound;
+  disk.faults = noFaults;
   disk.crash(nothingSurvives);
   return disk;
 }

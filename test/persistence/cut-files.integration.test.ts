@@ -8,11 +8,11 @@ import { repairStore } from '../../src/persistence/repair.ts';
 import { planRepair } from '../../src/persistence/repair-plan.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { systemError } from './scrubbed.ts';
-import { storeOn, vote, Writing } from './written-store.ts';
+import { RecordingWriter, storeOn, vote } from './written-store.ts';
 
 async function written(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
-  const writing = await Writing.begin(disk, 600);
+  const writing = await RecordingWriter.begin(disk, 600);
   await writing.write({ hardState: vote(1, 'n1') });
   await writing.entries(1, 14, 1);
   await writing.end();
@@ -62,7 +62,7 @@ test('the first record of a segment stores the length of its file', async () => 
 
 test('if the only used segment is missing, the error names it and not the preallocated one', async () => {
   const disk = new MemoryDisk();
-  await (await Writing.begin(disk, 600)).end();
+  await (await RecordingWriter.begin(disk, 600)).end();
   disk.files.delete('0000000001.wal');
   assert.equal(await damagedIn(disk), '0000000001.wal');
 });

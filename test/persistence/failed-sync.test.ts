@@ -15,7 +15,7 @@ import { FileStore } from '../../src/persistence/file-store.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { persist, textFormat } from './text-commands.ts';
 
-const sound = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
+const noFaults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 
 function storeOn(disk: SimulatedDisk): FileStore<string> {
   disk.giveUp();
@@ -32,7 +32,7 @@ function storeOn(disk: SimulatedDisk): FileStore<string> {
 for (let before = 1; before <= 8; before++) {
   test(`data recovered after a failed fsync is made durable (earlier entries: ${before})`, async () => {
     const random = createRandom(before);
-    const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: sound });
+    const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: noFaults });
     const first = storeOn(disk);
     await first.load();
     for (let index = 1; index <= before; index++) {
@@ -40,10 +40,10 @@ for (let before = 1; before <= 8; before++) {
     }
     // Wait until the next segment is ready, because a failed directory fsync would stop the disk altogether.
     await settled();
-    disk.faults = { ...sound, syncFailure: 1 };
+    disk.faults = { ...noFaults, syncFailure: 1 };
     const lost = { hardState: hardState(7, 'n2'), entries: [command(before + 1, 7)] };
     assert.ok((await persist(first, lost)) instanceof Error);
-    disk.faults = sound;
+    disk.faults = noFaults;
 
     // The process exits, but the OS and its page cache survive.
     const second = storeOn(disk);

@@ -7,12 +7,12 @@ import { test } from 'node:test';
 import type { Disk } from '../../src/persistence/disk.ts';
 import { crashAtEveryByte, type OpenStore, recordScript } from './crash-harness.ts';
 import { crashScript } from './crash-script.ts';
-import { fileStoreTrials, openFileStore } from './file-store-trials.ts';
+import { fileStoreCases, openFileStore } from './file-store-trials.ts';
 
-for (const { rule, run } of fileStoreTrials) test(rule, run);
+for (const { rule, run } of fileStoreCases) test(rule, run);
 
 /** Disks that report data as durable without syncing it. */
-const lies: { readonly [what: string]: (disk: Disk) => Partial<Disk> } = {
+const faultyDisks: { readonly [what: string]: (disk: Disk) => Partial<Disk> } = {
   'does not sync the directory': () => ({ syncNames: async () => {} }),
   'does not sync log writes': (disk) => ({
     open: async (name) => {
@@ -39,7 +39,7 @@ const lies: { readonly [what: string]: (disk: Disk) => Partial<Disk> } = {
   }),
 };
 
-for (const [what, lie] of Object.entries(lies)) {
+for (const [what, lie] of Object.entries(faultyDisks)) {
   test(`the crash tests detect a disk that ${what}`, async () => {
     const deceived: OpenStore = (disk) => {
       const honest: Disk = {

@@ -29,7 +29,7 @@ const nothing: StoreWrite<string> = {
 };
 
 /** One incarnation: issues random operations, as a node might, until the store or the process fails. */
-class Life {
+class Incarnation {
   readonly #store: SimulatedFileStore<string>;
   readonly #random: Random;
   readonly #term: number;
@@ -107,7 +107,7 @@ class Life {
 }
 
 /** Runs several incarnations of a store on one disk. Returns the violations found and operation counts. */
-async function live(seed: number, faults: Partial<FileFaults>) {
+async function runSeed(seed: number, faults: Partial<FileFaults>) {
   const clock = new VirtualClock();
   const random = createRandom(seed);
   const complaints: string[] = [];
@@ -134,10 +134,10 @@ async function live(seed: number, faults: Partial<FileFaults>) {
       crash();
       return false;
     };
-    let life: Life | null = null;
+    let life: Incarnation | null = null;
     void store.load(acts).then(
       (state) => {
-        life = new Life(store, random, state);
+        life = new Incarnation(store, random, state);
       },
       () => {},
     );
@@ -145,11 +145,11 @@ async function live(seed: number, faults: Partial<FileFaults>) {
       // Some operations are issued concurrently.
       if (step === 0 || nextFraction(random) < 0.5) await clock.advance(30);
       if (life === null || isOver) continue;
-      const { hasFailed }: Life = life;
+      const { hasFailed }: Incarnation = life;
       if (hasFailed) break;
-      (life as Life).do();
+      (life as Incarnation).do();
     }
-    const { acknowledged: more = 0, hasFailed = false }: Partial<Life> = life ?? {};
+    const { acknowledged: more = 0, hasFailed = false }: Partial<Incarnation> = life ?? {};
     acknowledged += more;
     if (hasFailed) failures++;
     if (!isOver) crash();
@@ -159,10 +159,10 @@ async function live(seed: number, faults: Partial<FileFaults>) {
 
 const seeds = Number(process.env['STORE_SEEDS'] ?? 60);
 
-async function liveOften(faults: Partial<FileFaults>) {
+async function runSeeds(faults: Partial<FileFaults>) {
   let [acknowledged, failures] = [0, 0];
   for (let seed = 1; seed <= seeds; seed++) {
-    const result = await live(seed, { lostWrites: 0.3, looseSectors: 0.3, ...faults });
+    const result = await runSeed(seed, { lostWrites: 0.3, looseSectors: 0.3, ...faults });
     assert.deepEqual(result.complaints, [], `seed ${seed}`);
     acknowledged += result.acknowledged;
     failures += result.failures;
@@ -172,29 +172,29 @@ async function liveOften(faults: Partial<FileFaults>) {
 }
 
 test('FileStore keeps acknowledged writes when crashes lose unsynced data', async () => {
-  assert.equal(await liveOften({}), 0);
+  assert.equal(await runSeeds({}), 0);
 });
 
 test('FileStore keeps acknowledged writes on a slow disk', async () => {
-  assert.equal(await liveOften({ diskMs: 20 }), 0);
+  assert.equal(await runSeeds({ diskMs: 20 }), 0);
 });
 
 test('FileStore keeps acknowledged writes when disk writes fail', async () => {
-  assert.ok((await liveOften({ diskFailure: 0.02 })) > seeds / 4);
+  assert.ok((await runSeeds({ diskFailure: 0.02 })) > seeds / 4);
 });
 
 test('FileStore keeps acknowledged writes when fsyncs fail', async () => {
-  assert.ok((await liveOften({ syncFailure: 0.02 })) > seeds / 4);
+  assert.ok((await runSeeds({ syncFailure: 0.02 })) > seeds / 4);
 });
 
 test('FileStore keeps acknowledged writes when fsyncs fail on a slow disk', async () => {
-  assert.ok((await liveOften({ diskMs: 20, syncFailure: 0.02 })) > seeds / 4);
+  assert.ok((await runSeeds({ diskMs: 20, syncFailure: 0.02 })) > seeds / 4);
 });
 
 test('FileStore keeps acknowledged writes when fsyncs fail and the page cache survives', async () => {
-  assert.ok((await liveOften({ syncFailure: 0.02, kills: 0.7 })) > seeds / 4);
+  assert.ok((await runSeeds({ syncFailure: 0.02, kills: 0.7 })) > seeds / 4);
 });
 
 test('FileStore keeps acknowledged writes when the disk repeatedly fills up', async () => {
-  assert.ok((await liveOften({ diskRoomBytes: 3000 })) > seeds / 4);
+  assert.ok((await runSeeds({ diskRoomBytes: 3000 })) > seeds / 4);
 });

@@ -15,7 +15,7 @@ import { asLogIndex, createRandom } from '../../src/raft/index.ts';
 import { type CrashPoint, recordDisk } from './recorded-disk.ts';
 import { textFormat } from './text-commands.ts';
 
-const sound = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
+const noFaults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 
 /** A store in which each segment has room for one entry. */
 async function openStore(
@@ -23,7 +23,7 @@ async function openStore(
   mayReadSnapshots: Promise<void> = Promise.resolve(),
 ) {
   const random = createRandom(1);
-  const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: sound });
+  const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: noFaults });
   const recorded = recordDisk(disk, onPoint);
   const store = new FileStore<string>({
     disk: {
@@ -98,10 +98,10 @@ test('a segment is not removed before the next one has its first record', async 
 
 test('a write that arrives during an fsync waits for the next fsync', async () => {
   const clock = new VirtualClock();
-  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: sound });
+  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: noFaults });
   const store = new FileStore<string>({ disk: mountDisk(disk), node: 'n1', format: textFormat });
   await store.load();
-  disk.faults = { ...sound, diskMs: 10 };
+  disk.faults = { ...noFaults, diskMs: 10 };
   const durable: number[] = [];
   const write = (index: number): void => {
     const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
@@ -140,7 +140,7 @@ test('a replaced snapshot is removed only after its reads have finished', async 
 
 test('after a process kill, FileStore fsyncs the directory before it continues', async () => {
   const clock = new VirtualClock();
-  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: sound });
+  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: noFaults });
   const left: SimulatedDisk[] = [];
   const options = { node: 'n1', format: textFormat, segmentBytes: 1200 };
   const first = new FileStore<string>({
@@ -162,14 +162,14 @@ test('after a process kill, FileStore fsyncs the directory before it continues',
   // The next segment is being preallocated meanwhile, which also syncs the directory at some point.
   for (let attempt = 0; attempt < 8; attempt++) {
     const killed: SimulatedDisk = justNamed.copy();
-    killed.faults = { ...sound, diskMs: 10 };
+    killed.faults = { ...noFaults, diskMs: 10 };
     const second = new FileStore<string>({ ...options, disk: mountDisk(killed) });
     await until(second.load());
     const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
     const entries = [command(1)];
     await until(new Promise((done) => second.write({ ...nothing, entries }, done)));
     killed.crash(nothingSurvives);
-    killed.faults = sound;
+    killed.faults = noFaults;
     const third: FileStore<string> = new FileStore<string>({ ...options, disk: mountDisk(killed) });
     assert.deepEqual((await third.load()).entries, entries);
   }

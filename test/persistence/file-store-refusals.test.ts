@@ -13,7 +13,7 @@ import { planRepair } from '../../src/persistence/repair-plan.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { textFormat } from './text-commands.ts';
-import { storeOn as storeInMemory, Writing } from './written-store.ts';
+import { RecordingWriter, storeOn as storeInMemory } from './written-store.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 
@@ -114,7 +114,7 @@ test('a store that has lost its identity file is not reinitialized', async () =>
 for (const code of ['EMFILE', 'EACCES']) {
   test(`a snapshot that fails to open with ${code} is neither reported as corrupt nor dropped by a repair`, async () => {
     const disk = new MemoryDisk();
-    const writing = await Writing.begin(disk, 4096);
+    const writing = await RecordingWriter.begin(disk, 4096);
     await writing.entries(1, 3, 1);
     await writing.snapshot(2, 1);
     await writing.end();

@@ -24,14 +24,14 @@ export const openFileStore: OpenStore = (disk) =>
     createId: () => 'simulated',
   });
 
-export interface FileStoreTrial {
+export interface FileStoreCase {
   readonly name: string;
   readonly rule: string;
   /** Rejects when the rule is broken, with an Error that says where. */
   run(): Promise<void>;
 }
 
-export const fileStoreTrials: readonly FileStoreTrial[] = [
+export const fileStoreCases: readonly FileStoreCase[] = [
   {
     name: 'crash',
     rule: 'FileStore keeps acknowledged writes after a crash at any byte',

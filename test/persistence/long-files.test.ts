@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Engine } from '../../src/lsm/index.ts';
-import { type Disk, syncedBytes } from '../../src/persistence/disk.ts';
+import { bytesPerSync, type Disk } from '../../src/persistence/disk.ts';
 import { prepareSegment } from '../../src/persistence/segment-file.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const writers: Record<string, (disk: Disk) => Promise<unknown>> = {
-  'a new segment': (disk) => prepareSegment(disk, 1, 8 * syncedBytes),
+  'a new segment': (disk) => prepareSegment(disk, 1, 8 * bytesPerSync),
   'an SSTable': async (disk) => {
     const engine = await Engine.open(disk);
     for (let at = 0; at < 800; at++) engine.write([[Buffer.from(`${at}`), Buffer.alloc(10_000)]]);
@@ -36,6 +36,6 @@ for (const [name, writeTo] of Object.entries(writers)) {
       return file;
     });
     await writeTo(disk);
-    assert.ok(parts.length > 6 && Math.max(...parts) < 1.5 * syncedBytes, `${parts}`);
+    assert.ok(parts.length > 6 && Math.max(...parts) < 1.5 * bytesPerSync, `${parts}`);
   });
 }

@@ -5,7 +5,7 @@ import type { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts'
 import type { Disk, DiskFile } from '../../src/persistence/disk.ts';
 
 /** What is about to be written. */
-export interface ComingWrite {
+export interface PendingWrite {
   readonly file: string;
   readonly data: Uint8Array;
   readonly position: number;
@@ -17,11 +17,11 @@ export interface CrashPoint {
   readonly disk: SimulatedDisk;
   /** A description of the next operation. */
   readonly next: string;
-  readonly write: ComingWrite | null;
+  readonly write: PendingWrite | null;
 }
 
 export function recordDisk(disk: SimulatedDisk, onPoint: (point: CrashPoint) => void): Disk {
-  const note = (next: string, write: ComingWrite | null = null): void => {
+  const note = (next: string, write: PendingWrite | null = null): void => {
     onPoint({ disk: disk.copy(), next, write });
   };
   const inner = mountDisk(disk);
@@ -53,7 +53,7 @@ export function recordDisk(disk: SimulatedDisk, onPoint: (point: CrashPoint) => 
 function recordFile(
   name: string,
   file: DiskFile,
-  note: (next: string, write: ComingWrite | null) => void,
+  note: (next: string, write: PendingWrite | null) => void,
 ): DiskFile {
   const noteWrite = (data: Uint8Array, position: number): void =>
     note(`write ${data.length} bytes of ${name} from ${position}`, {

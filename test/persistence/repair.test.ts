@@ -15,9 +15,9 @@ import {
   afterSnapshot,
   assertWasWritten,
   metaAt,
+  RecordingWriter,
   storeOn,
   vote,
-  Writing,
 } from './written-store.ts';
 
 const segmentBytes = 700;
@@ -29,11 +29,11 @@ interface Written {
 }
 
 async function written(
-  story: (writing: Writing) => Promise<void>,
+  story: (writing: RecordingWriter) => Promise<void>,
   bytes: number,
 ): Promise<Written> {
   const disk = new MemoryDisk();
-  const writing = await Writing.begin(disk, bytes);
+  const writing = await RecordingWriter.begin(disk, bytes);
   await story(writing);
   const last = await writing.end();
   assert.equal(disk.openFiles, 0, 'a closed store has no open files');
@@ -41,7 +41,7 @@ async function written(
 }
 
 /** Terms, votes, a truncation; no snapshot. */
-async function plainStory(writing: Writing): Promise<void> {
+async function plainScenario(writing: RecordingWriter): Promise<void> {
   await writing.write({ hardState: vote(1, 'n1') });
   await writing.entries(1, 4, 1);
   await writing.write({ hardState: vote(3, 'n2') });
@@ -50,8 +50,8 @@ async function plainStory(writing: Writing): Promise<void> {
 }
 
 /** Two snapshots of this node; the log before the first is gone. */
-async function snapshotStory(writing: Writing): Promise<void> {
-  await plainStory(writing);
+async function snapshotScenario(writing: RecordingWriter): Promise<void> {
+  await plainScenario(writing);
   await writing.snapshot(6, 3);
   await writing.entries(9, 14, 3);
   writing.compact(6);
@@ -61,8 +61,8 @@ async function snapshotStory(writing: Writing): Promise<void> {
 }
 
 /** A snapshot from a leader, which replaces all entries. */
-async function installedStory(writing: Writing): Promise<void> {
-  await plainStory(writing);
+async function installedScenario(writing: RecordingWriter): Promise<void> {
+  await plainScenario(writing);
   const data = Buffer.from('the state of another');
   const snapshotChunk = { snapshot: metaAt(20, 5), offset: 0, data, isLast: true };
   await writing.write({ hardState: { currentTerm: asTerm(5), votedFor: null }, snapshotChunk });
@@ -138,14 +138,14 @@ function* damagesOf(disk: MemoryDisk, step: number): Generator<readonly [string,
 }
 
 const stores = [
-  { name: 'a log in one segment', story: plainStory, bytes: 2048, step: 1 },
-  { name: 'a log in segments', story: plainStory, bytes: segmentBytes, step: 1 },
-  { name: 'snapshots in one segment', story: snapshotStory, bytes: 2048, step: 5 },
-  { name: 'snapshots and segments', story: snapshotStory, bytes: segmentBytes, step: 5 },
-  { name: 'a snapshot of a leader', story: installedStory, bytes: 2048, step: 5 },
+  { name: 'a log in one segment', story: plainScenario, bytes: 2048, step: 1 },
+  { name: 'a log in segments', story: plainScenario, bytes: segmentBytes, step: 1 },
+  { name: 'snapshots in one segment', story: snapshotScenario, bytes: 2048, step: 5 },
+  { name: 'snapshots and segments', story: snapshotScenario, bytes: segmentBytes, step: 5 },
+  { name: 'a snapshot of a leader', story: installedScenario, bytes: 2048, step: 5 },
   {
     name: 'a snapshot of a leader, and segments',
-    story: installedStory,
+    story: installedScenario,
     bytes: segmentBytes,
     step: 5,
   },
@@ -187,7 +187,7 @@ async function crashedRepair(damaged: MemoryDisk, change: number): Promise<Memor
 }
 
 test('a repair interrupted by a crash can be rerun with the same result', async () => {
-  const { disk } = await written(snapshotStory, segmentBytes);
+  const { disk } = await written(snapshotScenario, segmentBytes);
   const logs = [...disk.files.keys()].filter((name) => name.endsWith('.wal'));
   let crashes = 0;
   for (const name of [...logs, 'store.json']) {
@@ -213,7 +213,7 @@ test('a repair interrupted by a crash can be rerun with the same result', async 
 });
 
 test('repair quarantines corrupt segments that the snapshot covers, without data loss', async () => {
-  const { disk, last } = await written(snapshotStory, segmentBytes);
+  const { disk, last } = await written(snapshotScenario, segmentBytes);
   const [oldest = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.wal')).sort();
   disk.files.get(oldest)?.writeUInt8(0x77, 40);
   const plan = await planRepair(disk);
@@ -229,7 +229,7 @@ test('repair quarantines corrupt segments that the snapshot covers, without data
 });
 
 test('a repair that truncates the log keeps the newest vote found after the corruption', async () => {
-  const { disk, last } = await written(plainStory, segmentBytes);
+  const { disk, last } = await written(plainScenario, segmentBytes);
   // The third record of the first segment: entry 1 of term 1. The vote of term 3 comes later.
   disk.files.get('0000000001.wal')?.writeUInt8(0x77, 300);
   const plan = await planRepair(disk);
@@ -242,7 +242,7 @@ test('a repair that truncates the log keeps the newest vote found after the corr
 });
 
 test('the repair plan warns of a possibly lost vote if the end of the log is lost', async () => {
-  const { disk } = await written(plainStory, segmentBytes);
+  const { disk } = await written(plainScenario, segmentBytes);
   const logs = [...disk.files.keys()].filter((name) => name.endsWith('.wal')).sort();
   for (const name of logs.slice(-2)) disk.files.delete(name);
   const plan = await planRepair(disk);
@@ -251,7 +251,7 @@ test('the repair plan warns of a possibly lost vote if the end of the log is los
 });
 
 test('a snapshot newer than the log reveals a lost log tail, and possibly a lost vote', async () => {
-  const { disk, last } = await written(snapshotStory, 4096);
+  const { disk, last } = await written(snapshotScenario, 4096);
   // Erase the tail without a trace: the log has entries up to 14, but no record of the newer snapshot.
   const records = disk.files.get('0000000001.wal');
   records?.fill(0, records.indexOf('e14.3') + 6);
@@ -266,7 +266,7 @@ test('a snapshot newer than the log reveals a lost log tail, and possibly a lost
 });
 
 test('repair drops a lost snapshot if the log still has every entry', async () => {
-  const { disk, last } = await written(snapshotStory, 4096);
+  const { disk, last } = await written(snapshotScenario, 4096);
   const [snapshot = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.snapshot'));
   disk.files.delete(snapshot);
   const plan = await planRepair(disk);
@@ -283,7 +283,7 @@ test('repair drops a lost snapshot if the log still has every entry', async () =
 });
 
 test('repair clears data after the end of a segment, without data loss', async () => {
-  const { disk, last } = await written(plainStory, segmentBytes);
+  const { disk, last } = await written(plainScenario, segmentBytes);
   disk.files.get('0000000001.wal')?.writeUInt8(0x77, segmentBytes - 1);
   const plan = await planRepair(disk);
   assert.ok(plan.kind === 'possible');
@@ -293,7 +293,7 @@ test('repair clears data after the end of a segment, without data loss', async (
 });
 
 test('repair does not truncate records written by a newer version', async () => {
-  const { disk } = await written(plainStory, 4096);
+  const { disk } = await written(plainScenario, 4096);
   const before = await examineStore(disk);
   const current = before.log?.current ?? null;
   assert.ok(current?.ending.kind === 'open' && before.identity !== null);
@@ -337,7 +337,7 @@ function removeAll(disk: MemoryDisk, ...suffixes: readonly string[]): void {
 
 for (const { name, damage, why } of impossible) {
   test(`repair is impossible if ${name}`, async () => {
-    const { disk } = await written(snapshotStory, segmentBytes);
+    const { disk } = await written(snapshotScenario, segmentBytes);
     damage(disk);
     const plan = await planRepair(disk);
     assert.equal(plan.kind, 'impossible');

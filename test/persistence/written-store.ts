@@ -41,7 +41,7 @@ export function metaAt(index: number, term: number): SnapshotMeta {
 }
 
 /** Writes to a store, and notes what it holds after each write. */
-export class Writing {
+export class RecordingWriter {
   readonly states: StoredState<string>[] = [];
   readonly #store: FileStore<string>;
   readonly #memory = new MemoryStore<string>();
@@ -50,10 +50,10 @@ export class Writing {
     this.#store = store;
   }
 
-  static async begin(disk: MemoryDisk, segmentBytes: number): Promise<Writing> {
+  static async begin(disk: MemoryDisk, segmentBytes: number): Promise<RecordingWriter> {
     const store = storeOn(disk, segmentBytes);
     await store.load();
-    const writing = new Writing(store);
+    const writing = new RecordingWriter(store);
     await writing.#note();
     return writing;
   }

@@ -210,7 +210,7 @@ const wrongCompactors: readonly Wrong[] = [
   })),
 ];
 
-export const wrongKeepers: readonly Wrong[] = [
+export const wrongSnapshotStores: readonly Wrong[] = [
   ...wrongReceivers,
   ...wrongSavers,
   ...wrongReaders,

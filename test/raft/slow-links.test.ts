@@ -11,7 +11,7 @@ import { TestCluster, type TestNode, testSettings } from './cluster.ts';
 const three = ['n1', 'n2', 'n3'];
 const large = 100_000;
 
-interface Trial {
+interface Fixture {
   readonly world: TestCluster;
   readonly leader: TestNode;
   readonly follower: TestNode;
@@ -21,7 +21,7 @@ interface Trial {
   run(ticks: number, isLate?: () => boolean): void;
 }
 
-function begin(): Trial {
+function setUp(): Fixture {
   const world = TestCluster.of(three);
   const leader = world.elect('n1');
   world.run(3);
@@ -59,7 +59,7 @@ function begin(): Trial {
 const timeout = testSettings.electionTimeoutTicks.min;
 
 test('entries in transit on a slow link are not retransmitted', () => {
-  const { leader, follower, sent, run } = begin();
+  const { leader, follower, sent, run } = setUp();
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
   run(5 * timeout, () => true);
   run(2);
@@ -71,7 +71,7 @@ test('entries in transit on a slow link are not retransmitted', () => {
 });
 
 test("entries waiting for a follower's slow disk are not retransmitted", () => {
-  const { leader, follower, sent, run } = begin();
+  const { leader, follower, sent, run } = setUp();
   follower.instantDisk = false;
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
   run(5 * timeout);
@@ -83,7 +83,7 @@ test("entries waiting for a follower's slow disk are not retransmitted", () => {
 });
 
 test("a new leader does not retransmit entries that are waiting for a follower's slow disk", () => {
-  const { world, leader, follower, sent, run } = begin();
+  const { world, leader, follower, sent, run } = setUp();
   world.isolate('n2');
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
   world.run(2);
@@ -102,7 +102,7 @@ test("a new leader does not retransmit entries that are waiting for a follower's
 });
 
 test('a leader retransmits only those in-flight entries that were lost', () => {
-  const { leader, follower, sent, run } = begin();
+  const { leader, follower, sent, run } = setUp();
   leader.propose('a', large);
   run(0);
   const answers: Parameters<TestNode['receive']>[0][] = [];
@@ -145,7 +145,7 @@ test('a snapshot chunk in transit on a slow link is not retransmitted', () => {
 });
 
 test('a probe omits large entries, so retransmitting it does not duplicate them', () => {
-  const { world, leader, follower, sent, run } = begin();
+  const { world, leader, follower, sent, run } = setUp();
   world.isolate('n2');
   leader.propose('small');
   world.run(2 * timeout);
@@ -166,7 +166,7 @@ test('a probe omits large entries, so retransmitting it does not duplicate them'
 
 test('small entries are not retransmitted within the measured timeout of a high-latency link', () => {
   const copies = (ticks: number): number => {
-    const { leader, follower, sent, run } = begin();
+    const { leader, follower, sent, run } = setUp();
     leader.step({ kind: 'linkMeasured', peer: asNodeId('n2'), ticks });
     leader.propose('a');
     run(4 * timeout, () => true);
@@ -217,7 +217,7 @@ for (const fate of ['late', 'lost'] as const) {
 }
 
 test('the in-flight window starts small and grows only as appends are accepted', () => {
-  const { leader, sent, run } = begin();
+  const { leader, sent, run } = setUp();
   const sentOf = (count: number): number => {
     sent.length = 0;
     for (let made = 0; made < count; made++) leader.propose('a', large);

@@ -11,7 +11,7 @@ import {
   nextInteger,
 } from '../../src/raft/index.ts';
 import { type Outcome, Replica } from '../../src/replica/index.ts';
-import { LonelyFollower } from './lonely-follower.ts';
+import { ScriptedFollower } from './lonely-follower.ts';
 import {
   add,
   followersOf,
@@ -19,20 +19,20 @@ import {
   leaderAndFollower,
   leaderOf,
   type Member,
+  type ReplicaCluster,
   resultOf,
   Sum,
   SumMemoryStore,
   type SumMessage,
   start,
   submit,
-  type World,
   watch,
   withLeader,
   withSessions,
 } from './world.ts';
 
 /** Heals the network, and asserts that all nodes converge on this total. */
-async function expectTotal(world: World, total: number): Promise<void> {
+async function expectTotal(world: ReplicaCluster, total: number): Promise<void> {
   world.lose = () => false;
   await world.clock.advance(3000);
   for (const { machine, id } of world.members) assert.equal(machine.total, total, id);
@@ -41,7 +41,9 @@ async function expectTotal(world: World, total: number): Promise<void> {
 const isAnswer = ({ kind }: SumMessage): boolean => kind === 'forwardResponse';
 
 /** All forwarded commands, including retries. */
-function forwardedCommands(world: World): Extract<SumMessage, { kind: 'forwardRequest' }>[] {
+function forwardedCommands(
+  world: ReplicaCluster,
+): Extract<SumMessage, { kind: 'forwardRequest' }>[] {
   return world.sent.flatMap((message) =>
     message.kind === 'forwardRequest' && message.command.kind === 'command' ? [message] : [],
   );
@@ -301,7 +303,7 @@ test('under network faults, a command is applied once if done, never if refused,
 });
 
 /** Switches to a new random pattern of message loss. */
-function disturb(world: World, random: ReturnType<typeof createRandom>): void {
+function disturb(world: ReplicaCluster, random: ReturnType<typeof createRandom>): void {
   const loss = nextFraction(random) < 0.3 ? 1 : nextFraction(random) * nextFraction(random);
   const cutOff = world.members[nextInteger(random, 0, 6)]?.id;
   const kind = nextFraction(random) < 0.3 ? 'forwardResponse' : null;
@@ -313,13 +315,13 @@ function disturb(world: World, random: ReturnType<typeof createRandom>): void {
 }
 
 test('a restarted node ignores responses to commands forwarded before the restart', async () => {
-  const earlier = await LonelyFollower.start(1);
+  const earlier = await ScriptedFollower.start(1);
   await earlier.open(7);
   await earlier.submit(add(1), 900);
   earlier.stop();
   const [opening, command] = earlier.forwarded;
 
-  const later = await LonelyFollower.start(2, earlier.clock);
+  const later = await ScriptedFollower.start(2, earlier.clock);
   const outcome = await later.submit(add(1), 900);
   await later.answer(opening, { kind: 'opened', session: 7 });
   assert.equal(later.forwarded.length, 1, 'it has no session, and so it forwards no command');
@@ -332,14 +334,14 @@ test('a restarted node ignores responses to commands forwarded before the restar
 });
 
 function isCommand(
-  { command }: (typeof LonelyFollower.prototype.forwarded)[number],
+  { command }: (typeof ScriptedFollower.prototype.forwarded)[number],
   sequence: number,
 ): boolean {
   return command.kind === 'command' && command.sequence === sequence;
 }
 
 test('a command fails definitely only if every attempt was rejected, and is otherwise unknown', async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   follower.refuse = (request) => isCommand(request, 1);
   const first = await follower.submit(add(1), 1000);
@@ -355,7 +357,7 @@ test('a command fails definitely only if every attempt was rejected, and is othe
 });
 
 test('a command with too many attempts to track ends as unknown, even if the last ones are rejected', async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   const outcome = await follower.submit(add(1), 30_000);
   await follower.clock.advance(29_000);
@@ -371,7 +373,7 @@ test('a command with too many attempts to track ends as unknown, even if the las
 });
 
 test("a command's outcome stays unknown after the leader reports an attempt as unknown", async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   const outcome = await follower.submit(add(1), 1000);
   await follower.end(follower.forwarded[1], { kind: 'unknown', reason: 'compacted' });
@@ -384,7 +386,7 @@ test("a command's outcome stays unknown after the leader reports an attempt as u
 });
 
 test('retries back off while a former leader keeps rejecting a command', async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(1);
   follower.refuse = () => true;
   const outcome = await follower.submit({ kind: 'command', command: 1 }, 2000);
@@ -398,7 +400,7 @@ test('retries back off while a former leader keeps rejecting a command', async (
 
 test('an overloaded rejection fails a command only if no earlier attempt may have taken effect', async () => {
   const overloaded = { kind: 'refused', reason: 'overloaded' } as const;
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   const [first, second] = [
     await follower.submit(add(1), 2000),
@@ -415,7 +417,7 @@ test('an overloaded rejection fails a command only if no earlier attempt may hav
 });
 
 test('a forwarded command carries the lowest sequence number that its node still awaits', async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   for (const command of [1, 2, 3]) await follower.submit(add(command), 5000);
   await follower.answer(follower.forwarded[2], { kind: 'applied', result: 2 });

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AppendRequest, RaftView } from '../../src/raft/index.ts';
-import { fittingPart } from '../../src/replica/fitting-part.ts';
+import { trimAppend } from '../../src/replica/fitting-part.ts';
 
 /** The part of 8 new entries that a follower with 10 entries accepts, if `room` entries fit. */
 function taken(room: number, { prevIndex = 10, verifiedIndex = 10 } = {}): number | string {
   const append = { kind: 'appendRequest', prevIndex, entries: Array(8).fill({}) };
   const core = { verifiedIndex, log: { baseIndex: 4, entries: Array(6).fill({}) } };
-  const part = fittingPart(
+  const part = trimAppend(
     append as unknown as AppendRequest<string>,
     ({ entries }) => entries.length <= room,
     core as unknown as RaftView,

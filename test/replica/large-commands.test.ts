@@ -6,8 +6,8 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type RaftNode, startNode } from '../../src/library/index.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
 import { deepUnless, integrationTest } from '../support/tiers.ts';
-import { LonelyFollower } from './lonely-follower.ts';
-import { NarrowNetwork } from './narrow-network.ts';
+import { ScriptedFollower } from './lonely-follower.ts';
+import { ThrottledNetwork } from './narrow-network.ts';
 import {
   add,
   leaderAndFollower,
@@ -25,7 +25,7 @@ type CountNode = RaftNode<string, void, number>;
 
 interface Cluster {
   readonly clock: VirtualClock;
-  readonly network: NarrowNetwork;
+  readonly network: ThrottledNetwork;
   readonly leader: CountNode;
   readonly followers: readonly CountNode[];
 }
@@ -33,7 +33,7 @@ interface Cluster {
 /** Three nodes that count commands, each of which can send `bytesPerMs`. */
 async function startCounts(bytesPerMs: number): Promise<Cluster> {
   const clock = new VirtualClock();
-  const network = new NarrowNetwork(bytesPerMs);
+  const network = new ThrottledNetwork(bytesPerMs);
   const names = ['a', 'b', 'c'];
   const create = () => {
     let count = 0;
@@ -137,7 +137,7 @@ integrationTest('after a disconnect, only lost large commands are retransmitted'
 });
 
 test('a large command is retransmitted only if a status poll shows that the leader lacks it', async () => {
-  const follower = await LonelyFollower.start(1, new VirtualClock(), 5000);
+  const follower = await ScriptedFollower.start(1, new VirtualClock(), 5000);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
   await follower.clock.advance(3000);
@@ -156,7 +156,7 @@ test('a large command is retransmitted only if a status poll shows that the lead
 
 test('a large command that times out in the send queue fails definitely', async () => {
   for (const isStopped of [true, false]) {
-    const follower = await LonelyFollower.start(1, new VirtualClock(), 1_500_000);
+    const follower = await ScriptedFollower.start(1, new VirtualClock(), 1_500_000);
     await follower.open(7);
     const outcomes = [];
     for (const command of [1, 2, 3]) outcomes.push(await follower.submit(add(command), 500));
@@ -174,7 +174,7 @@ test('a large command that times out in the send queue fails definitely', async 
 });
 
 test('a large command that timed out in the send queue does not block later commands', async () => {
-  const follower = await LonelyFollower.start(1, new VirtualClock(), 1_500_000);
+  const follower = await ScriptedFollower.start(1, new VirtualClock(), 1_500_000);
   await follower.open(7);
   const first = await follower.submit(add(1), 1000);
   const second = await follower.submit(add(2), 300);
@@ -187,7 +187,7 @@ test('a large command that timed out in the send queue does not block later comm
 });
 
 test('a large command that the leader rejects is not retransmitted on every tick', async () => {
-  const follower = await LonelyFollower.start(1, new VirtualClock(), 5000);
+  const follower = await ScriptedFollower.start(1, new VirtualClock(), 5000);
   await follower.open(7);
   follower.refuse = () => true;
   await follower.submit(add(1), 60_000);

@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine/machine.ts';
 import type { LogStore, SnapshotPart, StoreWrite } from '../../src/persistence/log-store.ts';
 import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
-import { ArrivingFiles } from '../../src/replica/arriving-files.ts';
-import { headBytes, headOf, tailOf } from '../../src/replica/files-format.ts';
+import { IncomingSnapshot } from '../../src/replica/arriving-files.ts';
+import { headerBytes, headerOf, trailerOf } from '../../src/replica/files-format.ts';
 import { StoreWithFiles } from '../../src/replica/log-store-with-files.ts';
 
 type Done = (failure: Error | null) => void;
@@ -32,7 +32,7 @@ test('reading a file deleted by a newer snapshot is not treated as a disk failur
     );
   const read = (index: number): Promise<SnapshotPart | null> =>
     new Promise((resolve) => {
-      const offset = headBytes + 1 + tailOf(manifest).length;
+      const offset = headerBytes + 1 + trailerOf(manifest).length;
       store.readSnapshot(asLogIndex(index), offset, 50, resolve);
     });
   const write = (): Promise<Error | null> =>
@@ -78,18 +78,23 @@ test('a snapshot with files is received intact, wherever the previous transfer w
     return { files, missing: files, write, keep: async () => manifest, close: async () => {} };
   };
   const dataOf = (state: string, table: Uint8Array): Buffer =>
-    Buffer.concat([Buffer.from(state), tailOf(Uint8Array.of(table.length))]);
+    Buffer.concat([Buffer.from(state), trailerOf(Uint8Array.of(table.length))]);
   const sentOf = (data: Buffer, table: Uint8Array): Buffer =>
-    Buffer.concat([headOf(data.length), data, table]);
+    Buffer.concat([headerOf(data.length), data, table]);
   const [table, nextTable] = [Uint8Array.of(1, 2, 3, 4), Uint8Array.of(5, 6, 7)];
   const old = sentOf(dataOf('old', table), table);
   const next = dataOf('newer', nextTable);
   const snapshot = {} as SnapshotMeta;
   for (let stop = 1; stop < old.length; stop++) {
-    const arriving = new ArrivingFiles({ receive } as Partial<MachineFiles> as MachineFiles);
-    await arriving.take({ snapshot, offset: 0, data: old.subarray(0, stop), isLast: false });
+    const arriving = new IncomingSnapshot({ receive } as Partial<MachineFiles> as MachineFiles);
+    await arriving.receiveChunk({
+      snapshot,
+      offset: 0,
+      data: old.subarray(0, stop),
+      isLast: false,
+    });
     const data = sentOf(next, nextTable);
-    const stored = await arriving.take({ snapshot, offset: 0, data, isLast: true });
+    const stored = await arriving.receiveChunk({ snapshot, offset: 0, data, isLast: true });
     assert.deepEqual(stored?.data, next, `after ${stop} bytes`);
     assert.deepEqual(written, [...nextTable], `after ${stop} bytes`);
   }
@@ -97,9 +102,9 @@ test('a snapshot with files is received intact, wherever the previous transfer w
 
 test('a snapshot transfer may skip files that the receiver has, but not files that it lacks', async () => {
   const files = ['known', 'also known', 'new', 'last'].map((name) => ({ name, bytes: 10 }));
-  const data = tailOf(Uint8Array.of(1));
-  const start = headBytes + data.length;
-  const sent = Buffer.concat([headOf(data.length), data, Buffer.alloc(40)]);
+  const data = trailerOf(Uint8Array.of(1));
+  const start = headerBytes + data.length;
+  const sent = Buffer.concat([headerOf(data.length), data, Buffer.alloc(40)]);
   const receiveFrom = async (offset: number): Promise<readonly string[]> => {
     const written: string[] = [];
     const receive = async (manifest: Uint8Array): Promise<ReceivingFiles> => ({
@@ -109,10 +114,10 @@ test('a snapshot transfer may skip files that the receiver has, but not files th
       close: async () => {},
       write: async (name, at, { length }) => void written.push(`${name} ${at} ${length}`),
     });
-    const arriving = new ArrivingFiles({ receive } as Partial<MachineFiles> as MachineFiles);
+    const arriving = new IncomingSnapshot({ receive } as Partial<MachineFiles> as MachineFiles);
     const take = (from: number, to: number): Promise<unknown> => {
       const part = { offset: from, data: sent.subarray(from, to), isLast: to === sent.length };
-      return arriving.take({ snapshot: {} as SnapshotMeta, ...part });
+      return arriving.receiveChunk({ snapshot: {} as SnapshotMeta, ...part });
     };
     await take(0, start + 3);
     assert.equal(arriving.known?.to, start + 20);
@@ -135,8 +140,8 @@ test('a partly received snapshot is discarded once a local snapshot covers its i
     write: (_write: StoreWrite<string>, done: Done) => done(null),
   } as Partial<LogStore<string>> as LogStore<string>;
   const store = new StoreWithFiles(inner, machine as unknown as MachineFiles);
-  const tail = tailOf(Uint8Array.of(1));
-  const data = Buffer.concat([headOf(tail.length), tail]);
+  const tail = trailerOf(Uint8Array.of(1));
+  const data = Buffer.concat([headerOf(tail.length), tail]);
   const snapshotChunk = { snapshot: { index: 5 }, offset: 0, data, isLast: false };
   await new Promise((done) =>
     store.write({ snapshotChunk } as unknown as StoreWrite<string>, done),

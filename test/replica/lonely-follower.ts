@@ -18,7 +18,7 @@ type Forwarded = ForwardRequest<SessionCommand<number>>;
 const self = asNodeId('n2');
 const leader = asNodeId('n1');
 
-export class LonelyFollower {
+export class ScriptedFollower {
   readonly clock: VirtualClock;
   /** All requests that the replica has forwarded. */
   readonly forwarded: Forwarded[] = [];
@@ -37,8 +37,8 @@ export class LonelyFollower {
     seed: number,
     clock: VirtualClock = new VirtualClock(),
     commandBytes = 8,
-  ): Promise<LonelyFollower> {
-    const follower = new LonelyFollower(clock);
+  ): Promise<ScriptedFollower> {
+    const follower = new ScriptedFollower(clock);
     const replica = await Replica.start<number, 'sum', number>({
       id: self,
       membership: membershipOf(['n1', 'n2', 'n3'].map(asNodeId)),

@@ -5,7 +5,7 @@
 
 import type { Links, Network, NetworkPlace } from '../../src/transport/index.ts';
 
-export class NarrowNetwork implements Network {
+export class ThrottledNetwork implements Network {
   readonly maxMessageBytes: number = 64 * 1024 * 1024;
   /** The total sent, including lost messages. */
   bytes = 0;

@@ -16,7 +16,7 @@ import {
   type Outcome,
   Replica,
 } from '../../src/replica/index.ts';
-import { LonelyFollower } from './lonely-follower.ts';
+import { ScriptedFollower } from './lonely-follower.ts';
 import {
   add,
   followersOf,
@@ -24,13 +24,13 @@ import {
   leaderAndFollower,
   leaderOf,
   type Member,
+  type ReplicaCluster,
   resultOf,
   Sum,
   SumMemoryStore,
   type SumMessage,
   start,
   submit,
-  type World,
   watch,
   withLeader,
   withSessions,
@@ -39,13 +39,13 @@ import {
 type Forwarded = Extract<SumMessage, { kind: 'forwardRequest' }>['command'];
 
 /** Forwards commands to the leader on behalf of any incarnation of another node. */
-class Impostor {
-  readonly #world: World;
+class FakeForwarder {
+  readonly #world: ReplicaCluster;
   readonly #leader: Member;
   readonly #from: string;
   #attempt = 1;
 
-  constructor(world: World, leader: Member, from: string) {
+  constructor(world: ReplicaCluster, leader: Member, from: string) {
     this.#world = world;
     this.#leader = leader;
     this.#from = from;
@@ -85,7 +85,7 @@ class Impostor {
 test('a leader does not merge commands with equal sequence numbers from different sessions', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
-  const node = new Impostor(world, leader, follower.id);
+  const node = new FakeForwarder(world, leader, follower.id);
   const sessions = [await node.open(101), await node.open(102)];
   // The first command is still pending at the leader when the second arrives.
   world.lose = ({ kind }) => kind === 'appendRequest';
@@ -107,7 +107,7 @@ test('a leader that times out or stops reports a pending forwarded command as un
   for (const isStopped of [false, true]) {
     const world = await withLeader(3);
     const { leader, follower } = leaderAndFollower(world);
-    const node = new Impostor(world, leader, follower.id);
+    const node = new FakeForwarder(world, leader, follower.id);
     const session = await node.open(101);
     // The followers receive the command, but their acknowledgements are lost.
     world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
@@ -126,7 +126,7 @@ test('a leader that times out or stops reports a pending forwarded command as un
 test('concurrent openSession commands from two incarnations of a node open separate sessions', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
-  const node = new Impostor(world, leader, follower.id);
+  const node = new FakeForwarder(world, leader, follower.id);
   world.lose = ({ kind }) => kind === 'appendRequest';
   const outcomes = [201, 202].map((life) =>
     node.forward({ kind: 'openSession', owner: { node: follower.id, life } }),
@@ -142,7 +142,7 @@ test('concurrent openSession commands from two incarnations of a node open separ
 });
 
 test('a late sessionExpired for an old session does not close the new session', async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
   await follower.submit(add(2), 60_000);
@@ -179,7 +179,7 @@ test('a node has at most one openSession request pending', async () => {
 });
 
 test('a possibly applied command keeps its expired session and sequence number on retries', async () => {
-  const follower = await LonelyFollower.start(1);
+  const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
   await follower.submit(add(2), 60_000);

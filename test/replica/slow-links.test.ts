@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LonelyFollower } from './lonely-follower.ts';
-import { Town } from './town.ts';
+import { ScriptedFollower } from './lonely-follower.ts';
+import { RelayNetwork } from './town.ts';
 import { add, leaderAndFollower, resultOf, watch, withLeader } from './world.ts';
 
-async function follower(): Promise<LonelyFollower> {
-  const node = await LonelyFollower.start(1);
+async function follower(): Promise<ScriptedFollower> {
+  const node = await ScriptedFollower.start(1);
   await node.open(7);
   node.forwarded.length = 0;
   return node;
@@ -84,80 +84,88 @@ test('without link measurements, the timeout for any node is the election timeou
 });
 
 /** One response from n1 is late, and the direct link to it is slower than the route through n2. */
-async function surveyFarLink(patienceMs: number): Promise<Town> {
-  const town = new Town(3);
-  town.patienceMs = patienceMs;
-  await town.ask(0, 200);
-  town.extraMs.set('n0>n1', 300).set('n1>n0', 300);
-  town.down.add(town.node(2));
-  await town.ask(0, patienceMs + 20);
-  town.down.clear();
-  town.lost.length = 0;
-  await town.ask(0, 3000);
-  return town;
+async function probeHighLatencyLink(patienceMs: number): Promise<RelayNetwork> {
+  const network = new RelayNetwork(3);
+  network.patienceMs = patienceMs;
+  await network.ask(0, 200);
+  network.extraMs.set('n0>n1', 300).set('n1>n0', 300);
+  network.down.add(network.node(2));
+  await network.ask(0, patienceMs + 20);
+  network.down.clear();
+  network.lost.length = 0;
+  await network.ask(0, 3000);
+  return network;
 }
 
 test('a high-latency link stays in use even if a link probe finds a relay route first', async () => {
   const changes = async (patienceMs: number): Promise<number> =>
-    (await surveyFarLink(patienceMs)).lost.filter(({ at, peer }) => at === 'n0' && peer === 'n1')
-      .length;
+    (await probeHighLatencyLink(patienceMs)).lost.filter(
+      ({ at, peer }) => at === 'n0' && peer === 'n1',
+    ).length;
   assert.ok((await changes(0)) > 0, 'without measures, the path changes');
   assert.equal(await changes(1200), 0);
 });
 
 test('a broken link with a long timeout is still bypassed through a relay', async () => {
-  const town = new Town(3);
-  town.patienceMs = 1200;
-  await town.ask(0, 200);
-  town.separate(0, 1);
-  await town.ask(0, 3000);
-  town.forget();
-  await town.ask(0, 200);
-  await town.clock.advance(5);
-  assert.equal(town.answersOf(1), 20);
+  const network = new RelayNetwork(3);
+  network.patienceMs = 1200;
+  await network.ask(0, 200);
+  network.separate(0, 1);
+  await network.ask(0, 3000);
+  network.forget();
+  await network.ask(0, 200);
+  await network.clock.advance(5);
+  assert.equal(network.answersOf(1), 20);
 });
 
 test('a peer is not suspected while a large transfer is making progress', async () => {
-  const town = new Town(3);
-  town.patienceMs = 100;
-  town.answerMs = 5000;
-  const [n0, n1] = [town.node(0), town.node(1)];
-  town.send({ kind: 'appendRequest', from: n0, to: n1, text: 'long' });
-  town.clock.every(50, () => town.transports.get(n0)?.noteAlive(n1));
-  await town.clock.advance(6000);
-  assert.deepEqual([town.surveyPackets, town.answersOf(1)], [0, 1]);
+  const network = new RelayNetwork(3);
+  network.patienceMs = 100;
+  network.answerMs = 5000;
+  const [n0, n1] = [network.node(0), network.node(1)];
+  network.send({ kind: 'appendRequest', from: n0, to: n1, text: 'long' });
+  network.clock.every(50, () => network.transports.get(n0)?.noteAlive(n1));
+  await network.clock.advance(6000);
+  assert.deepEqual([network.surveyPackets, network.answersOf(1)], [0, 1]);
 });
 
 /** The number of packets for a request from n0 to n1 and its response: two if both use the direct link. */
-async function packetsOfExchange(town: Town): Promise<number> {
-  town.forget();
-  town.send({ kind: 'appendRequest', from: town.node(0), to: town.node(1), text: 'short' });
-  await town.clock.advance(700);
-  assert.equal(town.answersOf(1), 1);
-  return town.packets;
+async function packetsOfExchange(network: RelayNetwork): Promise<number> {
+  network.forget();
+  network.send({
+    kind: 'appendRequest',
+    from: network.node(0),
+    to: network.node(1),
+    text: 'short',
+  });
+  await network.clock.advance(700);
+  assert.equal(network.answersOf(1), 1);
+  return network.packets;
 }
 
 test('relaying ends when the direct link recovers, even during a large transfer on that link', async () => {
-  const town = new Town(3);
-  town.patienceMs = 1200;
-  await town.ask(0, 200);
-  town.separate(0, 1);
-  await town.ask(0, 3000);
-  town.cut.clear();
-  town.clock.every(50, () => town.transports.get(town.node(0))?.noteAlive(town.node(1)));
-  await town.ask(0, 5000);
-  await town.clock.advance(5000);
-  assert.equal(await packetsOfExchange(town), 2);
+  const network = new RelayNetwork(3);
+  network.patienceMs = 1200;
+  await network.ask(0, 200);
+  network.separate(0, 1);
+  await network.ask(0, 3000);
+  network.cut.clear();
+  network.clock.every(50, () =>
+    network.transports.get(network.node(0))?.noteAlive(network.node(1)),
+  );
+  await network.ask(0, 5000);
+  await network.clock.advance(5000);
+  assert.equal(await packetsOfExchange(network), 2);
 });
 
 test('a high-latency link stays in use if a link probe confirms it just after a large message', async () => {
-  const town = new Town(3);
-  town.patienceMs = 1200;
-  town.extraMs.set('n0>n1', 300).set('n1>n0', 300);
+  const network = new RelayNetwork(3);
+  network.patienceMs = 1200;
+  network.extraMs.set('n0>n1', 300).set('n1>n0', 300);
   const word = { number: 1, heard: {} };
-  town.transports.get(town.node(2))?.receive(town.node(0), { kind: 'survey', word });
-  await town.clock.advance(100);
-  town.transports.get(town.node(0))?.noteBytes(town.node(1), 1_000_000);
-  await town.clock.advance(5000);
-  assert.equal(await packetsOfExchange(town), 2);
+  network.transports.get(network.node(2))?.receive(network.node(0), { kind: 'survey', word });
+  await network.clock.advance(100);
+  network.transports.get(network.node(0))?.noteBytes(network.node(1), 1_000_000);
+  await network.clock.advance(5000);
+  assert.equal(await packetsOfExchange(network), 2);
 });

@@ -7,15 +7,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextFraction, type RoleChange } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
-import { add, followersOf, isolate, leaderOf, start, type World, watch } from './world.ts';
+import { add, followersOf, isolate, leaderOf, type ReplicaCluster, start, watch } from './world.ts';
 
-interface Trial {
-  readonly world: World;
+interface Fixture {
+  readonly world: ReplicaCluster;
   /** The role changes of all nodes, in chronological order. */
   readonly changes: RoleChange[];
 }
 
-async function startTrial(): Promise<Trial> {
+async function setUp(): Promise<Fixture> {
   const changes: RoleChange[] = [];
   const observer = { onRoleChange: (change: RoleChange) => void changes.push(change) };
   const world = await start(5, { observer: () => observer });
@@ -23,25 +23,29 @@ async function startTrial(): Promise<Trial> {
 }
 
 /** Stalls each process repeatedly, for at most `maxStallMs` at a time. */
-async function holdUp({ clock, members }: World, seconds: number, mostMs: number): Promise<void> {
-  const random = createRandom(mostMs);
+async function injectStalls(
+  { clock, members }: ReplicaCluster,
+  seconds: number,
+  maxStallMs: number,
+): Promise<void> {
+  const random = createRandom(maxStallMs);
   const endMs = clock.now() + 1000 * seconds;
   for (const { clock: own } of members) {
     const stall = (): void => {
       if (clock.now() >= endMs) return;
       own.pause();
-      clock.after(mostMs * nextFraction(random), () => {
+      clock.after(maxStallMs * nextFraction(random), () => {
         own.resume();
         clock.after(2000 * nextFraction(random), stall);
       });
     };
     stall();
   }
-  await clock.advance(1000 * seconds + mostMs);
+  await clock.advance(1000 * seconds + maxStallMs);
 }
 
 /** The time from isolating the leader until another node completes a command. */
-async function failoverMs(world: World): Promise<number> {
+async function failoverMs(world: ReplicaCluster): Promise<number> {
   const leader = leaderOf(world);
   assert.ok(leader !== undefined);
   const [follower] = followersOf(world);
@@ -53,20 +57,20 @@ async function failoverMs(world: World): Promise<number> {
   return world.clock.now() - startMs;
 }
 
-for (const mostMs of [100, 300]) {
-  const name = `process stalls of up to ${mostMs} ms cause no election in ten minutes`;
-  deepUnless(mostMs === 300)(name, async () => {
-    const { world, changes } = await startTrial();
-    await holdUp(world, 20, mostMs);
+for (const maxStallMs of [100, 300]) {
+  const name = `process stalls of up to ${maxStallMs} ms cause no election in ten minutes`;
+  deepUnless(maxStallMs === 300)(name, async () => {
+    const { world, changes } = await setUp();
+    await injectStalls(world, 20, maxStallMs);
     changes.length = 0;
-    await holdUp(world, 600, mostMs);
+    await injectStalls(world, 600, maxStallMs);
     assert.deepEqual(changes, []);
   });
 }
 
 test('a minute after process stalls end, failover takes less than 300 ms again', async () => {
-  const { world } = await startTrial();
-  await holdUp(world, 20, 300);
+  const { world } = await setUp();
+  await injectStalls(world, 20, 300);
   await world.clock.advance(60_000);
   const tookMs = await failoverMs(world);
   assert.ok(tookMs < 300, `${tookMs} ms`);

@@ -4,16 +4,16 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
 import { type Addressed, type Packet, RelayingTransport } from '../../src/replica/index.ts';
 
-export interface Letter extends Addressed {
+export interface TestMessage extends Addressed {
   readonly text: string;
 }
 
 /** Nodes that answer every request, with links that a test cuts. */
-export class Town {
+export class RelayNetwork {
   readonly clock: VirtualClock = new VirtualClock();
   readonly nodes: readonly NodeId[];
-  readonly transports: Map<NodeId, RelayingTransport<Letter, Letter>> = new Map();
-  readonly delivered: Letter[] = [];
+  readonly transports: Map<NodeId, RelayingTransport<TestMessage, TestMessage>> = new Map();
+  readonly delivered: TestMessage[] = [];
   readonly lost: { readonly at: NodeId; readonly peer: NodeId }[] = [];
   /** Links that do not work, as `from>to`. */
   readonly cut: Set<string> = new Set();
@@ -43,8 +43,8 @@ export class Town {
     this.transports.set(id, this.#open(id));
   }
 
-  #open(id: NodeId): RelayingTransport<Letter, Letter> {
-    return new RelayingTransport<Letter, Letter>({
+  #open(id: NodeId): RelayingTransport<TestMessage, TestMessage> {
+    return new RelayingTransport<TestMessage, TestMessage>({
       id,
       nodes: this.nodes,
       clock: this.clock,
@@ -58,7 +58,7 @@ export class Town {
     });
   }
 
-  #carry(from: NodeId, to: NodeId, packet: Packet<Letter>): void {
+  #carry(from: NodeId, to: NodeId, packet: Packet<TestMessage>): void {
     this.packets++;
     if (packet.kind === 'survey') this.surveyPackets++;
     for (let copy = 0; copy < this.copies; copy++) {
@@ -69,7 +69,7 @@ export class Town {
     }
   }
 
-  #delivered(letter: Letter): void {
+  #delivered(letter: TestMessage): void {
     this.delivered.push(letter);
     if (letter.kind !== 'appendRequest') return;
     const { from, to, text } = letter;
@@ -78,7 +78,7 @@ export class Town {
     else this.clock.after(this.answerMs, () => this.send(answer));
   }
 
-  send(letter: Letter): void {
+  send(letter: TestMessage): void {
     this.transports.get(letter.from)?.send(letter);
   }
 

@@ -68,7 +68,7 @@ export interface Member {
   readonly clock: NodeClock;
 }
 
-export interface World {
+export interface ReplicaCluster {
   readonly clock: VirtualClock;
   readonly members: readonly Member[];
   /** Messages that satisfy this are lost. */
@@ -77,7 +77,7 @@ export interface World {
   readonly sent: SumMessage[];
 }
 
-export interface WorldOptions {
+export interface ReplicaClusterOptions {
   readonly store?: (id: string) => SumStore;
   readonly observer?: (id: string) => Observer;
   readonly delayMs?: number;
@@ -95,11 +95,14 @@ export interface WorldOptions {
 export const add = (command: number): Operation<number, 'sum'> => ({ kind: 'command', command });
 export const sum: Operation<number, 'sum'> = { kind: 'query', query: 'sum' };
 
-export async function start(size: number, options: WorldOptions = {}): Promise<World> {
+export async function start(
+  size: number,
+  options: ReplicaClusterOptions = {},
+): Promise<ReplicaCluster> {
   const clock = new VirtualClock();
   const ids = Array.from({ length: size }, (_, position) => `n${position + 1}`);
   const members: Member[] = [];
-  const world: World = { clock, members, lose: () => false, sent: [] };
+  const world: ReplicaCluster = { clock, members, lose: () => false, sent: [] };
   for (const [position, id] of ids.entries()) {
     const machine = options.machine?.() ?? new Sum();
     const ownClock = new NodeClock({ clock, rate: 1, deferMs: 0 });
@@ -135,29 +138,32 @@ export async function start(size: number, options: WorldOptions = {}): Promise<W
   return world;
 }
 
-export async function withLeader(size: number, options: WorldOptions = {}): Promise<World> {
+export async function withLeader(
+  size: number,
+  options: ReplicaClusterOptions = {},
+): Promise<ReplicaCluster> {
   const world = await start(size, options);
   await world.clock.advance(1500);
   assert.ok(leaderOf(world) !== undefined, 'a leader after a while');
   return world;
 }
 
-export function leaderOf({ members }: World): Member | undefined {
+export function leaderOf({ members }: ReplicaCluster): Member | undefined {
   return members.find(({ replica }) => replica.status().role === 'leader');
 }
 
-export function followersOf(world: World): Member[] {
+export function followersOf(world: ReplicaCluster): Member[] {
   return world.members.filter((member) => member !== leaderOf(world));
 }
 
-export function leaderAndFollower(world: World): { leader: Member; follower: Member } {
+export function leaderAndFollower(world: ReplicaCluster): { leader: Member; follower: Member } {
   const leader = leaderOf(world);
   const [follower] = followersOf(world);
   assert.ok(leader !== undefined && follower !== undefined);
   return { leader, follower };
 }
 
-export function isolate(world: World, member: Member): void {
+export function isolate(world: ReplicaCluster, member: Member): void {
   world.lose = ({ from, to }) => from === member.id || to === member.id;
 }
 
@@ -179,7 +185,7 @@ export function resultOf(outcome: Outcome<number> | undefined): number | undefin
 
 /** Submits an operation, advances time, and returns the outcome, or undefined if it is still pending. */
 export async function submit(
-  world: World,
+  world: ReplicaCluster,
   member: Member,
   operation: Operation<number, 'sum'>,
   waitMs = 900,

@@ -8,7 +8,7 @@ import { FrameWriter } from '../../src/rpc/http2/frame-writer.ts';
 import { HeaderEncoder } from '../../src/rpc/http2/header-encoder.ts';
 import { preface, settings } from '../../src/rpc/http2/protocol.ts';
 import type { Stream } from '../../src/rpc/http2/stream.ts';
-import { costInWorks } from '../support/cost.ts';
+import { relativeCpuCost } from '../support/cost.ts';
 import { FakeSocket } from './fake-socket.ts';
 
 /** Encodes a client's settings and one request. `windowBytes` is its initial stream window. */
@@ -186,7 +186,7 @@ test('300,000 queued stream messages are sent without quadratic slowdown', async
   const writer = new FrameWriter(credit as unknown as Socket);
   writer.windowUpdate(1, 32_768);
   writer.flush();
-  const works = await costInWorks(() => {
+  const works = await relativeCpuCost(() => {
     for (let taken = 0; taken < 6_000_000; taken += 32_768) {
       connection.receive(Buffer.concat(credit.written));
     }

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { type AddressInfo, createServer } from 'node:net';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { CallNotBegun, GrpcClient } from '../../src/rpc/grpc/client.ts';
+import { CallNotStarted, GrpcClient } from '../../src/rpc/grpc/client.ts';
 import { serveCall } from '../../src/rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../src/rpc/grpc/status.ts';
 import { Connection, type ConnectionOptions } from '../../src/rpc/http2/connection.ts';
@@ -45,7 +45,7 @@ test('after GOAWAY, earlier gRPC calls complete and later ones are refused', asy
     return null;
   });
   const first = client.unary('/first', nothing);
-  await assert.rejects(client.unary('/second', nothing), CallNotBegun);
+  await assert.rejects(client.unary('/second', nothing), CallNotStarted);
   streams[0]?.sendHeaders(answer);
   streams[0]?.sendData(framed(Buffer.from('x')));
   streams[0]?.end(ok);
@@ -121,7 +121,7 @@ test('a large compressed response is delivered even if the trailers follow immed
 
 test('an HTTP/2 connection opens no more streams when its stream IDs are exhausted', () => {
   const ids = new StreamIds(false, 2 ** 31 - 3);
-  assert.equal(ids.areLeft(0), true);
-  assert.deepEqual([ids.take(), ids.take()], [2 ** 31 - 3, 2 ** 31 - 1]);
-  assert.equal(ids.areLeft(0), false);
+  assert.equal(ids.canOpenStream(0), true);
+  assert.deepEqual([ids.allocate(), ids.allocate()], [2 ** 31 - 3, 2 ** 31 - 1]);
+  assert.equal(ids.canOpenStream(0), false);
 });

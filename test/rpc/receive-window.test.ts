@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstWindowBytes, mostWindowBytes } from '../../src/rpc/http2/limits.ts';
+import { initialReceiveWindowBytes, maxReceiveWindowBytes } from '../../src/rpc/http2/limits.ts';
 import { maxFrameBytes } from '../../src/rpc/http2/protocol.ts';
 import { ReceiveWindow } from '../../src/rpc/http2/receive-window.ts';
 
@@ -17,10 +17,10 @@ interface Link {
 function transfer(bytes: number, { roundTripMs, bytesPerSecond, handOver = (atMs) => atMs }: Link) {
   const window = new ReceiveWindow(0);
   window.acknowledged(roundTripMs);
-  const credits = [{ atMs: roundTripMs, total: firstWindowBytes }];
-  let [linkMs, nowMs, total] = [0, 0, firstWindowBytes];
+  const credits = [{ atMs: roundTripMs, total: initialReceiveWindowBytes }];
+  let [linkMs, nowMs, total] = [0, 0, initialReceiveWindowBytes];
   let sent = 0;
-  let windowBytes = firstWindowBytes;
+  let windowBytes = initialReceiveWindowBytes;
   while (sent < bytes) {
     sent += maxFrameBytes;
     while ((credits[0]?.total ?? sent) < sent) credits.shift();
@@ -52,7 +52,7 @@ test('a burst of data after a lost packet does not grow the receive window', () 
 for (const roundTripMs of [1, 100, 600, 1500]) {
   test(`the receive window grows to its limit on a fast link with an RTT of ${roundTripMs} ms`, () => {
     const { ms, windowBytes } = transfer(200e6, { roundTripMs, bytesPerSecond: 100e6 });
-    assert.equal(windowBytes, mostWindowBytes);
+    assert.equal(windowBytes, maxReceiveWindowBytes);
     assert.ok(ms < 3000 + 30 * roundTripMs, `${ms} ms`);
   });
 }
@@ -75,6 +75,6 @@ test('WINDOW_UPDATE is sent for each frame on a slow link, and rarely on a fast 
 
 test('DATA that exceeds the receive window is a flow-control error', () => {
   const window = new ReceiveWindow(0);
-  window.take(firstWindowBytes);
+  window.take(initialReceiveWindowBytes);
   assert.throws(() => window.take(1), /DATA exceeds the flow-control window/);
 });

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { Intake } from '../../src/rpc/http2/intake.ts';
+import { ReadThrottle } from '../../src/rpc/http2/intake.ts';
 import { flushSoon } from '../../src/rpc/http2/turn-budgets.ts';
 
 /** Each call of `work` takes a millisecond on a mocked clock. */
@@ -34,7 +34,7 @@ test('reads from many sockets are spread over event loop turns, but a lease rene
   const { done, work, longestTurnMs } = setUp(t);
   const arrive = (id: number, bytes: number): void => {
     const socket = new PassThrough();
-    const intake = new Intake(socket as unknown as Socket, () => false);
+    const intake = new ReadThrottle(socket as unknown as Socket, () => false);
     socket.on('data', (chunk) => intake.admit(chunk, () => work(id))).write(Buffer.alloc(bytes));
   };
   for (const id of ids) arrive(id, 1000);

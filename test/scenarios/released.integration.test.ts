@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { ScriptFault } from '../../src/lab/simulate/scenario/fault.ts';
+import { ScriptError } from '../../src/lab/simulate/scenario/fault.ts';
 import { runScenario } from '../../src/lab/simulate/scenario/run.ts';
 import { parseScenario } from '../../src/lab/simulate/scenario/script.ts';
 import { extractRelease, releases } from '../store/server/earlier-version.ts';
@@ -53,7 +53,7 @@ function failuresOf(path: string, script: string): readonly string[] {
   try {
     return runScenario(parseScenario(path, script)).failures;
   } catch (error) {
-    if (!(error instanceof ScriptFault)) throw error;
+    if (!(error instanceof ScriptError)) throw error;
     return [error.message];
   }
 }

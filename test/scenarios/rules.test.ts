@@ -45,9 +45,9 @@ test('each scenario that rules.txt refers to exists', () => {
 });
 
 test('each rule in rules.txt has a scenario', () => {
-  const dark = rules.filter((rule) => scenariosOf(rule, scenarios).length === 0);
+  const uncovered = rules.filter((rule) => scenariosOf(rule, scenarios).length === 0);
   assert.deepEqual(
-    dark.map(({ rule }) => rule),
+    uncovered.map(({ rule }) => rule),
     [],
     'no scenario shows these rules',
   );

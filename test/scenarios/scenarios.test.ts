@@ -6,7 +6,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { ScriptFault } from '../../src/lab/simulate/scenario/fault.ts';
+import { ScriptError } from '../../src/lab/simulate/scenario/fault.ts';
 import { runScenario } from '../../src/lab/simulate/scenario/run.ts';
 import type { Scenario } from '../../src/lab/simulate/scenario/script.ts';
 import { readScenario, scenarioFile, scenarioPaths } from './collection.ts';
@@ -65,7 +65,7 @@ for (const path of scenarioPaths()) {
     try {
       faults = check(readScenario(path));
     } catch (error) {
-      faults = [error instanceof ScriptFault ? error.message : `${path}: ${String(error)}`];
+      faults = [error instanceof ScriptError ? error.message : `${path}: ${String(error)}`];
     }
     if (faults.length > 0) failWith(faults.join('\n'));
   });

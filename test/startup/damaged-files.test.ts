@@ -3,11 +3,11 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Consent, examineState } from '../../src/identity/index.ts';
+import { examineState, type RepairApproval } from '../../src/identity/index.ts';
 import { nodeDisk } from '../../src/persistence/index.ts';
 import { DamagedFiles } from '../../src/startup/damaged-files.ts';
 
-const consent: Consent = {
+const approval: RepairApproval = {
   damage: 'a bit has changed',
   cluster: { id: 'c', isUpgraded: false, bindings: [], terms: [] },
 };
@@ -26,7 +26,7 @@ function directoryFor(t: TestContext) {
   };
   const heal = (): Promise<string> => {
     fill();
-    return files.setAside(paths, consent);
+    return files.setAside(paths, approval);
   };
   const counts = (): number[] =>
     fs
@@ -44,7 +44,7 @@ test('quarantine moves the files to a folder with a note, and keeps the cluster 
     .readdirSync(folder)
     .map((name) => fs.readFileSync(join(folder, name), 'utf8'));
   assert.deepEqual(contents, ['old', 'old', 'a bit has changed\n', 'old']);
-  const state = { cluster: consent.cluster, pledge: null, isRejoining: true };
+  const state = { cluster: approval.cluster, pledge: null, isRejoining: true };
   assert.deepEqual(await examineState(nodeDisk(home)), state);
 });
 
@@ -52,9 +52,9 @@ test('an interrupted quarantine resumes in the same folder and overwrites nothin
   const { home, files, paths, fill, counts } = directoryFor(t);
   fill();
   const unreachable = join(home, '0000000001.wal', 'below-a-file');
-  await assert.rejects(files.setAside([join(home, 'store.json'), unreachable], consent));
-  assert.equal(await files.deleteBut(0), false);
-  const folder = await files.setAside(paths, consent);
+  await assert.rejects(files.setAside([join(home, 'store.json'), unreachable], approval));
+  assert.equal(await files.deleteAllExcept(0), false);
+  const folder = await files.setAside(paths, approval);
   assert.equal(counts().length, 1);
   for (const name of ['cluster.json', ...paths.map((path) => basename(path))]) {
     assert.equal(fs.readFileSync(join(folder, name), 'utf8'), 'old');
@@ -68,12 +68,12 @@ test('self-healing is limited to three times a day, even if the quarantined file
     await heal();
     time.ms += hourMs;
   }
-  assert.ok(await files.deleteBut(1));
+  assert.ok(await files.deleteAllExcept(1));
   assert.deepEqual(counts(), [1, 1, 4]);
   assert.equal(await files.mayHeal(), false);
   time.ms += 21 * hourMs;
   assert.ok(await files.mayHeal());
-  assert.ok(await files.deleteBut(0));
+  assert.ok(await files.deleteAllExcept(0));
   assert.deepEqual(counts(), [1, 1]);
 });
 
@@ -82,7 +82,7 @@ test('the latest quarantine folder still counts as the latest after the clock is
   const first = await heal();
   time.ms = 0;
   const second = await heal();
-  await files.deleteBut(1);
+  await files.deleteAllExcept(1);
   assert.deepEqual(
     [fs.existsSync(first), fs.existsSync(join(second, 'store.json'))],
     [false, true],

@@ -2,22 +2,22 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { EngineFault } from '../../src/lsm/index.ts';
-import { FileWatch, type Watched } from '../../src/startup/file-watch.ts';
+import { FileMonitor, type MonitoredNode } from '../../src/startup/file-watch.ts';
 import { quotaError } from '../common/quota-error.ts';
 
 const fault = new EngineFault('damaged', '1.table', 'its checksum is wrong');
 
 /** A follower that has healed too often, and whose scrub finds all files intact. */
-async function watching() {
+async function startMonitor() {
   const clock = new VirtualClock();
   const never = (): never => assert.fail();
-  const watch = new FileWatch({
+  const watch = new FileMonitor({
     clock,
-    files: { mayHeal: async () => false, deleteBut: async () => false },
+    files: { mayHeal: async () => false, deleteAllExcept: async () => false },
     isSupported: true,
     mayRejoin: true,
     diskOf: never,
-    onConsent: never,
+    onApproval: never,
     onRepaired: never,
     onFailure: never,
   });
@@ -26,19 +26,19 @@ async function watching() {
     replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
     checks: [],
     onLook() {},
-  } as unknown as Watched);
+  } as unknown as MonitoredNode);
   await clock.advance(100);
   return { clock, watch };
 }
 
 test('a node at its self-healing limit never announces that it will heal again', async () => {
-  const { watch } = await watching();
+  const { watch } = await startMonitor();
   watch.noteDamage(fault);
   assert.equal(watch.damaged?.prospect, 'tooOften');
 });
 
 test('a replica that halts on corruption which has since cleared restarts from its files', async () => {
-  const { clock, watch } = await watching();
+  const { clock, watch } = await startMonitor();
   assert.equal(watch.stepAfter(fault).kind, 'stop');
   watch.noteDamage(fault);
   assert.equal(watch.stepAfter(fault).kind, 'petition');

@@ -16,7 +16,7 @@ function start(options: Partial<LifeCycleOptions> = {}) {
   const cycle = new LifeCycle({
     clock,
     diskOf: unexpected,
-    petitioner: unexpected,
+    repairRequester: unexpected,
     setAside: () => Promise.reject(error),
     onDamaged: unexpected,
     onUnreadable: unexpected,

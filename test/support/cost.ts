@@ -15,6 +15,6 @@ export function work(): void {
 }
 
 /** The CPU time of an action, as a multiple of the reference workload's. */
-export async function costInWorks(action: () => unknown): Promise<number> {
+export async function relativeCpuCost(action: () => unknown): Promise<number> {
   return (await cpuMs(action)) / (await cpuMs(work));
 }

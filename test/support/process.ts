@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 export const hangMs: number = 20 * 60_000;
 
 /** Node flags that keep requests from timing out when the machine stalls. */
-export const patience: readonly string[] = ['--request-timeout', `${hangMs}`];
+export const longTimeoutFlags: readonly string[] = ['--request-timeout', `${hangMs}`];
 
 /** Resolves a path relative to the repository root. */
 export function repositoryFile(path: string): string {
@@ -52,8 +52,8 @@ export class Child {
   }
 
   /** Resolves when the output satisfies `condition`. Rejects if the process exits first. */
-  async until(isThere: (child: Child) => boolean): Promise<void> {
-    while (!isThere(this)) {
+  async until(condition: (child: Child) => boolean): Promise<void> {
+    while (!condition(this)) {
       if (this.process.exitCode !== null || this.process.signalCode !== null) {
         throw new Error(`the process has ended; it said:\n${this.stdout}\n${this.stderr}`);
       }

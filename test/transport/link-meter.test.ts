@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GreetingChanges } from '../../src/transport/greeting-changes.ts';
+import { HandshakeDeltas } from '../../src/transport/greeting-changes.ts';
 import { ReceivingMeter } from '../../src/transport/lane-meter.ts';
 import { LinkMeter } from '../../src/transport/link-meter.ts';
 import { maxHelloBytes } from '../../src/transport/tcp/hello.ts';
@@ -119,7 +119,7 @@ test('a trickling message is reported as slow, but a process pause or a stream o
 });
 
 test('a handshake in which only numbers changed is delta-encoded in a few bytes', () => {
-  const [sender, receiver] = [new GreetingChanges(), new GreetingChanges()];
+  const [sender, receiver] = [new HandshakeDeltas(), new HandshakeDeltas()];
   const ids = Array.from({ length: 100 }, (_, at) => Math.sin(at).toString(36));
   const sizes = [1000, 1007, 1020].map((mark) => {
     const greeting = JSON.stringify({ ids, mark });
@@ -131,7 +131,7 @@ test('a handshake in which only numbers changed is delta-encoded in a few bytes'
 });
 
 test('a handshake delta that is malformed or inflates beyond the limit is rejected', () => {
-  assert.throws(() => new GreetingChanges().decode(Buffer.from('no deflate')));
-  const long = new GreetingChanges().encode(' '.repeat(maxHelloBytes + 1));
-  assert.throws(() => new GreetingChanges().decode(long), RangeError);
+  assert.throws(() => new HandshakeDeltas().decode(Buffer.from('no deflate')));
+  const long = new HandshakeDeltas().encode(' '.repeat(maxHelloBytes + 1));
+  assert.throws(() => new HandshakeDeltas().decode(long), RangeError);
 });

@@ -10,11 +10,11 @@ import {
   addressOf,
   freeAddresses,
   listening,
-  openStation,
-  passed,
-  type Station,
-  type StationOptions,
-  Stranger,
+  openTestNode,
+  RawClient,
+  sleep,
+  type TestNode,
+  type TestNodeOptions,
   until,
 } from './tcp-world.ts';
 
@@ -22,9 +22,9 @@ async function open(
   t: TestContext,
   id: string,
   addresses: { readonly [node: string]: string },
-  options: StationOptions = {},
-): Promise<Station> {
-  const station = await openStation(id, addresses, options);
+  options: TestNodeOptions = {},
+): Promise<TestNode> {
+  const station = await openTestNode(id, addresses, options);
   t.after(() => station.links.close());
   return station;
 }
@@ -36,7 +36,7 @@ interface Pipe {
 }
 
 /** Node a reaches node b through a proxy. Its first connection is the main lane, and its second the bulk lane. */
-async function throughProxy(t: TestContext, options: StationOptions = {}) {
+async function throughProxy(t: TestContext, options: TestNodeOptions = {}) {
   const addresses = await freeAddresses('a', 'b');
   const pipes: Pipe[] = [];
   const proxy = createServer((caller) => {
@@ -57,9 +57,9 @@ async function throughProxy(t: TestContext, options: StationOptions = {}) {
   const b = await open(t, 'b', addresses, options);
   const a = await open(t, 'a', { ...addresses, b: addressOf(await listening(proxy)) }, options);
   const sendBulk = (text: string): void => a.links.send('b', Buffer.from(text), 'bulk');
-  await until('a is connected', () => a.told.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   sendBulk('first');
-  await until('both work', () => b.received.length === 1 && b.told.includes('connected a'));
+  await until('both work', () => b.received.length === 1 && b.events.includes('connected a'));
   b.received.length = 0;
   return { a, b, pipes, bulk: pipes.at(-1) as Pipe, sendBulk };
 }
@@ -74,7 +74,7 @@ for (const [name, options] of [
     const long = 'x'.repeat(8_000_000);
     sendBulk(long);
     sendBulk('behind');
-    a.say('b', 'urgent');
+    a.send('b', 'urgent');
     await until('it has come', () => b.received.length > 0);
     assert.deepEqual(b.received, ['a: urgent']);
     assert.ok((a.links.measures?.('b')?.waitingBytes ?? 0) > long.length);
@@ -92,11 +92,11 @@ test('a slowly arriving message signals liveness to both ends, and keeps a link 
   for (let piece = 0; piece < 50; piece++) {
     await until('there is data', () => bulk.caller.readableLength >= 1000);
     bulk.called.write(bulk.caller.read(1000));
-    await passed(100);
+    await sleep(100);
   }
-  assert.ok(a.told.includes('alive b') && b.told.includes('alive a'));
+  assert.ok(a.events.includes('alive b') && b.events.includes('alive a'));
   assert.deepEqual(
-    a.told.filter((line) => line.startsWith('disconnected')),
+    a.events.filter((line) => line.startsWith('disconnected')),
     [],
   );
   for (const { links } of [a, b]) {
@@ -108,11 +108,11 @@ test('a slowly arriving message signals liveness to both ends, and keeps a link 
 for (const fault of ['ends', 'is silent'] as const) {
   test(`if the bulk connection ${fault}, both peer connections reopen and message loss is reported`, async (t) => {
     const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
-    a.told.length = 0;
+    a.events.length = 0;
     const before = pipes.length;
     if (fault === 'ends') bulk.caller.destroy();
     else bulk.caller.unpipe();
-    await until('the loss is reported', () => a.told.includes('perhaps lost to b'));
+    await until('the loss is reported', () => a.events.includes('perhaps lost to b'));
     sendBulk('again');
     await until('it has come', () => b.received.includes('a: again'));
     assert.equal(pipes.length, before + 2);
@@ -122,14 +122,14 @@ for (const fault of ['ends', 'is silent'] as const) {
 test('a bulk connection needs the unused token of an open main connection, and closes with it', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
-  const main = new Stranger(addresses['a'] ?? '');
-  const join = (body: Uint8Array, text: string): Stranger => {
-    const lane = new Stranger(addresses['a'] ?? '');
+  const main = new RawClient(addresses['a'] ?? '');
+  const join = (body: Uint8Array, text: string): RawClient => {
+    const lane = new RawClient(addresses['a'] ?? '');
     lane.socket.write(Buffer.concat([frame('join', body), frame('message', Buffer.from(text))]));
     t.after(() => lane.socket.destroy());
     return lane;
   };
-  const refusalOf = async (lane: Stranger): Promise<string | null> => {
+  const refusalOf = async (lane: RawClient): Promise<string | null> => {
     await until('it is refused', () => lane.refusal !== null);
     return lane.refusal;
   };
@@ -163,7 +163,7 @@ test('a peer from an earlier release gets one connection, and only frame kinds t
   });
   t.after(() => old.close());
   let tell = (_greeting: string): void => {};
-  const gate: StationOptions['gate'] = {
+  const gate: TestNodeOptions['gate'] = {
     begin() {},
     watch(_peer, connection) {
       tell = connection.tell;
@@ -172,11 +172,11 @@ test('a peer from an earlier release gets one connection, and only frame kinds t
   };
   const addresses = { ...(await freeAddresses('a')), b: addressOf(await listening(old)) };
   const a = await open(t, 'a', addresses, { gate });
-  await until('a is connected', () => a.told.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   tell('news');
   a.links.send('b', Buffer.from('long'), 'bulk');
-  a.say('b', 'short');
-  await passed(6000);
+  a.send('b', 'short');
+  await sleep(6000);
   const kinds = connections.map((frames) =>
     frames.map(({ kind }) => kind).filter((kind) => kind !== 'ping'),
   );

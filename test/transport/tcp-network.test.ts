@@ -6,19 +6,19 @@ import { type TestContext, test } from 'node:test';
 import type { PeerCertificate } from 'node:tls';
 import { frame, frameHeader } from '../../src/transport/tcp/frames.ts';
 import { helloBody, parseAddress } from '../../src/transport/tcp/hello.ts';
-import { maxStrangers } from '../../src/transport/tcp/options.ts';
+import { maxUnidentifiedConnections } from '../../src/transport/tcp/options.ts';
 import { TcpNetwork } from '../../src/transport/tcp-network.ts';
 import { foreign, own } from './certificates.ts';
 import {
   addressOf,
   freeAddresses,
   listening,
-  openStation,
-  passed,
-  type Station,
-  type StationOptions,
-  Stranger,
+  openTestNode,
+  RawClient,
+  sleep,
   stoppedClock,
+  type TestNode,
+  type TestNodeOptions,
   until,
 } from './tcp-world.ts';
 
@@ -28,18 +28,18 @@ async function open(
   t: TestContext,
   id: string,
   addresses: Addresses,
-  options: StationOptions = {},
-): Promise<Station> {
-  const station = await openStation(id, addresses, options);
+  options: TestNodeOptions = {},
+): Promise<TestNode> {
+  const station = await openTestNode(id, addresses, options);
   t.after(() => station.links.close());
   return station;
 }
 
-async function pair(t: TestContext): Promise<{ a: Station; b: Station; addresses: Addresses }> {
+async function pair(t: TestContext): Promise<{ a: TestNode; b: TestNode; addresses: Addresses }> {
   const addresses = await freeAddresses('a', 'b');
   const [a, b] = await Promise.all([open(t, 'a', addresses), open(t, 'b', addresses)]);
   await until('both are connected', () =>
-    [a, b].every(({ told }) => told.some((line) => line.startsWith('connected'))),
+    [a, b].every(({ events: told }) => told.some((line) => line.startsWith('connected'))),
   );
   return { a, b, addresses };
 }
@@ -49,10 +49,10 @@ test('messages delivered by TcpNetwork stay valid after the receive callback ret
   const kept: Uint8Array[] = [];
   await open(t, 'b', addresses, { receive: (_, message) => kept.push(message) });
   const a = await open(t, 'a', addresses);
-  await until('a is connected', () => a.told.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   const texts = ['one', 'two', 'three'];
   for (const [at, text] of texts.entries()) {
-    a.say('b', text);
+    a.send('b', text);
     await until(`${text} has come`, () => kept.length > at);
   }
   assert.deepEqual(
@@ -64,8 +64,8 @@ test('messages delivered by TcpNetwork stay valid after the receive callback ret
 test('TcpNetwork delivers messages of any size intact and in order, in both directions', async (t) => {
   const { a, b } = await pair(t);
   const texts = ['', 'x', 'y'.repeat(3_000_000), '\u{1F600}'];
-  for (const text of texts) a.say('b', text);
-  b.say('a', 'answer');
+  for (const text of texts) a.send('b', text);
+  b.send('a', 'answer');
   await until('all are there', () => b.received.length === 4 && a.received.length === 1);
   assert.deepEqual(
     b.received,
@@ -76,15 +76,15 @@ test('TcpNetwork delivers messages of any size intact and in order, in both dire
 
 test('a restarted peer is reconnected, and receives no messages that were sent before', async (t) => {
   const { a, b, addresses } = await pair(t);
-  a.say('b', 'first');
+  a.send('b', 'first');
   await until('it is there', () => b.received.length === 1);
   await b.links.close();
-  await until('it is noticed', () => a.told.some((line) => line.startsWith('disconnected b')));
-  for (let count = 0; count < 10; count++) a.say('b', `into the void ${count}`);
-  a.told.length = 0;
+  await until('it is noticed', () => a.events.some((line) => line.startsWith('disconnected b')));
+  for (let count = 0; count < 10; count++) a.send('b', `into the void ${count}`);
+  a.events.length = 0;
   const again = await open(t, 'b', addresses);
-  await until('it is connected', () => a.told.includes('perhaps lost to b'));
-  a.say('b', 'second');
+  await until('it is connected', () => a.events.includes('perhaps lost to b'));
+  a.send('b', 'second');
   await until('it is there', () => again.received.length > 0);
   assert.deepEqual(again.received, ['a: second']);
 });
@@ -93,22 +93,22 @@ test('moveNode keeps the open connection, and the next dial uses the new address
   const { a, b, addresses } = await pair(t);
   const { next = '' } = await freeAddresses('next');
   a.network.moveNode('b', next);
-  a.say('b', 'still');
+  a.send('b', 'still');
   await until('it is there', () => b.received.length === 1);
   await b.links.close();
-  a.told.length = 0;
+  a.events.length = 0;
   await open(t, 'b', { ...addresses, b: next });
-  await until('it is connected', () => a.told.includes('connected b'));
+  await until('it is connected', () => a.events.includes('connected b'));
 });
 
 test('an inbound connection from a peer triggers an immediate dial, skipping the backoff', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { clock: stoppedClock });
   await until('it has been tried in vain', () =>
-    a.told.some((line) => line.startsWith('disconnected b')),
+    a.events.some((line) => line.startsWith('disconnected b')),
   );
   await open(t, 'b', addresses);
-  await until('it is connected', () => a.told.includes('connected b'));
+  await until('it is connected', () => a.events.includes('connected b'));
 });
 
 test('TcpNetwork never duplicates or reorders messages, however often the connection breaks', async (t) => {
@@ -116,8 +116,8 @@ test('TcpNetwork never duplicates or reorders messages, however often the connec
   // Another client repeatedly connects as a, which closes the connection of the real a.
   let sent = 0;
   for (let round = 0; round < 5; round++) {
-    for (let count = 0; count < 100; count++) a.say('b', `${sent++}`);
-    const thief = new Stranger(addresses['b'] ?? '');
+    for (let count = 0; count < 100; count++) a.send('b', `${sent++}`);
+    const thief = new RawClient(addresses['b'] ?? '');
     thief.hello({ from: 'a', to: 'b', life: `thief ${round}` });
     await until('it is welcome', () => thief.frames.length > 0);
     thief.socket.destroy();
@@ -133,16 +133,20 @@ test('TcpNetwork never duplicates or reorders messages, however often the connec
 
 test('a process whose node name was taken by another process is rejected with the reason', async (t) => {
   const { a, b, addresses } = await pair(t);
-  const other = new Stranger(addresses['b'] ?? '');
+  const other = new RawClient(addresses['b'] ?? '');
   t.after(() => other.socket.destroy());
   other.hello({ from: 'a', to: 'b', life: 'another process' });
   await until('the first is told', () =>
-    a.told.some((line) => /refused by b: another process goes by the name a/.test(line)),
+    a.events.some((line) => /refused by b: another process goes by the name a/.test(line)),
   );
-  assert.ok(b.told.some((line) => /turned away .*another process goes by the name a/.test(line)));
+  assert.ok(b.events.some((line) => /turned away .*another process goes by the name a/.test(line)));
 });
 
-const unwelcome: readonly [rule: string, hello: { [field: string]: unknown }, reason: RegExp][] = [
+const invalidHellos: readonly [
+  rule: string,
+  hello: { [field: string]: unknown },
+  reason: RegExp,
+][] = [
   [
     'the name of another cluster',
     { cluster: 'other' },
@@ -166,16 +170,16 @@ const unwelcome: readonly [rule: string, hello: { [field: string]: unknown }, re
   ['no isDurable field', { isDurable: undefined }, /"isDurable" must be a boolean/],
 ];
 
-for (const [rule, hello, reason] of unwelcome) {
+for (const [rule, hello, reason] of invalidHellos) {
   test(`TcpNetwork rejects a hello frame with ${rule}, and sends the reason`, async (t) => {
     const addresses = await freeAddresses('a', 'b');
     const a = await open(t, 'a', addresses);
-    const stranger = new Stranger(addresses['a'] ?? '');
+    const stranger = new RawClient(addresses['a'] ?? '');
     stranger.hello(hello);
     await until('the connection is closed', () => stranger.isClosed);
     assert.match(stranger.refusal ?? '', reason);
     const where = /\(a caller from 127\.0\.0\.1 port [0-9]+\)$/;
-    const told = a.told.filter((line) => line.startsWith('turned away'));
+    const told = a.events.filter((line) => line.startsWith('turned away'));
     assert.ok(told.some((line) => reason.test(line) && where.test(line)));
     assert.doesNotMatch(stranger.refusal ?? '', where);
   });
@@ -186,10 +190,10 @@ test('TcpNetwork delivers no messages between nodes of different clusters', asyn
   const a = await open(t, 'a', addresses);
   const b = await open(t, 'b', addresses, { cluster: 'other' });
   await until('both know', () =>
-    [a, b].every(({ told }) => told.some((line) => line.startsWith('refused by'))),
+    [a, b].every(({ events: told }) => told.some((line) => line.startsWith('refused by'))),
   );
-  a.say('b', 'hello');
-  b.say('a', 'hello');
+  a.send('b', 'hello');
+  b.send('a', 'hello');
   assert.deepEqual([a.received, b.received], [[], []]);
 });
 
@@ -209,15 +213,15 @@ for (const [rule, bytes, reason] of malformed) {
     const addresses = await freeAddresses('a', 'b', 'c');
     const a = await open(t, 'a', addresses);
     const c = await open(t, 'c', addresses);
-    const stranger = new Stranger(addresses['a'] ?? '');
+    const stranger = new RawClient(addresses['a'] ?? '');
     stranger.hello();
     await until('it is welcome', () => stranger.frames.length > 0);
     stranger.socket.write(bytes);
     await until('the connection is closed', () => stranger.isClosed);
     assert.match(stranger.refusal ?? '', reason);
-    assert.ok(a.told.some((line) => line.startsWith('turned away b') && reason.test(line)));
-    await until('c is connected', () => c.told.includes('connected a'));
-    c.say('a', 'still here');
+    assert.ok(a.events.some((line) => line.startsWith('turned away b') && reason.test(line)));
+    await until('c is connected', () => c.events.includes('connected a'));
+    c.send('a', 'still here');
     await until('it is heard', () => a.received.includes('c: still here'));
   });
 }
@@ -231,10 +235,10 @@ test('the admit option accepts or rejects peers based on their metadata', async 
   };
   const a = await open(t, 'a', addresses, { admit });
   const b = await open(t, 'b', addresses, { about: 'version 1' });
-  await until('b is admitted', () => b.told.includes('connected a'));
-  assert.ok(b.told.includes('refused by a: b is too old'));
+  await until('b is admitted', () => b.events.includes('connected a'));
+  assert.ok(b.events.includes('refused by a: b is too old'));
   assert.deepEqual(met, ['version 1', 'version 1']);
-  await until('a is connected', () => a.told.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
 });
 
 test('a member discovery request that cannot be answered is rejected with the cause', async (t) => {
@@ -243,7 +247,7 @@ test('a member discovery request that cannot be answered is rejected with the ca
     throw new Error('a does not know yet');
   };
   await open(t, 'a', addresses, { introduction });
-  const stranger = new Stranger(addresses['a'] ?? '');
+  const stranger = new RawClient(addresses['a'] ?? '');
   const names = { cluster: 'test', from: '', to: '', life: '', isDurable: true };
   stranger.socket.write(frame('question', helloBody(names)));
   await until('the connection is closed', () => stranger.isClosed);
@@ -253,7 +257,7 @@ test('a member discovery request that cannot be answered is rejected with the ca
 test('TcpNetwork rejects messages before the hello frame, and oversized hello frames', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
-  const [early, long] = [new Stranger(addresses['a'] ?? ''), new Stranger(addresses['a'] ?? '')];
+  const [early, long] = [new RawClient(addresses['a'] ?? ''), new RawClient(addresses['a'] ?? '')];
   early.socket.write(frame('message', Buffer.from('x')));
   long.hello({ life: 'x'.repeat(70_000) });
   await until('both are cut off', () => early.isClosed && long.isClosed);
@@ -265,26 +269,32 @@ test('TcpNetwork rejects messages before the hello frame, and oversized hello fr
 test('connections that send no hello frame are limited and time out, so peers can still connect', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
-  const silent = Array.from({ length: maxStrangers + 1 }, () => new Stranger(addresses['a'] ?? ''));
+  const silent = Array.from(
+    { length: maxUnidentifiedConnections + 1 },
+    () => new RawClient(addresses['a'] ?? ''),
+  );
   await until('one is too many', () =>
-    a.told.some((line) => /too many unidentified connections \(64\)/.test(line)),
+    a.events.some((line) => /too many unidentified connections \(64\)/.test(line)),
   );
   await until('all are gone', () => silent.every(({ isClosed }) => isClosed));
   const b = await open(t, 'b', addresses);
-  await until('a peer is welcome', () => b.told.includes('connected a'));
+  await until('a peer is welcome', () => b.events.includes('connected a'));
 });
 
 test('connections beyond maxConnections are closed, and a limit below 2 is rejected', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses, { maxConnections: 2, clock: stoppedClock });
-  const silent = Array.from({ length: 3 }, () => new Stranger(addresses['a'] ?? ''));
+  const silent = Array.from({ length: 3 }, () => new RawClient(addresses['a'] ?? ''));
   await until('one is too many', () => silent.filter(({ isClosed }) => isClosed).length === 1);
   for (const maxConnections of [1, Number.NaN])
     assert.throws(() => new TcpNetwork({ addresses, maxConnections }), /maxConnections/);
 });
 
 /** A server that accepts connections and then does nothing, possibly not even read. */
-async function deafNode(t: TestContext, port = 0): Promise<{ address: string; calls: Socket[] }> {
+async function unresponsiveNode(
+  t: TestContext,
+  port = 0,
+): Promise<{ address: string; calls: Socket[] }> {
   const calls: Socket[] = [];
   const server = createServer((socket) => {
     calls.push(socket);
@@ -303,13 +313,13 @@ async function deafNode(t: TestContext, port = 0): Promise<{ address: string; ca
 }
 
 test('messages to a slow peer are dropped instead of being buffered without limit', async (t) => {
-  const deaf = await deafNode(t);
+  const deaf = await unresponsiveNode(t);
   const addresses = { ...(await freeAddresses('a')), b: deaf.address };
   const limits = { maxMessageBytes: 100_000, maxWaitingBytes: 1_000_000 };
   const a = await open(t, 'a', addresses, limits);
-  await until('it is connected', () => a.told.includes('connected b'));
-  for (let count = 0; count < 500; count++) a.say('b', 'x'.repeat(100_000));
-  const lost = a.told.filter((line) => line === 'lost to b: waiting').length;
+  await until('it is connected', () => a.events.includes('connected b'));
+  for (let count = 0; count < 500; count++) a.send('b', 'x'.repeat(100_000));
+  const lost = a.events.filter((line) => line === 'lost to b: waiting').length;
   assert.ok(lost > 300, `${lost} of 500 were lost`);
 });
 
@@ -317,41 +327,41 @@ test('a single message larger than maxWaitingBytes is still delivered', async (t
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxWaitingBytes: 1000 });
   const b = await open(t, 'b', addresses);
-  await until('connected', () => a.told.includes('connected b'));
-  for (const length of [100, 5000, 100]) a.say('b', 'x'.repeat(length));
+  await until('connected', () => a.events.includes('connected b'));
+  for (const length of [100, 5000, 100]) a.send('b', 'x'.repeat(length));
   await until('two are there', () => b.received.length === 2);
-  assert.ok(a.told.includes('lost to b: waiting'));
+  assert.ok(a.events.includes('lost to b: waiting'));
 });
 
 test('a message larger than maxMessageBytes is dropped by the sender', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxMessageBytes: 100 });
   const b = await open(t, 'b', addresses, { maxMessageBytes: 100 });
-  await until('connected', () => a.told.includes('connected b'));
-  a.say('b', 'x'.repeat(101));
-  a.say('b', 'x'.repeat(100));
+  await until('connected', () => a.events.includes('connected b'));
+  a.send('b', 'x'.repeat(101));
+  a.send('b', 'x'.repeat(100));
   await until('the other is there', () => b.received.length === 1);
-  assert.ok(a.told.includes('lost to b: tooLong'));
+  assert.ok(a.events.includes('lost to b: tooLong'));
 });
 
 test('a connection to an unresponsive peer is closed and redialed', async (t) => {
-  const deaf = await deafNode(t);
+  const deaf = await unresponsiveNode(t);
   const addresses = { ...(await freeAddresses('a')), b: deaf.address };
   const a = await open(t, 'a', addresses);
-  await until('it is connected', () => a.told.includes('connected b'));
+  await until('it is connected', () => a.events.includes('connected b'));
   await until('it is noticed', () =>
-    a.told.some((line) => /disconnected b: no answer for [0-9]+ ms/.test(line)),
+    a.events.some((line) => /disconnected b: no answer for [0-9]+ ms/.test(line)),
   );
   await until('it calls again', () => deaf.calls.length > 1);
 });
 
 test('an idle peer connection stays open', async (t) => {
   const { a, b } = await pair(t);
-  a.told.length = 0;
-  b.told.length = 0;
+  a.events.length = 0;
+  b.events.length = 0;
   // Wait for several times the silence timeout.
-  await passed(10_000);
-  assert.deepEqual([a.told, b.told], [[], []]);
+  await sleep(10_000);
+  assert.deepEqual([a.events, b.events], [[], []]);
 });
 
 test('a peer added with addNode is dialed, and its connections are accepted', async (t) => {
@@ -359,15 +369,15 @@ test('a peer added with addNode is dialed, and its connections are accepted', as
   const { a: atA = '', b: atB = '', c: atC = '' } = all;
   const a = await open(t, 'a', { a: atA, b: atB });
   const c = await open(t, 'c', all);
-  await until('c is no peer yet', () => c.told.some((line) => /c is no peer of a/.test(line)));
+  await until('c is no peer yet', () => c.events.some((line) => /c is no peer of a/.test(line)));
   a.network.addNode('c', atC);
   a.network.addNode('c', atC);
   assert.deepEqual(
-    a.told.filter((line) => line.startsWith('added')),
+    a.events.filter((line) => line.startsWith('added')),
     ['added c'],
   );
   await until('both are connected', () =>
-    [a.told.includes('connected c'), c.told.includes('connected a')].every(Boolean),
+    [a.events.includes('connected c'), c.events.includes('connected a')].every(Boolean),
   );
   assert.throws(() => a.network.addNode('c', atB), /c is at .*; to move it/);
 });
@@ -375,10 +385,10 @@ test('a peer added with addNode is dialed, and its connections are accepted', as
 test('TcpNetwork reports an address that is in use, missing or malformed', async (t) => {
   const { addresses } = await pair(t);
   await assert.rejects(
-    openStation('a', addresses),
+    openTestNode('a', addresses),
     /cannot listen at 127\.0\.0\.1:[0-9]+: .*EADDRINUSE/,
   );
-  await assert.rejects(openStation('z', addresses), /addresses has no entry for this node, z/);
+  await assert.rejects(openTestNode('z', addresses), /addresses has no entry for this node, z/);
   for (const address of ['localhost', ':80', 'a:b', 'x:70000', '1::2:80', '[host]:80', 'a b:80']) {
     assert.throws(
       () => new TcpNetwork({ addresses: { a: address } }),
@@ -395,13 +405,16 @@ test('TcpNetwork reports an address that is in use, missing or malformed', async
 
 test('closing TcpNetwork leaves no open handles, even while peers are down', async () => {
   const addresses = await freeAddresses('a', 'b', 'c');
-  const [a, b] = await Promise.all([openStation('a', addresses), openStation('b', addresses)]);
-  await until('connected', () => a.told.includes('connected b') && b.told.includes('connected a'));
+  const [a, b] = await Promise.all([openTestNode('a', addresses), openTestNode('b', addresses)]);
+  await until(
+    'connected',
+    () => a.events.includes('connected b') && b.events.includes('connected a'),
+  );
   await Promise.all([a.links.close(), b.links.close()]);
-  const after = a.told.length;
-  a.say('b', 'nobody hears this');
-  await passed(10_000);
-  assert.equal(a.told.length, after, 'nothing is tried any more');
+  const after = a.events.length;
+  a.send('b', 'nobody hears this');
+  await sleep(10_000);
+  assert.equal(a.events.length, after, 'nothing is tried any more');
 });
 
 test('with TLS, only peers with a certificate from the configured CA are accepted', async (t) => {
@@ -412,15 +425,15 @@ test('with TLS, only peers with a certificate from the configured CA are accepte
   const c = await open(t, 'c', addresses, { tls: { ...foreign, ca: own.cert } });
   const d = await open(t, 'd', addresses);
   await until('a and b are connected', () =>
-    [a.told.includes('connected b'), b.told.includes('connected a')].every(Boolean),
+    [a.events.includes('connected b'), b.events.includes('connected a')].every(Boolean),
   );
-  a.say('b', 'in private');
+  a.send('b', 'in private');
   await until('it is heard', () => b.received.length === 1);
   await until('the others get nowhere', () =>
-    [c, d].every(({ told }) => told.some((line) => line.startsWith('disconnected a'))),
+    [c, d].every(({ events: told }) => told.some((line) => line.startsWith('disconnected a'))),
   );
-  assert.ok([c, d].every(({ told }) => !told.includes('connected a')));
-  assert.ok(!a.told.some((line) => /connected [cd]$/.test(line)));
+  assert.ok([c, d].every(({ events: told }) => !told.includes('connected a')));
+  assert.ok(!a.events.some((line) => /connected [cd]$/.test(line)));
 });
 
 test('checkCaller receives the client certificate, and its rejection reason is sent to the client', async (t) => {
@@ -430,5 +443,5 @@ test('checkCaller receives the client certificate, and its rejection reason is s
   await open(t, 'a', addresses, { tls: { ...tls, checkCaller } });
   const b = await open(t, 'b', addresses, { tls });
   const refusal = 'refused by a: the certificate of the caller is for raftwright tests';
-  await until('b is refused', () => b.told.includes(refusal));
+  await until('b is refused', () => b.events.includes(refusal));
 });

@@ -24,7 +24,7 @@ function turn(): void {
 }
 turn();
 
-export const turningClock: Clock = {
+export const eventLoopClock: Clock = {
   now: () => time.now(),
   after: (ms, action) => time.after(ms, action),
   every: (ms, action) => time.every(ms, action),
@@ -33,21 +33,21 @@ export const turningClock: Clock = {
 
 /** A clock whose timers never fire. */
 export const stoppedClock: Clock = {
-  ...turningClock,
+  ...eventLoopClock,
   after: () => () => {},
   every: () => () => {},
 };
 
-export interface Station {
+export interface TestNode {
   readonly links: Links;
   readonly network: TcpNetwork;
   readonly received: string[];
   /** One line for each observer event and each call of `lost`. */
-  readonly told: string[];
-  readonly say: (to: string, text: string) => void;
+  readonly events: string[];
+  readonly send: (to: string, text: string) => void;
 }
 
-export interface StationOptions extends Partial<TcpNetworkOptions> {
+export interface TestNodeOptions extends Partial<TcpNetworkOptions> {
   readonly cluster?: string;
   readonly isDurable?: boolean;
   readonly clock?: Clock;
@@ -55,15 +55,15 @@ export interface StationOptions extends Partial<TcpNetworkOptions> {
   readonly receive?: NetworkPlace['receive'];
 }
 
-export async function openStation(
+export async function openTestNode(
   id: string,
   addresses: { readonly [node: string]: string },
-  options: StationOptions = {},
-): Promise<Station> {
+  options: TestNodeOptions = {},
+): Promise<TestNode> {
   const {
     cluster = 'test',
     isDurable = true,
-    clock = turningClock,
+    clock = eventLoopClock,
     receive,
     gate,
     ...rest
@@ -95,7 +95,7 @@ export async function openStation(
     added: (peer) => told.push(`added ${peer}`),
   });
   const say = (to: string, text: string): void => links.send(to, Buffer.from(text));
-  return { links, network, received, told, say };
+  return { links, network, received, events: told, send: say };
 }
 
 /** Addresses on this host that are free. */
@@ -128,13 +128,13 @@ export async function until(what: string, holds: () => boolean): Promise<void> {
 }
 
 /** Resolves when `ms` milliseconds have passed on the clock of the nodes. */
-export function passed(ms: number): Promise<void> {
-  const endMs = turningClock.now() + ms;
-  return until(`${ms} ms have passed`, () => turningClock.now() >= endMs);
+export function sleep(ms: number): Promise<void> {
+  const endMs = eventLoopClock.now() + ms;
+  return until(`${ms} ms have passed`, () => eventLoopClock.now() >= endMs);
 }
 
 /** A raw TCP client that sends arbitrary frames to a node. */
-export class Stranger {
+export class RawClient {
   readonly socket: Socket;
   readonly frames: Frame[] = [];
   isClosed = false;

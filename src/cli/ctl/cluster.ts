@@ -71,7 +71,7 @@ function idOf(text = ''): bigint {
   );
 }
 
-const changeOfMember = (
+const memberCommand = (
   name: string,
   method: string,
   about: string,
@@ -188,9 +188,9 @@ export const clusterCommands: readonly CtlCommand[] = [
       else print(`${oneLine(member.name)} no longer serves clients, and may be stopped\n`);
     },
   },
-  changeOfMember('remove', 'MemberRemove', 'remove a member'),
-  changeOfMember('update', 'MemberUpdate', 'change the peer URLs of a member', ['peer-urls']),
-  changeOfMember('promote', 'MemberPromote', 'make a learner a voter'),
+  memberCommand('remove', 'MemberRemove', 'remove a member'),
+  memberCommand('update', 'MemberUpdate', 'change the peer URLs of a member', ['peer-urls']),
+  memberCommand('promote', 'MemberPromote', 'make a learner a voter'),
   {
     name: 'alarm list',
     usage: '',

@@ -36,26 +36,26 @@ export interface Failure {
   readonly reason: string;
 }
 
-export interface Consultation {
+export interface CollectedReports {
   /** At most one report per member. */
   readonly reports: readonly Report[];
   /** The failures of the endpoints that the user has named. */
   readonly failures: readonly Failure[];
   /** The endpoints whose members belong to another cluster than that of the reports. */
-  readonly strangers: readonly string[];
+  readonly foreignEndpoints: readonly string[];
 }
 
 /** The response of a member without the doctor RPC: raftwright 0.2.0, or etcd. */
-interface Brief {
+interface BasicStatus {
   readonly status: StatusResponse;
   readonly members: readonly Member[];
 }
 
-interface Answer {
+interface EndpointResponse {
   readonly endpoint: string;
   /** The endpoint's own report is the first. */
   readonly reports: readonly Report[];
-  readonly brief?: Brief;
+  readonly brief?: BasicStatus;
 }
 
 /**
@@ -72,10 +72,10 @@ const graceRoundTrips = 6;
 
 const empty = new Uint8Array(0);
 
-export async function consult(session: Session): Promise<Consultation> {
-  const answers: Answer[] = [];
+export async function collectReports(session: Session): Promise<CollectedReports> {
+  const answers: EndpointResponse[] = [];
   const failures = new Map<string, Failure>();
-  const visits = new Map<string, Promise<void>>();
+  const queries = new Map<string, Promise<void>>();
   let isOver = false;
   let end = (): void => {};
   const ended = new Promise<void>((resolve) => {
@@ -85,31 +85,34 @@ export async function consult(session: Session): Promise<Consultation> {
   let cancel = after(session.timeoutMs, () => {
     cancel = after(session.distanceMs, end);
   });
-  const visit = async (urls: readonly string[]): Promise<void> => {
+  const queryEndpoint = async (urls: readonly string[]): Promise<void> => {
     const endpoint = urls.join();
     // Sets the failure to report if the time runs out.
-    const expect = (kind: Failure['kind'], reason: string): void =>
+    const setTimeoutFailure = (kind: Failure['kind'], reason: string): void =>
       void failures.set(endpoint, { endpoint, kind, reason: `${endpoint}: ${reason}` });
     let isConnecting = false;
     try {
-      expect('silent', 'no answer in time');
+      setTimeoutFailure('silent', 'no answer in time');
       const channel = session.channel(urls);
       isConnecting = true;
       const client = await channel.connected();
       isConnecting = false;
-      const answer = await ask(channel, client, () =>
-        expect('waiting', 'the member is running, but has not authenticated the user'),
+      const answer = await queryMember(channel, client, () =>
+        setTimeoutFailure('waiting', 'the member is running, but has not authenticated the user'),
       );
       if (isOver) return;
       failures.delete(endpoint);
       if (answers.push({ endpoint, ...answer }) === 1) {
         cancel();
-        cancel = after(graceShare * session.timeoutMs + graceRoundTrips * farthestMs(answer), end);
+        cancel = after(
+          graceShare * session.timeoutMs + graceRoundTrips * maxRoundTripMs(answer),
+          end,
+        );
       }
-      await Promise.all(missingIn(answers).map(visitOnce));
+      await Promise.all(missingIn(answers).map(queryOnce));
     } catch (error) {
       const reason = explanationOf(error);
-      const kind = isSilence(error) ? 'silent' : 'refused';
+      const kind = isUnreachable(error) ? 'silent' : 'refused';
       failures.set(endpoint, {
         endpoint,
         kind,
@@ -119,23 +122,23 @@ export async function consult(session: Session): Promise<Consultation> {
     }
   };
   /** Resolves at once if the member is being asked already. */
-  const visitOnce = async (urls: readonly string[]): Promise<void> => {
-    if (visits.has(urls.join()) || urls.some((url) => visits.has(hostOf(url)))) return;
-    const visiting = visit(urls);
-    for (const key of [urls.join(), ...urls.map(hostOf)]) visits.set(key, visiting);
-    await visiting;
+  const queryOnce = async (urls: readonly string[]): Promise<void> => {
+    if (queries.has(urls.join()) || urls.some((url) => queries.has(hostOf(url)))) return;
+    const pending = queryEndpoint(urls);
+    for (const key of [urls.join(), ...urls.map(hostOf)]) queries.set(key, pending);
+    await pending;
   };
-  await Promise.race([ended, Promise.all(session.endpoints.map((url) => visitOnce([url])))]);
+  await Promise.race([ended, Promise.all(session.endpoints.map((url) => queryOnce([url])))]);
   isOver = true;
   cancel();
   return {
-    ...join(answers),
+    ...mergeReports(answers),
     failures: session.endpoints.flatMap((endpoint) => failures.get(endpoint) ?? []),
   };
 }
 
 /** The longest round trip between members that an answer reports, in milliseconds. */
-export const farthestMs = ({ reports }: Pick<Answer, 'reports'>): number =>
+export const maxRoundTripMs = ({ reports }: Pick<EndpointResponse, 'reports'>): number =>
   Math.max(0, ...reports.flatMap(({ links }) => links.map((link) => link.roundTripMicros / 1000)));
 
 /** Normalizes an endpoint or a URL to `host:port`. */
@@ -145,7 +148,7 @@ export function hostOf(url: string): string {
   return host && port ? addressText({ host, port }) : rest;
 }
 
-const isSilence = (error: unknown): boolean =>
+const isUnreachable = (error: unknown): boolean =>
   (error instanceof GrpcError || error instanceof StoreError) &&
   (error.code === codes.unavailable || error.code === codes.deadlineExceeded) &&
   !(error instanceof ClosedByServer);
@@ -156,21 +159,24 @@ const isSilence = (error: unknown): boolean =>
  *
  * @param onLogin called when the anonymous call fails, so that the result depends on authentication
  */
-async function ask(
+async function queryMember(
   channel: Channel,
   client: GrpcClient,
   onLogin: () => void,
-): Promise<Omit<Answer, 'endpoint'>> {
+): Promise<Omit<EndpointResponse, 'endpoint'>> {
   const asUser = channel.metadata().then((metadata) => {
-    if (metadata.length > 0) return askWith(client, metadata);
-    return asNobody;
+    if (metadata.length > 0) return queryWithMetadata(client, metadata);
+    return anonymous;
   });
-  const asNobody = askWith(client, []);
-  void asNobody.catch(onLogin);
-  return Promise.any([asUser, asNobody]).catch(() => asUser);
+  const anonymous = queryWithMetadata(client, []);
+  void anonymous.catch(onLogin);
+  return Promise.any([asUser, anonymous]).catch(() => asUser);
 }
 
-async function askWith(client: GrpcClient, metadata: Headers): Promise<Omit<Answer, 'endpoint'>> {
+async function queryWithMetadata(
+  client: GrpcClient,
+  metadata: Headers,
+): Promise<Omit<EndpointResponse, 'endpoint'>> {
   const call = (path: string): Promise<Buffer> => client.unary(path, empty, { metadata });
   try {
     return { reports: diagnosis.decode(await call(doctorMethod)).reports };
@@ -183,8 +189,8 @@ async function askWith(client: GrpcClient, metadata: Headers): Promise<Omit<Answ
 }
 
 /** The client addresses of the members without a report. */
-function missingIn(answers: readonly Answer[]): (readonly string[])[] {
-  const { reports } = join(answers);
+function missingIn(answers: readonly EndpointResponse[]): (readonly string[])[] {
+  const { reports } = mergeReports(answers);
   return reports
     .flatMap(({ members }) => members)
     .filter(({ node }) => !reports.some((one) => one.node === node))
@@ -193,7 +199,7 @@ function missingIn(answers: readonly Answer[]): (readonly string[])[] {
 }
 
 /** Merges the responses, and keeps only the cluster with the most reports. */
-function join(answers: readonly Answer[]): Omit<Consultation, 'failures'> {
+function mergeReports(answers: readonly EndpointResponse[]): Omit<CollectedReports, 'failures'> {
   const full = answers.flatMap(({ reports }) => reports);
   const countOf = ({ cluster }: Report): number =>
     cluster === '' ? 0 : full.filter((other) => other.cluster === cluster).length;
@@ -203,18 +209,18 @@ function join(answers: readonly Answer[]): Omit<Consultation, 'failures'> {
   const briefs = answers.flatMap(({ brief }) => brief ?? []);
   // A basic status only has member IDs. Only full reports map them to node names.
   const known = (best ?? (briefs[0] && reportOf(briefs[0], [])))?.members ?? [];
-  const isKnown = ({ status }: Brief): boolean =>
+  const isKnown = ({ status }: BasicStatus): boolean =>
     known.some(({ listed }) => listed?.ID === status.header?.memberId);
   const all = [...ours, ...briefs.filter(isKnown).map((brief) => reportOf(brief, known))];
   return {
     reports: all.filter((one, at) => all.findIndex(({ node }) => node === one.node) === at),
-    strangers: answers
+    foreignEndpoints: answers
       .filter(({ reports, brief }) => !reports.every(isOurs) || (brief && !isKnown(brief)))
       .map(({ endpoint }) => endpoint),
   };
 }
 
-function reportOf({ status, members }: Brief, known: Report['members']): Report {
+function reportOf({ status, members }: BasicStatus, known: Report['members']): Report {
   const nodeOf = (id = 0n): string =>
     known.find(({ listed }) => listed?.ID === id)?.node ?? (id === 0n ? '' : id.toString(16));
   const own = status.header?.memberId;

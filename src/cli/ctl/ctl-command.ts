@@ -45,7 +45,7 @@ The connection and user flags can also be set with ETCDCTL_ENDPOINTS, ETCDCTL_US
 doctor exits with 0 (healthy), 1 (needs attention), 2 (broken) or 3 (unknown).
 `;
 
-const texts = [
+const stringFlags = [
   'endpoints',
   'user',
   'password',
@@ -54,7 +54,7 @@ const texts = [
   'key',
   'command-timeout',
 ] as const;
-const switches = [
+const booleanFlags = [
   'prefix',
   'from-key',
   'keys-only',
@@ -76,19 +76,19 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
       rev: { type: 'string', default: '0' },
       limit: { type: 'string', default: '0' },
       'peer-urls': { type: 'string' },
-      ...Object.fromEntries(texts.map((name) => [name, { type: 'string' } as const])),
-      ...Object.fromEntries(switches.map((name) => [name, { type: 'boolean' } as const])),
+      ...Object.fromEntries(stringFlags.map((name) => [name, { type: 'string' } as const])),
+      ...Object.fromEntries(booleanFlags.map((name) => [name, { type: 'boolean' } as const])),
     },
   });
   const given = values as { readonly [name: string]: string | boolean | undefined };
   const { command, rest } = commandOf(positionals);
-  for (const name of [...switches, 'rev', 'limit', 'peer-urls']) {
+  for (const name of [...booleanFlags, 'rev', 'limit', 'peer-urls']) {
     const isGiven = given[name] !== undefined && given[name] !== '0';
     if (isGiven && !command.flags.includes(name)) {
       throw new UsageError(`${command.name} has no flag --${name}`);
     }
   }
-  const text = (name: (typeof texts)[number], otherwise = ''): string => {
+  const text = (name: (typeof stringFlags)[number], otherwise = ''): string => {
     const variable = `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
     return String(given[name] ?? process.env[variable] ?? otherwise);
   };

@@ -5,12 +5,18 @@ import { sizeText } from '../../common/size-text.ts';
 import { after } from '../../common/timers.ts';
 import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
 import { diagnose } from '../../store/server/doctor/diagnose.ts';
-import { pictureOf } from '../../store/server/doctor/picture.ts';
+import { clusterViewOf } from '../../store/server/doctor/picture.ts';
 import { timeText } from '../../store/server/doctor/wording.ts';
 import { doctorStatus } from '../exit-status.ts';
 import { table } from '../table.ts';
 import type { CtlCommand } from './commands.ts';
-import { type Consultation, consult, type Failure, farthestMs, hostOf } from './consultation.ts';
+import {
+  type CollectedReports,
+  collectReports,
+  type Failure,
+  hostOf,
+  maxRoundTripMs,
+} from './consultation.ts';
 import { print, printJson } from './output.ts';
 
 /** A diagnosis, or why there is none. */
@@ -32,30 +38,30 @@ export const doctorCommand: CtlCommand = {
   flags: [],
   about: "check the cluster's health and suggest remedies",
   async run(session, _, { json }) {
-    let consultation = await consult(session);
-    if (mayBeElecting(consultation)) {
-      const waitMs = electionMs + electionRoundTrips * farthestMs(consultation);
+    let collected = await collectReports(session);
+    if (mayBeElecting(collected)) {
+      const waitMs = electionMs + electionRoundTrips * maxRoundTripMs(collected);
       await new Promise<void>((resolve) => void after(waitMs, resolve));
-      consultation = await consult(session);
+      collected = await collectReports(session);
     }
-    const result = resultOf(consultation);
+    const result = resultOf(collected);
     const members = result.members.map(({ ID, ...member }) => ({ id: ID.toString(16), ...member }));
     if (json) printJson({ ...result, members });
-    else print(screenOf(result, Math.min(process.stdout.columns || 100, 120)));
+    else print(formatResult(result, Math.min(process.stdout.columns || 100, 120)));
     return doctorStatus[result.verdict];
   },
 };
 
-function mayBeElecting({ reports }: Consultation): boolean {
+function mayBeElecting({ reports }: CollectedReports): boolean {
   if (reports.length === 0) return false;
-  const { leader, spareVoters } = pictureOf(reports);
+  const { leader, spareVoters } = clusterViewOf(reports);
   return leader === undefined && spareVoters >= 0;
 }
 
-export function resultOf({ reports, failures, strangers }: Consultation): Result {
+export function resultOf({ reports, failures, foreignEndpoints }: CollectedReports): Result {
   if (reports.length === 0) return withoutReports(failures);
   // Members that are down, silent or drained already have a finding.
-  const explained = pictureOf(reports)
+  const explained = clusterViewOf(reports)
     .members.filter(
       ({ state, report }) => state !== 'up' || report === undefined || report.isDrained,
     )
@@ -71,7 +77,7 @@ export function resultOf({ reports, failures, strangers }: Consultation): Result
           'check this address in --endpoints, the network path to it, and the log of its member',
       }),
     ),
-    ...strangers.map(
+    ...foreignEndpoints.map(
       (endpoint): Finding => ({
         severity: 'attention',
         what: `The endpoint ${endpoint} belongs to another cluster`,
@@ -85,7 +91,7 @@ export function resultOf({ reports, failures, strangers }: Consultation): Result
 }
 
 /** The diagnosis for each kind of failure when no member has reported. The first match applies. */
-const obstacles = [
+const failureDiagnoses = [
   {
     kind: 'refused',
     verdict: 'unknown',
@@ -113,7 +119,8 @@ const obstacles = [
 
 function withoutReports(failures: readonly Failure[]): Result {
   const { verdict, summary, what, remedy } =
-    obstacles.find(({ kind }) => failures.some((failure) => failure.kind === kind)) ?? obstacles[0];
+    failureDiagnoses.find(({ kind }) => failures.some((failure) => failure.kind === kind)) ??
+    failureDiagnoses[0];
   const cause = failures.map(({ reason }) => reason).join('\n');
   const severity = verdict === 'broken' ? verdict : 'attention';
   const findings = [{ severity, what, cause, remedy } as const];
@@ -125,7 +132,7 @@ const header = ['MEMBER', 'STATE', 'ROLE', 'VERSION', 'LAG', 'SYNC', 'SIZE', 'AD
 const labels = { broken: 'BROKEN', attention: 'ATTENTION', note: 'NOTE' } as const;
 
 /** @param width the width of the lines, in characters. Only the table and long words exceed it */
-export function screenOf(result: Result, width: number): string {
+export function formatResult(result: Result, width: number): string {
   const { summary, members, links, findings, facts } = result;
   const paragraphs = [
     wrapped('', [summary], width),
@@ -166,8 +173,8 @@ function roundTripRows({ members, links }: Result): string[][] {
 
 /** Word-wraps each string, starting on a new line. The first line begins with the label, and the rest are indented. */
 function wrapped(label: string, texts: readonly string[], width: number): string[] {
-  const room = Math.max(20, width - label.length);
-  const line = new RegExp(`\\S.{0,${room - 1}}(?= |$)|\\S+`, 'g');
+  const textWidth = Math.max(20, width - label.length);
+  const line = new RegExp(`\\S.{0,${textWidth - 1}}(?= |$)|\\S+`, 'g');
   return texts
     .flatMap((text) => escapeControls(text).match(line) ?? [])
     .map((text, at) => `${at === 0 ? label : ' '.repeat(label.length)}${text}`);

@@ -3,7 +3,7 @@
 import type { Keys } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand, CtlFlags } from './commands.ts';
-import { jsonEntry, jsonValue, oneLine, print, printJson, whileRead } from './output.ts';
+import { jsonEntry, jsonValue, oneLine, print, printJson, untilStdoutCloses } from './output.ts';
 
 function keysOf([key = '', to]: readonly string[], flags: CtlFlags): Keys {
   const isRange = to !== undefined;
@@ -33,7 +33,7 @@ export const keyCommands: readonly CtlCommand[] = [
         return flags.json ? printJson({ count }) : print(`${count}\n`);
       }
       let left = flags.limit || Number.POSITIVE_INFINITY;
-      for await (const entry of whileRead(store.range(keys, options))) {
+      for await (const entry of untilStdoutCloses(store.range(keys, options))) {
         if (flags.json) printJson(jsonEntry(entry));
         else if (flags.keysOnly) print(oneLine(entry.key), newline);
         else if (flags.printValueOnly) print(entry.value, newline);
@@ -74,7 +74,7 @@ export const keyCommands: readonly CtlCommand[] = [
     about: 'print changes until you press Ctrl-C',
     async run({ store }, args, flags) {
       const from = flags.rev === 0 ? {} : { from: flags.rev };
-      const watch = whileRead(store.watch(keysOf(args, flags), from));
+      const watch = untilStdoutCloses(store.watch(keysOf(args, flags), from));
       for await (const { kind, key, value, revision } of watch) {
         if (flags.json) printJson({ kind, key, revision, ...(value && jsonValue(value)) });
         else

@@ -20,7 +20,7 @@ export const oneLine = (text: string): string =>
   process.stdout.isTTY ? escapeControls(text) : text;
 
 /** Stops the iterator when stdout is closed, as in `ctl get … | head`. */
-export function whileRead<Source extends { return(value: undefined): unknown }>(
+export function untilStdoutCloses<Source extends { return(value: undefined): unknown }>(
   source: Source,
 ): Source {
   process.stdout.once('error', () => void source.return(undefined));

@@ -9,11 +9,11 @@ import { nodeDisk } from '../../persistence/index.ts';
 import type { GrpcError } from '../../rpc/grpc/status.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
 import type { Channel } from '../../store/client/channel.ts';
-import { isPassing } from '../../store/client/errors.ts';
+import { isTransient } from '../../store/client/errors.ts';
 import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
 import type { OnProgress } from '../../store/server/backup/restoring.ts';
-import { checkedBytes, checkRoom } from '../../store/server/backup/room.ts';
-import { surveyOf } from '../../store/server/backup/survey.ts';
+import { checkFreeSpace, spaceCheckIntervalBytes } from '../../store/server/backup/room.ts';
+import { summarizeBackup } from '../../store/server/backup/survey.ts';
 import { withProgress } from '../progress.ts';
 import type { CtlCommand } from './commands.ts';
 import { print, printJson, printTable } from './output.ts';
@@ -60,7 +60,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
 
 async function statusOf(backup: Backup, onProgress: OnProgress) {
   const { access, sha256, file } = backup;
-  const { revision, versions, leases } = await surveyOf(backup, onProgress);
+  const { revision, versions, leases } = await summarizeBackup(backup, onProgress);
   return { revision, versions, leases, users: access.users.length, bytes: file.bytes, sha256 };
 }
 
@@ -71,15 +71,16 @@ async function save(
   onProgress: OnProgress,
   signal: AbortSignal,
 ): Promise<number> {
-  const draft = `${path}.part`;
-  const file = await open(draft, 'w', 0o600);
+  const partialPath = `${path}.part`;
+  const file = await open(partialPath, 'w', 0o600);
   try {
     const hash = createHash('sha256');
     let last: Buffer = Buffer.alloc(0);
     let bytes = 0;
     onProgress('waiting for the member', 0, 0);
     await receive(session, signal, (blob, remainingBytes) => {
-      if (bytes % checkedBytes === 0) checkRoom(dirname(path), blob.length + remainingBytes);
+      if (bytes % spaceCheckIntervalBytes === 0)
+        checkFreeSpace(dirname(path), blob.length + remainingBytes);
       hash.update(last);
       last = blob;
       // The blocking write provides backpressure: a slow disk slows the member down, and no blobs pile up here.
@@ -91,35 +92,39 @@ async function save(
       throw new Error('the backup was corrupted in transit: try again');
     await file.sync();
     await file.close();
-    await rename(draft, path);
+    await rename(partialPath, path);
     await nodeDisk(dirname(path)).syncNames();
     return bytes;
   } catch (error) {
     await file.close().catch(() => {});
-    await unlink(draft).catch(() => {});
+    await unlink(partialPath).catch(() => {});
     throw error;
   }
 }
 
-type Take = (blob: Buffer, remainingBytes: number) => void;
+type OnBlob = (blob: Buffer, remainingBytes: number) => void;
 
 /** Calls `onBlob` for each blob. An exception in it, or the signal, ends the call. */
-async function receive(session: Session, signal: AbortSignal, take: Take): Promise<void> {
+async function receive(session: Session, signal: AbortSignal, onBlob: OnBlob): Promise<void> {
   const channel = session.channel();
   let hasBegun = false;
   // As in etcd's client, try the next member if one fails before it has sent anything.
   for (let triesLeft = session.endpoints.length; ; triesLeft--) {
     const error = await receiveOnce(channel, signal, (blob, remainingBytes) => {
       hasBegun = true;
-      take(blob, remainingBytes);
+      onBlob(blob, remainingBytes);
     });
     if (error === null) return;
-    if (hasBegun || triesLeft === 0 || !isPassing(error)) throw error;
+    if (hasBegun || triesLeft === 0 || !isTransient(error)) throw error;
   }
 }
 
 /** Resolves to the error with which the member has ended the call, or null. */
-function receiveOnce(channel: Channel, signal: AbortSignal, take: Take): Promise<GrpcError | null> {
+function receiveOnce(
+  channel: Channel,
+  signal: AbortSignal,
+  onBlob: OnBlob,
+): Promise<GrpcError | null> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     signal.addEventListener('abort', () => reject(signal.reason));
@@ -130,7 +135,7 @@ function receiveOnce(channel: Channel, signal: AbortSignal, take: Take): Promise
         onMessage(bytes: Buffer) {
           try {
             const { blob, remainingBytes } = snapshotResponse.decode(bytes);
-            take(Buffer.from(blob, 'latin1'), Number(remainingBytes));
+            onBlob(Buffer.from(blob, 'latin1'), Number(remainingBytes));
           } catch (error) {
             reject(error);
             stream.cancel();

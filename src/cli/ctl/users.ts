@@ -30,7 +30,7 @@ function rangeOf(key: string, end: string, isPrefix: boolean): { key: string; ra
   return { key: from || '\0', rangeEnd: afterPrefix(from) ?? '\0' };
 }
 
-const change = (
+const mutationCommand = (
   name: string,
   usage: string,
   about: string,
@@ -48,7 +48,7 @@ const change = (
   },
 });
 
-const listing = (
+const listCommand = (
   name: string,
   usage: string,
   about: string,
@@ -69,7 +69,7 @@ const listing = (
   },
 });
 
-const nothing = (): Uint8Array => emptyMessage.encode({});
+const emptyRequest = (): Uint8Array => emptyMessage.encode({});
 
 function permissionOf([type = '', key = '', end = '']: readonly string[], isPrefix: boolean) {
   const permType = (permissionTypes as readonly string[]).indexOf(type);
@@ -80,17 +80,17 @@ function permissionOf([type = '', key = '', end = '']: readonly string[], isPref
 }
 
 export const userCommands: readonly CtlCommand[] = [
-  change('auth enable', '', 'enable authentication', 'AuthEnable', nothing),
-  change('auth disable', '', 'disable authentication', 'AuthDisable', nothing),
-  listing(
+  mutationCommand('auth enable', '', 'enable authentication', 'AuthEnable', emptyRequest),
+  mutationCommand('auth disable', '', 'disable authentication', 'AuthDisable', emptyRequest),
+  listCommand(
     'auth status',
     '',
     'print whether authentication is enabled',
     'AuthStatus',
-    nothing,
+    emptyRequest,
     (answer) => [authStatusResponse.decode(answer).enabled ? 'enabled' : 'disabled'],
   ),
-  change(
+  mutationCommand(
     'user add',
     'NAME [PASSWORD]',
     'add a user (also accepts NAME:PASSWORD)',
@@ -101,20 +101,20 @@ export const userCommands: readonly CtlCommand[] = [
       return userAddRequest.encode({ name, password: password.join(':') });
     },
   ),
-  change('user delete', 'NAME', 'delete a user', 'UserDelete', ([name = '']) =>
+  mutationCommand('user delete', 'NAME', 'delete a user', 'UserDelete', ([name = '']) =>
     nameRequest.encode({ name }),
   ),
-  change(
+  mutationCommand(
     'user passwd',
     'NAME PASSWORD',
     'change a password',
     'UserChangePassword',
     ([name = '', password = '']) => passwordRequest.encode({ name, password }),
   ),
-  listing('user list', '', 'print all users', 'UserList', nothing, (answer) => [
+  listCommand('user list', '', 'print all users', 'UserList', emptyRequest, (answer) => [
     ...userListResponse.decode(answer).users,
   ]),
-  listing(
+  listCommand(
     'user get',
     'NAME',
     'print the roles of a user',
@@ -122,30 +122,30 @@ export const userCommands: readonly CtlCommand[] = [
     ([name = '']) => nameRequest.encode({ name }),
     (answer) => rolesResponse.decode(answer).roles,
   ),
-  change(
+  mutationCommand(
     'user grant-role',
     'NAME ROLE',
     'grant a role to a user',
     'UserGrantRole',
     ([user = '', role = '']) => userGrantRoleRequest.encode({ user, role }),
   ),
-  change(
+  mutationCommand(
     'user revoke-role',
     'NAME ROLE',
     'revoke a role from a user',
     'UserRevokeRole',
     ([name = '', role = '']) => userRevokeRoleRequest.encode({ name, role }),
   ),
-  change('role add', 'NAME', 'add a role', 'RoleAdd', ([name = '']) =>
+  mutationCommand('role add', 'NAME', 'add a role', 'RoleAdd', ([name = '']) =>
     nameRequest.encode({ name }),
   ),
-  change('role delete', 'NAME', 'delete a role', 'RoleDelete', ([role = '']) =>
+  mutationCommand('role delete', 'NAME', 'delete a role', 'RoleDelete', ([role = '']) =>
     roleRequest.encode({ role }),
   ),
-  listing('role list', '', 'print all roles', 'RoleList', nothing, (answer) => [
+  listCommand('role list', '', 'print all roles', 'RoleList', emptyRequest, (answer) => [
     ...rolesResponse.decode(answer).roles,
   ]),
-  listing(
+  listCommand(
     'role get',
     'NAME',
     'print the permissions of a role',
@@ -159,7 +159,7 @@ export const userCommands: readonly CtlCommand[] = [
         return `${permissionTypes[permType]} ${range}`;
       }),
   ),
-  change(
+  mutationCommand(
     'role grant-permission',
     'NAME TYPE KEY [END]',
     'allow read, write or readwrite',
@@ -167,7 +167,7 @@ export const userCommands: readonly CtlCommand[] = [
     ([name = '', ...what], isPrefix) =>
       grantPermissionRequest.encode({ name, perm: permissionOf(what, isPrefix) }),
   ),
-  change(
+  mutationCommand(
     'role revoke-permission',
     'NAME KEY [END]',
     'revoke a permission from a role',

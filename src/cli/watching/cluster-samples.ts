@@ -16,10 +16,10 @@ export const samplesType = 'application/x-ndjson';
 const answerBytesMax = 4 * 1024 * 1024;
 
 /** How long a page waits for one node. */
-const patienceMs = 1000;
+const nodeTimeoutMs = 1000;
 
 /** How long a request to an unresponsive node stays open. Meanwhile, the node gets no other request. */
-const silenceMaxMs = 20_000;
+const requestTimeoutMs = 20_000;
 
 export interface ClusterSamplesOptions {
   readonly node: string;
@@ -37,7 +37,7 @@ interface Answer {
   readonly lines: string;
 }
 
-const silence: Answer = { reach: 'paused', lines: '' };
+const noResponse: Answer = { reach: 'paused', lines: '' };
 
 export class ClusterSamples {
   readonly #options: ClusterSamplesOptions;
@@ -52,24 +52,24 @@ export class ClusterSamples {
   }
 
   /** The body of `/samples`. Null if the query names another node or run. */
-  ofThisNode(query: URLSearchParams): string | null {
+  localSamples(query: URLSearchParams): string | null {
     const { node, run, own } = this.#options;
-    const isMeant = (query.get('node') ?? node) === node && (query.get('run') ?? run) === run;
-    return isMeant ? own.after(Number(query.get('after')), this.#bytesMax) : null;
+    const isForThisNode = (query.get('node') ?? node) === node && (query.get('run') ?? run) === run;
+    return isForThisNode ? own.after(Number(query.get('after')), this.#bytesMax) : null;
   }
 
   /** The body of `/cluster`: see `ClusterHead`. Never rejects. */
-  async ofAllNodes(query: URLSearchParams, nowMs: number): Promise<string> {
+  async allSamples(query: URLSearchParams, nowMs: number): Promise<string> {
     const { node: servedBy, nodes, run, portOf } = this.#options;
     const known = (query.get('after') ?? '').split(',').map(Number);
     const answers = await Promise.all(
       nodes.map(async (node, position) => {
         const port = portOf(node);
         const afterMs = known[position] || 0;
-        const filed = afterMs === 0 ? await this.#readFile(node, 0) : '';
-        const { reach, lines } = await this.#ask(node, port, filed === '' ? afterMs : nowMs);
+        const fromFile = afterMs === 0 ? await this.#readFile(node, 0) : '';
+        const { reach, lines } = await this.#ask(node, port, fromFile === '' ? afterMs : nowMs);
         const mayHaveGap = afterMs !== 0 && (reach !== 'up' || lines.includes('"sequence":0,'));
-        const earlier = mayHaveGap ? await this.#readFile(node, afterMs) : filed;
+        const earlier = mayHaveGap ? await this.#readFile(node, afterMs) : fromFile;
         return { member: { node, port, reach }, lines: `${earlier}\n${lines}` };
       }),
     );
@@ -109,12 +109,12 @@ export class ClusterSamples {
       return { reach: 'up', lines: own.after(afterMs, this.#bytesMax) };
     }
     if (port === null) return { reach: 'unreachable', lines: '' };
-    if (this.#overdue.has(node)) return silence;
+    if (this.#overdue.has(node)) return noResponse;
     const query = new URLSearchParams({ node, run, after: String(afterMs) });
     return await new Promise((resolve) => {
-      const cancel = realClock.after(patienceMs, () => {
+      const cancel = realClock.after(nodeTimeoutMs, () => {
         this.#overdue.add(node);
-        resolve(silence);
+        resolve(noResponse);
       });
       void this.#fetch(`http://127.0.0.1:${port}/samples?${query}`).then((answer) => {
         cancel();
@@ -126,7 +126,7 @@ export class ClusterSamples {
 
   /** Never rejects. Any program may be listening at the port. */
   async #fetch(url: string): Promise<Answer> {
-    const options = { agent: this.#agent, signal: AbortSignal.timeout(silenceMaxMs) };
+    const options = { agent: this.#agent, signal: AbortSignal.timeout(requestTimeoutMs) };
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         get(url, options, resolve).on('error', reject);

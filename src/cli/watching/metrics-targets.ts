@@ -39,13 +39,13 @@ export function writeTarget(
 ): () => void {
   const file = join(directory, `${fileName(node)}.json`);
   const text = `${JSON.stringify([{ targets: [`${host}:${port}`], labels }], null, 2)}\n`;
-  const draft = `${file}.${process.pid}.draft`; // not *.json, so Prometheus ignores it
+  const temporaryFile = `${file}.${process.pid}.draft`; // not *.json, so Prometheus ignores it
   try {
     makeDirectories(directory);
-    writeFileSync(draft, text);
-    renameSync(draft, file);
+    writeFileSync(temporaryFile, text);
+    renameSync(temporaryFile, file);
   } catch (error) {
-    remove(draft);
+    remove(temporaryFile);
     log(`metrics: cannot write the Prometheus target file in ${directory}: ${messageOf(error)}`);
     return () => {};
   }

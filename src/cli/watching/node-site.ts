@@ -6,7 +6,7 @@ import { registerNodeMetrics } from '../../maelstrom/node-metrics.ts';
 import type { WorkloadObserver } from '../../maelstrom/observer.ts';
 import type { Run } from '../../maelstrom/quirks/run-data.ts';
 import { registerWalMetrics, type WalObserver } from '../../observe/instruments/wal.ts';
-import { rationed } from '../../observe/metrics/rationed.ts';
+import { rateLimited } from '../../observe/metrics/rationed.ts';
 import { Registry } from '../../observe/metrics/registry.ts';
 import { htmlPage, type Reply, type Route, text } from '../../observe/metrics/routes.ts';
 import { serveWithRoutes } from '../../observe/metrics/server.ts';
@@ -19,8 +19,8 @@ import { realClock } from '../../replica/index.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import { ClusterSamples, samplesType } from './cluster-samples.ts';
 import { writeTarget } from './metrics-targets.ts';
-import { NodeWatch, nowMs } from './node-watch.ts';
-import { PortBook } from './port-book.ts';
+import { nowMs, StatusTracker } from './node-watch.ts';
+import { PortRegistry } from './port-book.ts';
 import { RecentLines } from './recent-lines.ts';
 
 /** The run that a node belongs to. Its name is empty outside a test. */
@@ -42,7 +42,7 @@ export class NodeSite {
   readonly #basePort: number;
   readonly #targets: string | null;
   readonly #registry = new Registry();
-  readonly #watch = new NodeWatch();
+  readonly #watch = new StatusTracker();
   readonly #samples = new RecentLines(keptSamplesLength);
   readonly #scrapes = new RecentLines(keptScrapesLength);
   #served: MaelstromNode | null = null;
@@ -51,7 +51,7 @@ export class NodeSite {
     const bufferedBytes = (): number => this.#served?.bufferedBytes ?? 0;
     const metrics = registerNodeMetrics(this.#registry, workload, version, bufferedBytes);
     this.node = metrics.node;
-    this.workload = this.#watch.watching(metrics.workload);
+    this.workload = this.#watch.wrapObserver(metrics.workload);
     this.wal = dataDir === null ? {} : registerWalMetrics(this.#registry);
     this.#basePort = basePort;
     this.#targets = metricsTargets;
@@ -66,7 +66,7 @@ export class NodeSite {
     this.#served = node;
     const { id, nodeIds } = node;
     const log = (line: string): void => node.log(line);
-    const ports = new PortBook(node, run, this.#basePort);
+    const ports = new PortRegistry(node, run, this.#basePort);
     const portOf = (member: string): number | null => ports.portOf(member);
     const cluster = new ClusterSamples({
       node: id,
@@ -113,11 +113,11 @@ export class NodeSite {
 
   #routes(cluster: ClusterSamples): ReadonlyMap<string, Route> {
     const samples: Route = ({ query }) => {
-      const lines = cluster.ofThisNode(query);
+      const lines = cluster.localSamples(query);
       return lines === null ? text(404, 'this is another node\n') : linesReply(lines);
     };
     const allSamples: Route = async ({ query, origin }) => ({
-      ...linesReply(await cluster.ofAllNodes(query, nowMs())),
+      ...linesReply(await cluster.allSamples(query, nowMs())),
       // Allow cross-origin requests, because the page fails over to another node when its own is down.
       headers: loopbackOrigin.test(origin) ? { 'Access-Control-Allow-Origin': origin } : {},
     });
@@ -125,9 +125,9 @@ export class NodeSite {
       ['', pageRoute(renderClusterPage)],
       ['node', pageRoute(renderLivePage)],
       ['guide.html', pageRoute(renderGuide)],
-      ['recent', rationed(() => linesReply(this.#scrapes.after(0)))],
-      ['samples', rationed(samples)],
-      ['cluster', rationed(allSamples)],
+      ['recent', rateLimited(() => linesReply(this.#scrapes.after(0)))],
+      ['samples', rateLimited(samples)],
+      ['cluster', rateLimited(allSamples)],
     ]);
   }
 }

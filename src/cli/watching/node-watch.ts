@@ -11,13 +11,13 @@ const roleChangesMax = 256;
 
 type Status = Omit<LiveStatus, 'checks'>;
 
-export class NodeWatch {
+export class StatusTracker {
   #replica: ServingReplica | null = null;
   readonly #roleChanges: LiveRoleChange[] = [];
   #forgotten = 0;
 
   /** Remembers events, and passes them on to `observer`. */
-  watching<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
+  wrapObserver<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
     return joinHooks(observer, {
       onLoaded: ({ role: { kind: role }, currentTerm: term }) =>
         this.#note({ role, term, leader: null, reason: 'started' }),

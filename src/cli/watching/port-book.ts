@@ -10,7 +10,7 @@ import { messageOf } from '../../common/message-of.ts';
 import type { MaelstromNode } from '../../maelstrom/node.ts';
 import { type Run, removeEndedRuns, runDirectory } from '../../maelstrom/quirks/run-data.ts';
 
-export class PortBook {
+export class PortRegistry {
   readonly #node: Pick<MaelstromNode, 'id' | 'nodeIds' | 'log'>;
   readonly #run: Run;
   readonly #basePort: number;
@@ -41,10 +41,12 @@ export class PortBook {
     if (node === this.#node.id) return this.#ownPort;
     const position = this.#node.nodeIds.indexOf(node);
     if (position < 0) return null;
-    return this.#noted(node) ?? (this.#basePort === 0 ? null : asPort(this.#basePort + position));
+    return (
+      this.#publishedPort(node) ?? (this.#basePort === 0 ? null : asPort(this.#basePort + position))
+    );
   }
 
-  #noted(node: string): number | null {
+  #publishedPort(node: string): number | null {
     try {
       return asPort(Number(readFileSync(this.#fileOf(node), 'utf8')));
     } catch {

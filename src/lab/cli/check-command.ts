@@ -7,7 +7,7 @@ import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { readTextFile, TextFileFault } from '../../common/text-file.ts';
 import { MalformedHistory } from '../check/checker/index.ts';
-import type { BenchWorkload } from '../check/workloads/bench-workload.ts';
+import type { WorkloadDefinition } from '../check/workloads/bench-workload.ts';
 import { linKv } from '../check/workloads/lin-kv.ts';
 import { judgeRecorded } from '../run/bench/judge-run.ts';
 import { type BenchResults, readBenchResults } from '../run/recorded/bench-results.ts';
@@ -116,7 +116,11 @@ interface Beside {
   readonly asked: readonly string[];
 }
 
-function checkOther(workload: BenchWorkload, text: string, { results, asked }: Beside): number {
+function checkOther(
+  workload: WorkloadDefinition,
+  text: string,
+  { results, asked }: Beside,
+): number {
   const { events, lines, clients } = readHistoryEvents(text, workload.functions);
   const { nodes = [], concurrency = 1, consistencyModels = [] } = results?.options ?? {};
   const models = asked.length > 0 ? asked : consistencyModels;

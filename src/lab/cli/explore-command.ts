@@ -2,7 +2,12 @@
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
-import { type Exploration, explore, type Figures, worlds } from '../simulate/exploration/index.ts';
+import {
+  type Exploration,
+  type ExplorationStats,
+  explore,
+  worlds,
+} from '../simulate/exploration/index.ts';
 
 export const exploreHelp = `Usage: raftwright explore [WORLD...] [flags]
 
@@ -46,7 +51,7 @@ export function exploreCommand(args: readonly string[]): number {
   for (const world of chosen) {
     const startMs = performance.now();
     const secondsSoFar = (): number => (performance.now() - startMs) / 1000;
-    const onProgress = (figures: Figures): void => {
+    const onProgress = (figures: ExplorationStats): void => {
       if (process.stderr.isTTY)
         process.stderr.write(`\r${rowOf(world.name, figures, secondsSoFar())}`);
     };
@@ -77,7 +82,7 @@ function describeWorlds(): string {
 
 const heading = `${'world'.padEnd(18)}     states transitions depth   cuts   states/s\n`;
 
-function rowOf(name: string, figures: Figures, seconds: number): string {
+function rowOf(name: string, figures: ExplorationStats, seconds: number): string {
   const { states, transitions, depth, cuts } = figures;
   const perSecond = Math.round(states / Math.max(seconds, 0.001));
   return [

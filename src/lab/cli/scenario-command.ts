@@ -4,7 +4,7 @@ import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { readTextFile, TextFileFault } from '../../common/text-file.ts';
 import { writeTrace } from '../../observe/trace/index.ts';
-import { entryOf, ScriptFault } from '../simulate/scenario/fault.ts';
+import { entryOf, ScriptError } from '../simulate/scenario/fault.ts';
 import { ScenarioRecorder } from '../simulate/scenario/recorder.ts';
 import { commands, playScenario } from '../simulate/scenario/run.ts';
 import { parseScript, type Scenario, withoutMargin } from '../simulate/scenario/script.ts';
@@ -61,7 +61,7 @@ function play(file: string, trace: string | null): boolean {
     if (breach !== null) process.stdout.write(`${breach.place}: broken: ${breach.rule}\n`);
     return failures.length === 0 && breach === null;
   } catch (error) {
-    if (!(error instanceof ScriptFault)) throw error;
+    if (!(error instanceof ScriptError)) throw error;
     throw new UsageError(error.message);
   } finally {
     if (trace !== null && recorder !== null) writeDown(recorder, file, trace);
@@ -76,12 +76,12 @@ function play(file: string, trace: string | null): boolean {
  */
 function demandCommands({ path, lines, text }: Scenario): void {
   if (lines.every(({ step }) => step === null)) {
-    throw new ScriptFault(`${path}: the script has no command; see test/scenarios/README.md`);
+    throw new ScriptError(`${path}: the script has no command; see test/scenarios/README.md`);
   }
   for (const [at, row] of withoutMargin(text.split('\n')).entries()) {
     const [, name = ''] = /^\s+([\w-]+)(?!\S)(?! \d+:)/.exec(row) ?? [];
     if (name !== 'expect' && entryOf(commands, name) === undefined) continue;
-    throw new ScriptFault(
+    throw new ScriptError(
       `${path}:${at + 1}: ${row.trim()}\n  is indented like a trace; indent it like the first line`,
     );
   }

@@ -174,7 +174,7 @@ class Tally {
     this.#print = printLine;
   }
 
-  add({ seed, violation, story, reached, excused, revisions }: StoreResult): void {
+  add({ seed, violation, trace: story, reached, excused, revisions }: StoreResult): void {
     this.runs++;
     this.#revisions += revisions;
     addRun(this.#modes, reached);
@@ -213,7 +213,7 @@ class Tally {
 async function printReduced(seed: number): Promise<void> {
   print(`\nReducing seed ${seed}, which may take a minute.`);
   const { selection, result } = await reduce(await simulateStore(seed));
-  print(result.story.join('\n'));
+  print(result.trace.join('\n'));
   print(`broken: ${result.violation?.rule}: ${result.violation?.detail}`);
   const flags = `--steps=${selection.steps} --thresholds=${selection.thresholds} --links=${selection.links}`;
   print(`\nTo repeat it: raftwright simulate --store --seed ${seed} ${flags}`);

@@ -8,7 +8,7 @@ import { print } from '../../cli/print.ts';
 import { realClock } from '../../replica/index.ts';
 import { startFaultOf } from '../run/bench/start-fault.ts';
 import { ownStoreFaults, storeFaults } from '../run/store/fault-kinds.ts';
-import { MembersFailure, runStoreTest, type StoreTestResult } from '../run/store/run.ts';
+import { ClusterStartError, runStoreTest, type StoreTestResult } from '../run/store/run.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { demandResultsDirectory } from './results-directory.ts';
@@ -131,7 +131,7 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
   print(`store: ${count} members, ${options.clients} clients; seed ${seed}`);
   const result = await interruptible(print, (interrupt) =>
     runStoreTest({ ...options, interrupt }).catch((error: unknown) => {
-      throw error instanceof MembersFailure ? new UsageError(error.message) : error;
+      throw error instanceof ClusterStartError ? new UsageError(error.message) : error;
     }),
   );
   for (const line of describe(result)) print(line);

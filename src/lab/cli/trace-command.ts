@@ -12,11 +12,11 @@ import {
 import { print } from '../../cli/print.ts';
 import { escapeControls } from '../../common/escape-controls.ts';
 import {
+  coversAllNodes,
   encodeEvent,
   encodeHeader,
   eventKinds,
   FileSink,
-  isOfAllNodes,
   mergeTraces,
   type PlacedTrace,
   readPlacedTrace,
@@ -28,9 +28,9 @@ import {
   tracesAt,
   withoutPlaces,
 } from '../../observe/trace/index.ts';
-import { checkTrace, type TraceJudgement } from '../check/invariants/trace-check.ts';
-import { lawlessFact } from '../simulate/scenario/recorder.ts';
-import { TraceTeller } from '../simulate/shrinking/trace-words.ts';
+import { checkTrace, type TraceCheckResult } from '../check/invariants/trace-check.ts';
+import { forgedTraceField } from '../simulate/scenario/recorder.ts';
+import { TraceFormatter } from '../simulate/shrinking/trace-words.ts';
 import { explainNode } from './trace-explanation.ts';
 
 export const traceHelp = `Usage: raftwright trace COMMAND FILE... [flags]
@@ -151,7 +151,7 @@ function show({ header, events }: PlacedTrace, values: Values): number {
   const kinds = (values.kind ?? []).map((kind) => choiceFlag('kind', kind, eventKinds));
   const { fromMs, toMs } = windowOf(values);
   const hasNetwork = hasNetworkEvents(header);
-  const teller = new TraceTeller({ isAll: values.all || kinds.length > 0, hasNetwork });
+  const teller = new TraceFormatter({ isAll: values.all || kinds.length > 0, hasNetwork });
   // The header names the nodes; whether there is such a client, only the events tell.
   const unknown = new Set(names);
   for (const node of header.nodes) unknown.delete(node);
@@ -159,7 +159,7 @@ function show({ header, events }: PlacedTrace, values: Values): number {
     for (const { event } of events) {
       if (event.timeMs > toMs && unknown.size === 0) break;
       // The teller needs every event, because later events refer to earlier ones.
-      const lines = teller.tell(event);
+      const lines = teller.format(event);
       const involved = names.size === 0 ? [] : teller.nodesOf(event);
       for (const name of involved) unknown.delete(name);
       const isMeant =
@@ -191,10 +191,10 @@ function merge(trace: PlacedTrace, output: string | undefined): number {
 function shiviz(trace: PlacedTrace, values: Values): number {
   const { fromMs, toMs } = windowOf(values);
   const hasNetwork = hasNetworkEvents(trace.header);
-  const teller = new TraceTeller({ isAll: true, hasNetwork });
+  const teller = new TraceFormatter({ isAll: true, hasNetwork });
   const describe = (event: TraceEvent): string =>
     teller
-      .tell(event)
+      .format(event)
       .map((line) => line.trim())
       .join('; ');
   writeLines(values.output ?? null, () => {
@@ -227,8 +227,8 @@ function explain(trace: PlacedTrace, { node = [], at, index }: Values): number {
 
 function check(trace: PlacedTrace): number {
   const { header } = trace;
-  const isLawless = header.about[lawlessFact] !== undefined;
-  const isWhole = isOfAllNodes(header) && !isLawless;
+  const isLawless = header.about[forgedTraceField] !== undefined;
+  const isWhole = coversAllNodes(header) && !isLawless;
   const judgement = checkTrace(trace, { isWhole });
   const why = isLawless
     ? 'The script creates states that no cluster can reach'
@@ -241,7 +241,7 @@ function check(trace: PlacedTrace): number {
 
 /** @param whyNotWhole why rules about all nodes were not applied; null when they were */
 function linesOfJudgement(
-  judgement: TraceJudgement,
+  judgement: TraceCheckResult,
   whyNotWhole: string | null,
 ): readonly string[] {
   const { breach, starts, steps, drains, leaders, committed, hasInvariants } = judgement;

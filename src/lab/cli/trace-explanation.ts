@@ -2,7 +2,7 @@
 
 import {
   CoreReplay,
-  isOfNode,
+  isNodeEvent,
   type NodeEvent,
   type PlacedTrace,
   ReplayDifference,
@@ -49,7 +49,7 @@ class Explainer {
       if (event.kind === 'fault' && event.fault === 'kill' && event.phase === 'begin') {
         if (event.nodes.includes(node)) this.#end(`it was killed at ${shown(event.timeMs)}`);
       }
-      if (!isOfNode(event, node)) continue;
+      if (!isNodeEvent(event, node)) continue;
       this.#lastMs = event.timeMs;
       this.#lastPlace = place;
       try {

@@ -3,7 +3,10 @@
 import { UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, type FlagValues, integerFlag, numberFlag } from '../../cli/flags.ts';
 import { type Json, stringifyJson } from '../../machine/json.ts';
-import { type BenchWorkload, defaultWorkloadOptions } from '../check/workloads/bench-workload.ts';
+import {
+  defaultWorkloadOptions,
+  type WorkloadDefinition,
+} from '../check/workloads/bench-workload.ts';
 import { findWorkload, workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
 import type { Availability, BenchOptions } from '../run/bench/bench-options.ts';
@@ -61,7 +64,7 @@ export function parseWorkloadFlags(
  *
  * @throws UsageError that names all workloads
  */
-export function parseWorkload(name: string): BenchWorkload {
+export function parseWorkload(name: string): WorkloadDefinition {
   const plain = name.toLowerCase();
   const workload = findWorkload(plain) ?? findWorkload(`txn-${plain}`);
   if (workload !== undefined) return workload;
@@ -72,7 +75,7 @@ export function parseWorkload(name: string): BenchWorkload {
 /** Without the flag: the least that the workload can use, with a client at every node. */
 function parseConcurrency(
   text: string | undefined,
-  { name, concurrencyUnit }: BenchWorkload,
+  { name, concurrencyUnit }: WorkloadDefinition,
   nodeCount: number,
 ): number {
   const unit = concurrencyUnit(nodeCount);
@@ -101,7 +104,7 @@ function parseAvailability(text: string | undefined): Availability | null {
 /** @throws UsageError that says which there are */
 export function parseConsistencyModels(
   text: string | undefined,
-  { name, consistencyModels: known }: BenchWorkload,
+  { name, consistencyModels: known }: WorkloadDefinition,
 ): readonly string[] {
   if (text === undefined) return [];
   const asked = text.split(',').map((model) => {

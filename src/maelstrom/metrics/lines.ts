@@ -8,7 +8,7 @@ import { errorCodes } from '../errors.ts';
 import type { NodeObserver } from '../node.ts';
 import { packetTypes } from '../transport/peer-packets.ts';
 
-const betweenNodes = [...peerMessageKinds, ...packetTypes];
+const peerTypes = [...peerMessageKinds, ...packetTypes];
 
 /**
  * @param requests the types of the workload's requests
@@ -19,14 +19,14 @@ export function registerLines(
   requests: readonly string[],
   bufferedBytes: () => number,
 ): NodeObserver {
-  const asked = ['init', ...requests];
+  const requestTypes = ['init', ...requests];
   const received = startAtZero(
     registry.counter({
       name: 'maelstrom_messages_received_total',
       help: 'Messages read from stdin, by type. Replies to this node\'s requests count as "reply", and unrecognized types as "unknown".',
       labels: ['type'],
     }),
-    [...asked, ...betweenNodes, 'reply', 'unknown'],
+    [...requestTypes, ...peerTypes, 'reply', 'unknown'],
   );
   const sent = startAtZero(
     registry.counter({
@@ -34,7 +34,7 @@ export function registerLines(
       help: 'Messages written to stdout, by type. A "bundle" combines several peer messages.',
       labels: ['type'],
     }),
-    [...asked.map((type) => `${type}_ok`), ...betweenNodes, 'error'],
+    [...requestTypes.map((type) => `${type}_ok`), ...peerTypes, 'error'],
   );
   const errors = startAtZero(
     registry.counter({

@@ -9,7 +9,7 @@ import type { MachineGauge, RequestType } from '../workload.ts';
 const { timeout, temporarilyUnavailable, malformedRequest, crash } = errorCodes;
 
 /** The possible results of every operation: an error code, or null for success. */
-const anyCodes = [null, timeout, temporarilyUnavailable, malformedRequest, crash];
+const commonCodes = [null, timeout, temporarilyUnavailable, malformedRequest, crash];
 
 /** The parts of a workload that are counted. */
 export interface CountedWorkload<Machine> {
@@ -21,7 +21,7 @@ export function registerRequests<Machine>(
   registry: Registry,
   workload: CountedWorkload<Machine>,
 ): Pick<WorkloadObserver<Machine>, 'onStart' | 'onRequest' | 'onReply'> {
-  const requests = registerAnswers(registry, workload);
+  const requests = registerReplies(registry, workload);
   let machine: Machine | null = null;
   let sessions: ServingSessions | null = null;
   registry.collectCounter(
@@ -45,11 +45,11 @@ export function registerRequests<Machine>(
   };
 }
 
-function registerAnswers(
+function registerReplies(
   registry: Registry,
   { requests }: CountedWorkload<never>,
 ): Pick<WorkloadObserver, 'onRequest' | 'onReply'> {
-  const ended = registry.counter({
+  const completed = registry.counter({
     name: 'kv_requests_total',
     help: 'Completed client requests, by operation and Maelstrom error code ("ok" for success). Codes 14, 20 and 22 are normal results; 0 means that the outcome is unknown, and 11 that the operation was not applied.',
     labels: ['op', 'code'],
@@ -68,8 +68,8 @@ function registerAnswers(
   const instruments = new Map(
     Object.entries(requests).map(([operation, { codes = [] }]) => {
       const duration = durations.labels(operation);
-      const counters = [...anyCodes, ...codes].map(
-        (code) => [code, ended.labels(operation, labelOf(code))] as const,
+      const counters = [...commonCodes, ...codes].map(
+        (code) => [code, completed.labels(operation, labelOf(code))] as const,
       );
       return [operation, { duration, byCode: new Map(counters) }];
     }),
@@ -80,7 +80,7 @@ function registerAnswers(
       inflight.dec();
       const known = instruments.get(operation);
       known?.duration.observe(durationMs / 1000);
-      (known?.byCode.get(code) ?? ended.labels(operation, labelOf(code))).inc();
+      (known?.byCode.get(code) ?? completed.labels(operation, labelOf(code))).inc();
     },
   };
 }

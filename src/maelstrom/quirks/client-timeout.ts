@@ -4,7 +4,7 @@
  */
 
 /** The workloads whose clients leave the network after a timeout. */
-const leaving: ReadonlySet<string> = new Set([
+const workloadsWithLeavingClients: ReadonlySet<string> = new Set([
   'broadcast',
   'echo',
   'g-counter',
@@ -14,8 +14,8 @@ const leaving: ReadonlySet<string> = new Set([
 ]);
 
 /** The workloads whose clients wait for 5 s, whatever the latency is. */
-const patient: ReadonlySet<string> = new Set([
-  ...leaving,
+const fixedTimeoutWorkloads: ReadonlySet<string> = new Set([
+  ...workloadsWithLeavingClients,
   'txn-list-append',
   'txn-rw-register',
   'unique-ids',
@@ -35,17 +35,17 @@ const starvedLoad = 0.98;
 
 /** Whether an answer after a timeout goes to a client that no longer exists. */
 export function hasLeavingClients(workload: string): boolean {
-  return leaving.has(workload);
+  return workloadsWithLeavingClients.has(workload);
 }
 
 /** How long clients wait, in milliseconds. An unknown workload is treated like lin-kv. */
 export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
-  return patient.has(workload) ? 5000 : Math.max(1000, 10 * meanLatencyMs);
+  return fixedTimeoutWorkloads.has(workload) ? 5000 : Math.max(1000, 10 * meanLatencyMs);
 }
 
 /** The default request timeout, in milliseconds. It leaves enough time for the reply to reach the client. */
 export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number): number {
-  if (patient.has(workload)) return 4500;
+  if (fixedTimeoutWorkloads.has(workload)) return 4500;
   return Math.max(950, timeoutLatencies * Math.min(meanLatencyMs, maxLatencyMs));
 }
 
@@ -56,8 +56,8 @@ export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number)
  * @param cpuLoad the load of Maelstrom's host, from 0 to 1. Under CPU starvation, the request and the reply may be
  * queued in Maelstrom for seconds, which the node cannot observe.
  */
-export function lastAnswerMs(workload: string, cpuLoad = 0): number {
+export function replyCutoffMs(workload: string, cpuLoad = 0): number {
   // Clients of lin-kv wait for a time that depends on the latency, but they never leave.
-  if (!patient.has(workload)) return Number.POSITIVE_INFINITY;
+  if (!fixedTimeoutWorkloads.has(workload)) return Number.POSITIVE_INFINITY;
   return cpuLoad > starvedLoad ? 2500 : 4900;
 }

@@ -9,8 +9,8 @@
 import { type Clock, realClock } from '../../replica/index.ts';
 import { cpuLoadFor } from '../cpu-load.ts';
 import type { Handler, MaelstromNode } from '../node.ts';
-import { defaultRequestTimeoutMs, hasLeavingClients, lastAnswerMs } from './client-timeout.ts';
-import { PauseWatch } from './pause-watch.ts';
+import { defaultRequestTimeoutMs, hasLeavingClients, replyCutoffMs } from './client-timeout.ts';
+import { PauseDetector } from './pause-watch.ts';
 
 /** See `ServeOptions`. */
 export interface DeadlineOptions {
@@ -47,14 +47,14 @@ export class Deadlines {
   lateReplyFilter(node: MaelstromNode): (handler: Handler) => Handler {
     const workload = this.#workload;
     const { isUnderMaelstrom, clock = realClock } = this.#options;
-    const limitMs = lastAnswerMs(workload);
+    const limitMs = replyCutoffMs(workload);
     // If the timeout is beyond the limit, the clients are not Maelstrom's.
     if (limitMs === Number.POSITIVE_INFINITY || this.timeoutMs(0) >= limitMs)
       return (handler) => handler;
     const cpuLoad = isUnderMaelstrom ? cpuLoadFor(clock) : () => 0;
-    let pauses: PauseWatch | null = null;
+    let pauses: PauseDetector | null = null;
     node.onInit(() => {
-      if (isUnderMaelstrom && hasLeavingClients(workload)) pauses = new PauseWatch(clock);
+      if (isUnderMaelstrom && hasLeavingClients(workload)) pauses = new PauseDetector(clock);
     });
     node.onEnd(() => pauses?.stop());
     return (handler) => async (body, context) => {
@@ -62,7 +62,7 @@ export class Deadlines {
       if (pauses !== null && context.isOlderThanInit) return undefined;
       const sentMs = pauses?.earliestSentMs() ?? clock.now();
       const reply = await handler(body, context);
-      return clock.now() - sentMs > lastAnswerMs(workload, cpuLoad()) ? undefined : reply;
+      return clock.now() - sentMs > replyCutoffMs(workload, cpuLoad()) ? undefined : reply;
     };
   }
 }

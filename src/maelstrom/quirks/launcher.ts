@@ -31,7 +31,7 @@ export interface Origin {
 
 /** The path of a program may have spaces, but a flag ends it: `sh -c /bin/java …` is a shell. */
 const java = /^(((?! -).)*\/)?java /;
-const bench = /^(((?! -).)*\/)?node(js)? (.*[/ ])?raftwright test /;
+const harnessCommand = /^(((?! -).)*\/)?node(js)? (.*[/ ])?raftwright test /;
 const shell = /^-?(\S*\/)?(a|ba|da|fi|k|t?c|z)?sh( |$)/;
 
 /** A shell's command line without a script or `-c`. The terminals of IDEs pass a startup file. */
@@ -64,7 +64,7 @@ export function launcherOf(origin: Origin): Launcher | null {
   const others: Ancestor[] = [];
   for (const { pid, command } of origin.ancestors) {
     if (java.test(command) && maelstromArguments.test(command)) return { pid, kind: 'maelstrom' };
-    if (bench.test(command)) return { pid, kind: 'bench' };
+    if (harnessCommand.test(command)) return { pid, kind: 'bench' };
     others.push({ pid, command });
   }
   // A wrapper script is a new process at each start.

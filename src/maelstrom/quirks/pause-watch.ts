@@ -14,7 +14,7 @@ const minPauseMs = 1000;
 /** How long the waiting requests take to arrive, in milliseconds. */
 const arrivalMs = 250;
 
-export class PauseWatch {
+export class PauseDetector {
   readonly #clock: Clock;
   readonly stop: Cancel;
   #runningMs: number;

@@ -89,7 +89,7 @@ async function storeInFiles<Command>(
   if (found === null) removeEndedRuns();
   const path = found ?? createNodeData(run, owner);
   const files = workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
-  const store = found === null ? await created(files, path) : files;
+  const store = found === null ? await initializeStore(files, path) : files;
   node.log(`data in ${path}`);
   node.onEnd(() => void files.close().catch(() => {}));
   if (kind === 'script' || kind === 'unknown') removeAtEndOfInput(node, path);
@@ -123,7 +123,7 @@ function earlierData(node: MaelstromNode, run: Run, owner: string): string | nul
 }
 
 /** Creates the store at once, so that the node can fall back to memory if that fails. */
-async function created<Command>(
+async function initializeStore<Command>(
   store: FileStore<Command>,
   path: string,
 ): Promise<LogStore<Command>> {

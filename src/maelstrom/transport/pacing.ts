@@ -39,7 +39,7 @@ export interface PacingOptions {
 const burst = 8;
 
 /** The batch interval once the burst is used up, with idle and with busy CPUs, in milliseconds. */
-const spacingsMs = { idle: 10, busy: 35 };
+const batchIntervalsMs = { idle: 10, busy: 35 };
 
 /** Each node beyond seven adds this time to the batch interval, or this fraction of the round trip if greater. */
 const perNode = { ms: 4, share: 0.04 };
@@ -107,9 +107,9 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   #tokens = burst;
   #refilledAtMs: number;
   #isBatchDue = false;
-  #spacingMs = spacingsMs.idle;
+  #batchIntervalMs = batchIntervalsMs.idle;
   /** The part of the batch interval that a large cluster or a long round trip adds. */
-  #crowdingMs = 0;
+  #congestionDelayMs = 0;
 
   constructor(inner: InnerTransport<Command, Result>, options: PacingOptions) {
     this.#inner = inner;
@@ -127,10 +127,11 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     const delay = delayOf[kind];
     this.#refill();
     const isBusy = this.#tokens < burst / 2;
-    const lingerMs = isBusy ? lingerShare * this.#spacingMs : 0;
+    const lingerMs = isBusy ? lingerShare * this.#batchIntervalMs : 0;
     if (delay === 'none') this.#sendWithin(queue, 0);
     else if (delay === 'linger') this.#sendWithin(queue, lingerMs);
-    else if (isBusy && this.#isSpare(kind, to)) this.#sendWithin(queue, this.#spacingMs);
+    else if (isBusy && this.#isOutsideQuorum(kind, to))
+      this.#sendWithin(queue, this.#batchIntervalMs);
     else {
       queue.isInBatch = true;
       this.#scheduleBatch(lingerMs);
@@ -146,7 +147,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   }
 
   /** Whether the leader can expect a majority without this follower. */
-  #isSpare(kind: PeerMessageKind, to: NodeId): boolean {
+  #isOutsideQuorum(kind: PeerMessageKind, to: NodeId): boolean {
     if (kind !== 'appendRequest' && kind !== 'heartbeatRequest') return false;
     const { peers } = this.#options;
     let needed = Math.ceil(peers.length / 2);
@@ -175,31 +176,35 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   /** Updates the number of batches that may be sent immediately. */
   #refill(): void {
     const nowMs = this.#options.clock.now();
-    const gained = (nowMs - this.#refilledAtMs) / this.#spacingMs;
+    const gained = (nowMs - this.#refilledAtMs) / this.#batchIntervalMs;
     this.#tokens = Math.min(burst, this.#tokens + gained);
     this.#refilledAtMs = nowMs;
     const busyness = (this.#options.cpuLoad() - loads.idle) / (loads.busy - loads.idle);
-    const longer = (spacingsMs.busy - spacingsMs.idle) * Math.min(1, Math.max(0, busyness));
-    this.#spacingMs = spacingsMs.idle + longer + this.#crowdingMs;
+    const longer =
+      (batchIntervalsMs.busy - batchIntervalsMs.idle) * Math.min(1, Math.max(0, busyness));
+    this.#batchIntervalMs = batchIntervalsMs.idle + longer + this.#congestionDelayMs;
   }
 
-  #chooseCrowdingMs(): number {
+  #computeCongestionDelayMs(): number {
     const roundTripMs = this.#options.roundTripMs();
-    const beyond = Math.max(0, this.#options.peers.length + 1 - smallClusterSize);
-    const wantedMs = Math.max(beyond * perNode.share * roundTripMs, roundTripMs - longRoundTripMs);
+    const extraNodes = Math.max(0, this.#options.peers.length + 1 - smallClusterSize);
+    const wantedMs = Math.max(
+      extraNodes * perNode.share * roundTripMs,
+      roundTripMs - longRoundTripMs,
+    );
     const maxMs = Math.min(maxByRoundTrip.share * roundTripMs, maxByRoundTrip.ms);
-    return Math.max(beyond * perNode.ms, Math.min(wantedMs, maxMs));
+    return Math.max(extraNodes * perNode.ms, Math.min(wantedMs, maxMs));
   }
 
   #scheduleBatch(minMs: number): void {
     if (this.#isBatchDue) return;
     this.#isBatchDue = true;
-    this.#soon(Math.max(minMs, (1 - this.#tokens) * this.#spacingMs), this.#sendBatch);
+    this.#schedule(Math.max(minMs, (1 - this.#tokens) * this.#batchIntervalMs), this.#sendBatch);
   }
 
   readonly #sendBatch = (): void => {
     this.#isBatchDue = false;
-    this.#crowdingMs = this.#chooseCrowdingMs();
+    this.#congestionDelayMs = this.#computeCongestionDelayMs();
     this.#refill();
     this.#tokens = Math.max(0, this.#tokens - 1);
     for (const queue of this.#queues.values()) if (queue.isInBatch) this.#flush(queue);
@@ -210,11 +215,11 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     if (dueMs >= queue.dueMs) return;
     queue.cancel();
     queue.dueMs = dueMs;
-    queue.cancel = this.#soon(waitMs, queue.flush);
+    queue.cancel = this.#schedule(waitMs, queue.flush);
   }
 
   /** Calls `action` after `waitMs`, but never before the current work is done. */
-  #soon(waitMs: number, action: () => void): Cancel {
+  #schedule(waitMs: number, action: () => void): Cancel {
     const { clock } = this.#options;
     if (waitMs > 0) return clock.after(waitMs, action);
     clock.defer(action);

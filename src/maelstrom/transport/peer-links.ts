@@ -37,7 +37,9 @@ export class PeerLinks {
     const link = this.#linkTo(to);
     const first = link.bodies[0];
     if (first !== undefined) {
-      link.bytes = (link.bytes ?? weigh(first, maxBundleBytes)) + weigh(body, maxBundleBytes);
+      link.bytes =
+        (link.bytes ?? estimateJsonBytes(first, maxBundleBytes)) +
+        estimateJsonBytes(body, maxBundleBytes);
       if (link.bytes > maxBundleBytes) this.#flush(link);
     }
     if (link.bodies.length > 0) return void link.bodies.push(body);
@@ -63,20 +65,20 @@ export class PeerLinks {
 }
 
 /** The approximate size as JSON. It stops counting at the limit. */
-function weigh(value: unknown, limit: number): number {
+function estimateJsonBytes(value: unknown, limit: number): number {
   if (typeof value === 'string') return value.length + 2;
   if (typeof value !== 'object' || value === null) return 8;
   let bytes = 2;
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length && bytes <= limit; at++)
-      bytes += 1 + weigh(value[at], limit);
+      bytes += 1 + estimateJsonBytes(value[at], limit);
     return bytes;
   }
   const fields = value as Fields;
   // An entry contains the size of its command.
   if (typeof fields['bytes'] === 'number') return 100 + fields['bytes'];
   for (const name in fields) {
-    bytes += name.length + 4 + weigh(fields[name], limit);
+    bytes += name.length + 4 + estimateJsonBytes(fields[name], limit);
     if (bytes > limit) break;
   }
   return bytes;

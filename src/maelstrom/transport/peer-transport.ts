@@ -12,7 +12,7 @@
 import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
 import { parseSessionCommand, parseSessionResult } from '../../machine/session-wire.ts';
 import { asNodeId, createRandom } from '../../raft/index.ts';
-import { drawLife } from '../../raft/life.ts';
+import { randomIncarnation } from '../../raft/life.ts';
 import { DirectTransport, type Wiring } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
@@ -78,7 +78,7 @@ export class Peers<Command, Result> {
           id,
           nodes,
           clock,
-          life: drawLife(createRandom(seed)),
+          life: randomIncarnation(createRandom(seed)),
           onLost: (peer) => replica()?.notePeerLost(peer),
         })
       : new DirectTransport(links);

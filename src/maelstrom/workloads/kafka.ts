@@ -11,7 +11,7 @@ import type {
 } from '../../machine/logs.ts';
 import { logsKit } from '../../machine/logs-wire.ts';
 import { malformed } from '../errors.ts';
-import { beginning } from '../fault-log.ts';
+import { abbreviate } from '../fault-log.ts';
 import type { Body } from '../message.ts';
 import type { Reply } from '../node.ts';
 import {
@@ -58,7 +58,7 @@ export const kafka: Workload<LogsCommand, LogsQuery, LogsResult, LogsSnapshot, L
 
 function offsetsOf(body: Body): readonly KeyOffset[] {
   return membersField(body, 'offsets').map(([key, value]) => {
-    const name = `the offset of ${beginning(key)}`;
+    const name = `the offset of ${abbreviate(key)}`;
     const offset = asInteger(value, name);
     if (offset < 0) throw malformed(`${name} is negative`);
     return [key, offset];

@@ -9,7 +9,7 @@ import {
   setKit,
 } from '../../machine/set.ts';
 import { malformed } from '../errors.ts';
-import { beginning } from '../fault-log.ts';
+import { abbreviate } from '../fault-log.ts';
 import type { Body } from '../message.ts';
 import { asString, field, membersField } from '../request-fields.ts';
 import type { Asked, RequestType, Workload } from '../workload.ts';
@@ -18,7 +18,7 @@ export type SetWorkload = Workload<AddElement, ReadSet, SetResult, readonly Json
 type SetRequest = RequestType<AddElement, ReadSet, SetResult>;
 
 /** @param name the field that contains the new element */
-export function adding(type: string, name: string): SetRequest {
+export function addRequest(type: string, name: string): SetRequest {
   return {
     toOperation: (body) => ({
       kind: 'command',
@@ -29,7 +29,7 @@ export function adding(type: string, name: string): SetRequest {
 }
 
 /** @param name the reply field that lists the elements */
-export function reading(name: string): SetRequest {
+export function readRequest(name: string): SetRequest {
   return {
     toOperation: () => ({ kind: 'query', query: { kind: 'read' } }),
     toReply: (result) => ({
@@ -43,7 +43,7 @@ export function reading(name: string): SetRequest {
 export const gSet: SetWorkload = {
   name: 'g-set',
   machine: setKit,
-  requests: { add: adding('add', 'element'), read: reading('value') },
+  requests: { add: addRequest('add', 'element'), read: readRequest('value') },
 };
 
 /**
@@ -55,14 +55,14 @@ export const broadcast: SetWorkload = {
   machine: setKit,
   requests: {
     topology: { toOperation: checkTopology, toReply: () => ({ type: 'topology_ok' }) },
-    broadcast: adding('broadcast', 'message'),
-    read: reading('messages'),
+    broadcast: addRequest('broadcast', 'message'),
+    read: readRequest('messages'),
   },
 };
 
 function checkTopology(body: Body): Asked<AddElement, ReadSet> {
   for (const [node, neighbors] of membersField(body, 'topology')) {
-    const name = `topology of ${beginning(node)}`;
+    const name = `topology of ${abbreviate(node)}`;
     if (!Array.isArray(neighbors)) throw malformed(`${name} is not an array`);
     for (const neighbor of neighbors) asString(neighbor, `a node in the ${name}`);
   }

@@ -28,7 +28,7 @@ export type TransactionWorkload = Workload<
 >;
 
 /** @param writeFunction the name of the write operation */
-export function transactions(name: string, writing: 'append' | 'w'): TransactionWorkload {
+export function transactions(name: string, writeFunction: 'append' | 'w'): TransactionWorkload {
   return {
     name,
     machine: transactionsKit,
@@ -36,7 +36,7 @@ export function transactions(name: string, writing: 'append' | 'w'): Transaction
       txn: {
         toOperation(body) {
           const transaction = arrayField(body, 'txn').map((operation, position) =>
-            parseOperation(operation, `txn[${position}]`, writing),
+            parseOperation(operation, `txn[${position}]`, writeFunction),
           );
           return transaction.every(({ kind }) => kind === 'read')
             ? { kind: 'query', query: transaction }
@@ -49,7 +49,7 @@ export function transactions(name: string, writing: 'append' | 'w'): Transaction
   };
 }
 
-function parseOperation(value: Json, name: string, writing: 'append' | 'w'): MicroOperation {
+function parseOperation(value: Json, name: string, writeFunction: 'append' | 'w'): MicroOperation {
   if (!Array.isArray(value) || value.length !== 3) {
     throw malformed(`${name} is not an array of function, key and value`);
   }
@@ -60,8 +60,9 @@ function parseOperation(value: Json, name: string, writing: 'append' | 'w'): Mic
     if (operand !== null) throw malformed(`${name} is a read, so its value must be null`);
     return { kind: 'read', key };
   }
-  if (f !== writing) throw malformed(`the function of ${name} is neither "r" nor "${writing}"`);
-  return { kind: writing === 'w' ? 'write' : 'append', key, value: operand };
+  if (f !== writeFunction)
+    throw malformed(`the function of ${name} is neither "r" nor "${writeFunction}"`);
+  return { kind: writeFunction === 'w' ? 'write' : 'append', key, value: operand };
 }
 
 /** The transaction of the request, with the results of its reads. */

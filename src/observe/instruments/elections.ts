@@ -62,17 +62,18 @@ function registerVoteRequests(registry: Registry): Instrument {
     for (const result of results) requests.labels(snakeCase(kind), result);
   }
   /** The kind of each node's last request, because an answer does not contain it. */
-  const asked = new PeerMap<Kind>();
-  const kindOf = (asker: NodeId): Kind => asked.get(asker) ?? 'vote';
-  const answered = (kind: Kind, granted: boolean): void =>
+  const lastRequestKinds = new PeerMap<Kind>();
+  const kindOf = (candidate: NodeId): Kind => lastRequestKinds.get(candidate) ?? 'vote';
+  const countResponse = (kind: Kind, granted: boolean): void =>
     requests.labels(snakeCase(kind), granted ? 'granted' : 'refused').inc();
   return {
     received: {
-      voteRequest: ({ from, isTransfer }) => asked.set(from, isTransfer ? 'transfer' : 'vote'),
+      voteRequest: ({ from, isTransfer }) =>
+        lastRequestKinds.set(from, isTransfer ? 'transfer' : 'vote'),
     },
     sent: {
-      preVoteResponse: ({ granted }) => answered('preVote', granted),
-      voteResponse: ({ to, granted }) => answered(kindOf(to), granted),
+      preVoteResponse: ({ granted }) => countResponse('preVote', granted),
+      voteResponse: ({ to, granted }) => countResponse(kindOf(to), granted),
     },
     onDropped(kind, from) {
       if (kind === 'preVoteRequest') requests.labels('pre_vote', 'ignored').inc();

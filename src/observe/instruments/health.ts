@@ -4,7 +4,7 @@ import type { RaftStatus } from '../../raft/index.ts';
 import type { HealthCheck, HealthChecks, HealthResult } from '../metrics/health.ts';
 
 /** A node that lags by more than this many entries is not ready. */
-const behindMax = 1_000;
+const maxLagEntries = 1_000;
 
 const replaying = 'the node has not yet applied all entries that were committed before it started';
 
@@ -19,9 +19,12 @@ export function nodeHealth(
   readStatus: () => RaftStatus | undefined,
   hasCaughtUp: () => boolean,
 ): HealthChecks {
-  const asked = (name: string, judge: (status: RaftStatus) => string | null): HealthCheck => ({
+  const statusCheck = (
+    name: string,
+    findProblem: (status: RaftStatus) => string | null,
+  ): HealthCheck => ({
     name,
-    check: () => resultOf(readStatus(), judge),
+    check: () => resultOf(readStatus(), findProblem),
   });
   return {
     livez: [
@@ -33,19 +36,19 @@ export function nodeHealth(
       },
     ],
     readyz: [
-      asked('running', whyStopped),
-      asked('member', whyNoMember),
-      asked('leader', ({ leader }) => (leader === null ? 'no leader is known' : null)),
-      asked('caught-up', (status) => whyBehind(status) ?? (hasCaughtUp() ? null : replaying)),
+      statusCheck('running', whyStopped),
+      statusCheck('member', whyNotMember),
+      statusCheck('leader', ({ leader }) => (leader === null ? 'no leader is known' : null)),
+      statusCheck('caught-up', (status) => whyBehind(status) ?? (hasCaughtUp() ? null : replaying)),
     ],
   };
 }
 
 function resultOf(
   status: RaftStatus | undefined,
-  judge: (status: RaftStatus) => string | null,
+  findProblem: (status: RaftStatus) => string | null,
 ): HealthResult {
-  const reason = status === undefined ? 'the node has not started yet' : judge(status);
+  const reason = status === undefined ? 'the node has not started yet' : findProblem(status);
   return reason === null ? { ok: true } : { ok: false, reason };
 }
 
@@ -53,7 +56,7 @@ function whyStopped({ haltReason }: RaftStatus): string | null {
   return haltReason === null ? null : `the node has stopped: ${haltReason.split('\n')[0]}`;
 }
 
-function whyNoMember({ id, membership }: RaftStatus): string | null {
+function whyNotMember({ id, membership }: RaftStatus): string | null {
   const { voters, outgoing, learners } = membership;
   if ([...voters, ...outgoing, ...learners].includes(id)) return null;
   return `${id} is not a member of the cluster of ${voters.join(', ')}`;
@@ -66,5 +69,5 @@ function whyBehind(status: RaftStatus): string | null {
     return `the commit index has not been received from ${leader} yet`;
   }
   const behind = Math.max(commitIndex, leaderCommit) - appliedIndex;
-  return behind <= behindMax ? null : `${behind} committed entries are not applied yet`;
+  return behind <= maxLagEntries ? null : `${behind} committed entries are not applied yet`;
 }

@@ -39,11 +39,11 @@ export function observerOf(instruments: readonly Instrument[]): Observer {
   const inputs = tableOf(instruments.map(({ inputs }) => inputs));
   const effects = tableOf(instruments.map(({ effects }) => effects));
   return joinObservers(...instruments, {
-    onSent: (message) => tell(sent, message, null),
-    onReceived: (message) => tell(received, message, null),
-    onStep: (input, core) => tell(inputs, input, core),
+    onSent: (message) => dispatch(sent, message, null),
+    onReceived: (message) => dispatch(received, message, null),
+    onStep: (input, core) => dispatch(inputs, input, core),
     onDrain(drained, core) {
-      for (const effect of drained) tell(effects, effect, core);
+      for (const effect of drained) dispatch(effects, effect, core);
     },
   });
 }
@@ -58,7 +58,7 @@ function tableOf(hookSets: readonly (object | undefined)[]): ReadonlyMap<string,
   return table;
 }
 
-function tell(table: ReturnType<typeof tableOf>, event: Event, core: RaftView | null): void {
+function dispatch(table: ReturnType<typeof tableOf>, event: Event, core: RaftView | null): void {
   const hooks = table.get(event.kind);
   if (hooks !== undefined) for (const hook of hooks) hook(event, core);
 }

@@ -37,37 +37,37 @@ export function registerLeadership(registry: Registry, source: RaftSource): Inst
     results,
   );
   /** The core's object for the current transfer, which stays the same until the transfer ends. */
-  let underWay: object | null = null;
+  let activeTransfer: object | null = null;
   /** Transfer requests that the core has not answered yet. They come from operators, so the set stays small. */
-  const asked = new Set<RequestId>();
+  const pendingRequests = new Set<RequestId>();
   return {
-    inputs: { transferLeadership: ({ requestId }) => void asked.add(requestId) },
+    inputs: { transferLeadership: ({ requestId }) => void pendingRequests.add(requestId) },
     onStep(_, { role }) {
       // If the role has changed, onRoleChange reports how the transfer ended.
-      if (role.kind !== 'leader' || role.transfer === underWay) return;
-      if (underWay !== null) transfers.timedOut.inc();
-      underWay = role.transfer;
+      if (role.kind !== 'leader' || role.transfer === activeTransfer) return;
+      if (activeTransfer !== null) transfers.timedOut.inc();
+      activeTransfer = role.transfer;
     },
     effects: {
-      transferred: ({ requestId }) => void asked.delete(requestId),
+      transferred: ({ requestId }) => void pendingRequests.delete(requestId),
       refuse({ requestId, refusal }) {
-        if (asked.delete(requestId) && refusal.definite) transfers.refused.inc();
+        if (pendingRequests.delete(requestId) && refusal.definite) transfers.refused.inc();
       },
     },
     onRoleChange({ previousRole, reason }) {
       if (previousRole !== 'leader') return;
-      const isHandedOver = underWay !== null && reason === 'higherTerm';
-      if (underWay !== null) transfers[isHandedOver ? 'done' : 'leadershipLost'].inc();
-      underWay = null;
-      if (isHandedOver) stepDowns.transfer.inc();
+      const isTransferred = activeTransfer !== null && reason === 'higherTerm';
+      if (activeTransfer !== null) transfers[isTransferred ? 'done' : 'leadershipLost'].inc();
+      activeTransfer = null;
+      if (isTransferred) stepDowns.transfer.inc();
       else if (reason === 'quorumLost' || reason === 'removed') stepDowns[reason].inc();
       else stepDowns.higherTerm.inc();
     },
     onHalted() {
       const status = source.core;
       if (status?.role.kind !== 'leader') return;
-      if (underWay !== null) transfers.leadershipLost.inc();
-      underWay = null;
+      if (activeTransfer !== null) transfers.leadershipLost.inc();
+      activeTransfer = null;
       stepDowns[status.haltReason === null ? 'internalError' : 'storage'].inc();
     },
   };

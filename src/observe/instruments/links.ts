@@ -4,7 +4,7 @@ import type { LinkMeasures } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';
 import type { RaftSource } from './raft-source.ts';
 
-const figures: readonly {
+const gauges: readonly {
   readonly name: string;
   readonly help: string;
   readonly unit?: 'seconds' | 'bytes';
@@ -36,7 +36,7 @@ const figures: readonly {
 ];
 
 export function registerLinks(registry: Registry, source: RaftSource): void {
-  for (const { read, ...definition } of figures) {
+  for (const { read, ...definition } of gauges) {
     registry.collectGauge({ ...definition, labels: ['peer'] }, () =>
       source.peers.flatMap((peer) => {
         const link = source.measures(peer);

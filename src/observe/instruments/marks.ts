@@ -5,7 +5,7 @@ import type { Registry } from '../metrics/registry.ts';
 import type { Instrument } from './instrument.ts';
 import type { RaftSource } from './raft-source.ts';
 
-const marks: [name: string, help: string, read: (status: RaftStatus) => number][] = [
+const indexGauges: [name: string, help: string, read: (status: RaftStatus) => number][] = [
   [
     'raft_commit_index',
     'The highest index that this node knows to be committed. On all nodes it should be about the same.',
@@ -34,8 +34,8 @@ const marks: [name: string, help: string, read: (status: RaftStatus) => number][
   ],
 ];
 
-export function registerMarks(registry: Registry, source: RaftSource): Instrument {
-  for (const [name, help, read] of marks) {
+export function registerLogIndices(registry: Registry, source: RaftSource): Instrument {
+  for (const [name, help, read] of indexGauges) {
     registry.collectGauge({ name, help }, () => {
       const now = source.status();
       return now === undefined ? undefined : read(now);

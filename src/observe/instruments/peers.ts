@@ -72,15 +72,15 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
   );
   return {
     received: forKinds(peerMessageKinds, (kind) => {
-      const isOfLeader = leaderKinds.has(kind);
-      const isOfFollower = followerKinds.has(kind);
+      const isFromLeader = leaderKinds.has(kind);
+      const isFromFollower = followerKinds.has(kind);
       return ({ from, term }: { readonly from: NodeId; readonly term?: number }) => {
         const nowMs = source.now();
         heardMs.set(from, nowMs);
         if (term === undefined || source.core === null) return;
         const { currentTerm } = source.core;
-        if (isOfLeader && term >= currentTerm) leaderHeardMs = nowMs;
-        if (isOfFollower && term === currentTerm) followedMs.set(from, nowMs);
+        if (isFromLeader && term >= currentTerm) leaderHeardMs = nowMs;
+        if (isFromFollower && term === currentTerm) followedMs.set(from, nowMs);
       };
     }),
     onRoleChange({ role, previousRole }) {
@@ -99,7 +99,7 @@ function toSeconds(source: RaftSource, ms: number | undefined): number | undefin
   return ms === undefined ? undefined : source.toUnixSeconds(ms);
 }
 
-const figures: [name: string, help: string, read: (peer: PeerStatus) => number][] = [
+const progressGauges: [name: string, help: string, read: (peer: PeerStatus) => number][] = [
   [
     'raft_peer_match_index',
     "The last index up to which a follower is known to have the leader's log. The difference to the leader's last index is its lag. Only on the leader.",
@@ -120,7 +120,7 @@ const figures: [name: string, help: string, read: (peer: PeerStatus) => number][
 function registerProgress(registry: Registry, source: RaftSource): void {
   const followers = (): readonly PeerStatus[] =>
     isLeading(source) ? (source.status()?.peers ?? []) : [];
-  for (const [name, help, read] of figures) {
+  for (const [name, help, read] of progressGauges) {
     registry.collectGauge({ name, help, labels: ['peer'] }, () =>
       followers().map((peer) => ({ labels: [peer.peer], value: read(peer) })),
     );

@@ -9,7 +9,7 @@ import { nodeHealth } from './health.ts';
 import { type Instrument, observerOf } from './instrument.ts';
 import { registerLeadership } from './leadership.ts';
 import { registerLinks } from './links.ts';
-import { registerMarks } from './marks.ts';
+import { registerLogIndices } from './marks.ts';
 import { registerMessages } from './messages.ts';
 import { registerPeers } from './peers.ts';
 import { registerApplying, registerForwarding, registerProposals } from './proposals.ts';
@@ -59,7 +59,7 @@ export function registerRaftMetrics(
     registerRole(registry, source, version),
     registerElections(registry, source),
     registerLeadership(registry, source),
-    registerMarks(registry, source),
+    registerLogIndices(registry, source),
     registerProposals(registry, source),
     registerApplying(registry),
     registerForwarding(registry),

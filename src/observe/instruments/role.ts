@@ -9,7 +9,7 @@ import type { RaftSource } from './raft-source.ts';
 const roles = ['follower', 'preCandidate', 'candidate', 'leader'] as const;
 
 export function registerRole(registry: Registry, source: RaftSource, version: string): Observer {
-  registerFacts(registry, source);
+  registerStatusGauges(registry, source);
   registry.collectGauge(
     {
       name: 'raft_state',
@@ -51,7 +51,7 @@ export function registerRole(registry: Registry, source: RaftSource, version: st
   return registerLeaderChanges(registry, source);
 }
 
-function registerFacts(registry: Registry, source: RaftSource): void {
+function registerStatusGauges(registry: Registry, source: RaftSource): void {
   registry.collectGauge(
     {
       name: 'raft_term',
@@ -59,7 +59,7 @@ function registerFacts(registry: Registry, source: RaftSource): void {
     },
     () => source.status()?.currentTerm,
   );
-  const facts: [name: string, help: string, holds: (status: RaftStatus) => boolean][] = [
+  const booleanGauges: [name: string, help: string, holds: (status: RaftStatus) => boolean][] = [
     [
       'raft_is_leader',
       'Whether this node is the leader of its term, 0 or 1. In a healthy cluster the sum over all nodes is 1; for a moment it may be 2, and then the node of the higher term is the leader.',
@@ -76,7 +76,7 @@ function registerFacts(registry: Registry, source: RaftSource): void {
       ({ id, membership }) => membership.learners.includes(id),
     ],
   ];
-  for (const [name, help, holds] of facts) {
+  for (const [name, help, holds] of booleanGauges) {
     registry.collectGauge({ name, help }, () => {
       const status = source.status();
       return status === undefined ? undefined : Number(holds(status));

@@ -13,7 +13,7 @@ import type { Instrument } from './instrument.ts';
 import type { RaftSource } from './raft-source.ts';
 
 /** The request whose round trip is being measured. */
-interface Question {
+interface TimedRequest {
   readonly round: number;
   readonly sentMs: number;
   /** The last entry of an append; null for a heartbeat. */
@@ -28,31 +28,31 @@ export function registerRoundTrips(registry: Registry, source: RaftSource): Inst
     labels: ['peer'],
     upperBounds: exponentialBuckets(0.0005, 2, 14),
   });
-  const timed = new Map<NodeId, Question>();
-  const asked = (to: NodeId, round: number, lastIndex: number | null): void => {
-    const question = timed.get(to);
-    if (question === undefined) timed.set(to, { round, sentMs: source.now(), lastIndex });
-    else if (isSentAgain(question, lastIndex)) timed.delete(to);
+  const timed = new Map<NodeId, TimedRequest>();
+  const onRequestSent = (to: NodeId, round: number, lastIndex: number | null): void => {
+    const request = timed.get(to);
+    if (request === undefined) timed.set(to, { round, sentMs: source.now(), lastIndex });
+    else if (isRetransmission(request, lastIndex)) timed.delete(to);
   };
-  const answered = (message: HeartbeatResponse | AppendResponse): void => {
+  const onResponse = (message: HeartbeatResponse | AppendResponse): void => {
     const { from } = message;
-    const question = timed.get(from);
-    if (question === undefined || message.term !== source.core?.currentTerm) return;
-    const match = matchOf(message, question);
+    const request = timed.get(from);
+    if (request === undefined || message.term !== source.core?.currentTerm) return;
+    const match = matchOf(message, request);
     if (match === 'earlier') return;
     timed.delete(from);
-    if (match === 'answer') times.labels(from).observe((source.now() - question.sentMs) / 1000);
+    if (match === 'answer') times.labels(from).observe((source.now() - request.sentMs) / 1000);
   };
   return {
     onLoaded() {
       for (const peer of source.peers) times.labels(peer);
     },
     sent: {
-      heartbeatRequest: ({ to, round }) => asked(to, round, null),
+      heartbeatRequest: ({ to, round }) => onRequestSent(to, round, null),
       appendRequest: ({ to, round, prevIndex, entries }) =>
-        asked(to, round, prevIndex + entries.length),
+        onRequestSent(to, round, prevIndex + entries.length),
     },
-    received: { heartbeatResponse: answered, appendResponse: answered },
+    received: { heartbeatResponse: onResponse, appendResponse: onResponse },
     onRoleChange() {
       timed.clear();
     },
@@ -60,14 +60,14 @@ export function registerRoundTrips(registry: Registry, source: RaftSource): Inst
 }
 
 /** Whether an append repeats the measured one: it ends at the same entry or before. */
-function isSentAgain(question: Question, lastIndex: number | null): boolean {
-  return lastIndex !== null && question.lastIndex !== null && lastIndex <= question.lastIndex;
+function isRetransmission(request: TimedRequest, lastIndex: number | null): boolean {
+  return lastIndex !== null && request.lastIndex !== null && lastIndex <= request.lastIndex;
 }
 
 /** Whether the response belongs to the timed request, to an earlier one, or to a later one. */
 function matchOf(
   message: HeartbeatResponse | AppendResponse,
-  { round, lastIndex }: Question,
+  { round, lastIndex }: TimedRequest,
 ): 'earlier' | 'answer' | 'later' {
   if (message.round !== round) return message.round < round ? 'earlier' : 'later';
   if (message.kind === 'heartbeatResponse') return lastIndex === null ? 'answer' : 'earlier';

@@ -19,13 +19,13 @@ export function registerSnapshots(registry: Registry, source: RaftSource): Instr
     () => source.status()?.snapshotIndex,
   );
   return [
-    registerSizeAndTaking(registry, source),
+    registerSizeAndCreation(registry, source),
     registerInstalling(registry, source),
     registerSending(registry, source),
   ];
 }
 
-function registerSizeAndTaking(registry: Registry, source: RaftSource): Instrument {
+function registerSizeAndCreation(registry: Registry, source: RaftSource): Instrument {
   let latestBytes: number | null = null;
   /** The sizes of durable snapshots. The core decides which of them is current. */
   let takenBytes = 0;
@@ -132,9 +132,9 @@ function registerSending(registry: Registry, source: RaftSource): Instrument {
     labels: ['peer', 'result'],
   });
   /** For each follower, the last index of the snapshot that is being sent to it. */
-  const onTheirWay = new Map<NodeId, number>();
+  const inFlight = new Map<NodeId, number>();
   const end = (peer: NodeId, result: 'installed' | 'abandoned'): void => {
-    if (onTheirWay.delete(peer)) sent.labels(peer, result).inc();
+    if (inFlight.delete(peer)) sent.labels(peer, result).inc();
   };
   return {
     onLoaded() {
@@ -144,23 +144,23 @@ function registerSending(registry: Registry, source: RaftSource): Instrument {
     },
     sent: {
       snapshotRequest({ to, snapshot }) {
-        if (onTheirWay.get(to) === snapshot.index) return;
+        if (inFlight.get(to) === snapshot.index) return;
         end(to, 'abandoned');
-        onTheirWay.set(to, snapshot.index);
+        inFlight.set(to, snapshot.index);
       },
     },
     received: {
       snapshotResponse({ from, snapshotIndex, result }) {
-        if (result.kind !== 'installed' || onTheirWay.get(from) !== snapshotIndex) return;
+        if (result.kind !== 'installed' || inFlight.get(from) !== snapshotIndex) return;
         end(from, 'installed');
       },
     },
     onRoleChange({ previousRole }) {
       if (previousRole !== 'leader') return;
-      for (const peer of [...onTheirWay.keys()]) end(peer, 'abandoned');
+      for (const peer of [...inFlight.keys()]) end(peer, 'abandoned');
     },
     onHalted() {
-      for (const peer of [...onTheirWay.keys()]) end(peer, 'abandoned');
+      for (const peer of [...inFlight.keys()]) end(peer, 'abandoned');
     },
   };
 }

@@ -1,6 +1,6 @@
 /** Checks the numbers that instruments receive. */
 
-import { shown } from '../../common/options.ts';
+import { describeValue } from '../../common/options.ts';
 
 /**
  * Returns the value as a number. Converts bigints, booleans and numeric strings, which `+` would otherwise mishandle.
@@ -12,6 +12,6 @@ export function amountOf(family: string, value: unknown): number {
   const isPlain = ['bigint', 'boolean', 'string'].includes(typeof value) && value !== '';
   if (isPlain && !Number.isNaN(Number(value))) return Number(value);
   throw new TypeError(
-    `${family} takes a number, not ${shown(value)}. If it has labels, call labels(…) first`,
+    `${family} takes a number, not ${describeValue(value)}. If it has labels, call labels(…) first`,
   );
 }

@@ -12,12 +12,12 @@ interface Client {
   /** The response bytes that are still buffered in this process. */
   heldBytes: number;
   /** The start of the one-second window of the client's last request, and its request count in that window. */
-  askedSecondMs: number;
-  asked: number;
+  windowStartMs: number;
+  requests: number;
 }
 
 /** A connection with at most this many requests a second is always answered. */
-const askedAlwaysMax = 5;
+const guaranteedRequestsPerSecond = 5;
 
 /**
  * Tracks the clients' connections, the rate of all their requests, and their unread responses.
@@ -32,38 +32,39 @@ export class Connections {
   readonly #server: Server;
   readonly #limits: ConnectionLimits;
   /** The connections that have not sent a request, and those that have. Both are in LRU order. */
-  readonly #strangers = new Map<Socket, Client>();
-  readonly #guests = new Map<Socket, Client>();
-  #secondBeganMs = performance.now();
-  #arrived = 0;
-  #asked = 0;
+  readonly #unused = new Map<Socket, Client>();
+  readonly #active = new Map<Socket, Client>();
+  #windowStartMs = performance.now();
+  #newConnections = 0;
+  #requests = 0;
 
   constructor(server: Server, limits: ConnectionLimits) {
     this.#server = server;
     this.#limits = limits;
     server.on('connection', (socket) => this.#add(socket));
-    server.on('drop', () => this.#keepTime());
+    server.on('drop', () => this.#advanceWindow());
   }
 
   /** Whether to answer a request: the client has read its responses, and the rate allows it. */
-  mayAsk(socket: Socket): boolean {
-    const client = this.#strangers.get(socket) ?? this.#guests.get(socket);
+  admitRequest(socket: Socket): boolean {
+    const client = this.#unused.get(socket) ?? this.#active.get(socket);
     if (client === undefined) return false;
-    this.#keepTime();
-    this.#asked++;
-    if (client.askedSecondMs !== this.#secondBeganMs) client.asked = 0;
-    client.askedSecondMs = this.#secondBeganMs;
-    client.asked++;
+    this.#advanceWindow();
+    this.#requests++;
+    if (client.windowStartMs !== this.#windowStartMs) client.requests = 0;
+    client.windowStartMs = this.#windowStartMs;
+    client.requests++;
     this.#forget(socket);
-    this.#guests.set(socket, client);
+    this.#active.set(socket, client);
     const { heldBytesMax, requestsPerSecondMax } = this.#limits;
-    const isInTime = client.asked <= askedAlwaysMax || this.#asked <= requestsPerSecondMax;
-    return client.heldBytes < heldBytesMax && isInTime;
+    const isWithinRate =
+      client.requests <= guaranteedRequestsPerSecond || this.#requests <= requestsPerSecondMax;
+    return client.heldBytes < heldBytesMax && isWithinRate;
   }
 
   /** Counts a response against the client's buffer limit until it has been sent. */
   hold(socket: Socket, response: ServerResponse, bytes: number): void {
-    const client = this.#guests.get(socket);
+    const client = this.#active.get(socket);
     if (client === undefined) return;
     client.heldBytes += bytes;
     response.once('close', () => {
@@ -75,37 +76,38 @@ export class Connections {
     socket.unref(); // no connection keeps the process alive
     socket.once('close', () => {
       this.#forget(socket);
-      this.#keepTime();
+      this.#advanceWindow();
     });
     const { connectionsMax } = this.#limits;
-    if (this.#strangers.size + this.#guests.size >= connectionsMax) {
-      const hasManyStrangers = this.#strangers.size >= connectionsMax / 4;
-      const [silent] = (hasManyStrangers ? this.#strangers : this.#guests).keys();
-      if (silent !== undefined) this.#cut(silent);
+    if (this.#unused.size + this.#active.size >= connectionsMax) {
+      const hasManyUnused = this.#unused.size >= connectionsMax / 4;
+      const [longestIdle] = (hasManyUnused ? this.#unused : this.#active).keys();
+      if (longestIdle !== undefined) this.#close(longestIdle);
     }
-    this.#strangers.set(socket, { heldBytes: 0, askedSecondMs: 0, asked: 0 });
-    this.#keepTime();
-    this.#arrived++;
+    this.#unused.set(socket, { heldBytes: 0, windowStartMs: 0, requests: 0 });
+    this.#advanceWindow();
+    this.#newConnections++;
     // Node.js itself refuses the others, which costs almost nothing.
-    if (this.#arrived >= this.#limits.connectionsPerSecondMax) this.#server.maxConnections = 1;
+    if (this.#newConnections >= this.#limits.connectionsPerSecondMax)
+      this.#server.maxConnections = 1;
   }
 
-  #cut(socket: Socket): void {
+  #close(socket: Socket): void {
     this.#forget(socket);
     socket.destroy();
   }
 
   #forget(socket: Socket): void {
-    this.#strangers.delete(socket);
-    this.#guests.delete(socket);
+    this.#unused.delete(socket);
+    this.#active.delete(socket);
   }
 
-  #keepTime(): void {
+  #advanceWindow(): void {
     const nowMs = performance.now();
-    if (nowMs - this.#secondBeganMs < 1000) return;
-    this.#secondBeganMs = nowMs;
-    this.#arrived = 0;
-    this.#asked = 0;
+    if (nowMs - this.#windowStartMs < 1000) return;
+    this.#windowStartMs = nowMs;
+    this.#newConnections = 0;
+    this.#requests = 0;
     this.#server.maxConnections = Infinity;
   }
 }

@@ -87,7 +87,7 @@ const kinds = {
 } as const;
 
 /** Option names of npm's prom-client, and their equivalents here. */
-const habits = {
+const promClientNames = {
   labelNames: 'labels',
   buckets: 'upperBounds',
   collect: 'collectGauge or collectCounter',
@@ -96,9 +96,9 @@ const habits = {
 /** @throws TypeError when a part of the definition is missing, or would be ignored */
 function checkNames(type: FamilyType, definition: object): void {
   checkOptionsOf(`a ${type}`, definition, kinds);
-  for (const [habit, own] of Object.entries(habits)) {
-    if (habit in definition && !(own in definition))
-      throw new TypeError(`a ${type}: unknown option ${habit}: use ${own}`);
+  for (const [foreignName, own] of Object.entries(promClientNames)) {
+    if (foreignName in definition && !(own in definition))
+      throw new TypeError(`a ${type}: unknown option ${foreignName}: use ${own}`);
   }
   const needed = ['name', 'help', ...(type === 'histogram' ? ['upperBounds'] : [])];
   if (needed.every((name) => name in definition)) return;

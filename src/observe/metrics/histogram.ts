@@ -1,7 +1,7 @@
 import type { Exemplar, HistogramSample } from './family.ts';
 
 /** The observation that a bucket keeps as its exemplar. */
-interface Noted {
+interface StoredExemplar {
   readonly reference: string | number;
   readonly value: number;
   readonly timestampSeconds: number;
@@ -25,7 +25,7 @@ export class Histogram {
   readonly #options: HistogramOptions;
   /** Observations in each bucket, not cumulative; the last one is `+Inf`. */
   readonly #counts: number[];
-  readonly #noted: (Noted | undefined)[] = [];
+  readonly #latestExemplars: (StoredExemplar | undefined)[] = [];
   #sum = 0;
 
   /** @internal Created by a `Registry`. */
@@ -48,7 +48,11 @@ export class Histogram {
     this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
     this.#sum += value;
     if (reference === undefined) return;
-    this.#noted[bucket] = { reference, value, timestampSeconds: this.#options.nowSeconds() };
+    this.#latestExemplars[bucket] = {
+      reference,
+      value,
+      timestampSeconds: this.#options.nowSeconds(),
+    };
   }
 
   /** All observations so far. */
@@ -69,8 +73,10 @@ export class Histogram {
   #exemplars(): (Exemplar | undefined)[] {
     const { exemplarLabel: label } = this.#options;
     if (label === undefined) return [];
-    return this.#noted.map((noted) =>
-      noted === undefined ? undefined : { ...noted, label, reference: String(noted.reference) },
+    return this.#latestExemplars.map((exemplar) =>
+      exemplar === undefined
+        ? undefined
+        : { ...exemplar, label, reference: String(exemplar.reference) },
     );
   }
 

@@ -77,7 +77,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
         `${family}: the labels (${names.join(', ')}) need one string each, but got ${JSON.stringify(values)}`,
       );
     }
-    const labels = values.map(keptLabelValue);
+    const labels = values.map(normalizeLabelValue);
     const existing = this.#find(labels);
     if (existing !== undefined) return existing;
     if (this.#combinations.length >= combinationsMax) {
@@ -108,7 +108,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
  * Normalizes a label value for storage. The value is truncated. It is made well-formed, because values that differ only
  * in lone surrogates are equal in UTF-8. And it is copied, because a slice could keep a whole message in memory.
  */
-function keptLabelValue(value: string): string {
+function normalizeLabelValue(value: string): string {
   return Buffer.from(value.slice(0, labelValueLengthMax)).toString();
 }
 

@@ -20,17 +20,17 @@ interface Range {
 }
 
 /** How specifically a range matches a format: no match, full wildcard, subtype wildcard, type, type and version. */
-type Exactness = 0 | 1 | 2 | 3 | 4;
+type Specificity = 0 | 1 | 2 | 3 | 4;
 
 /** The header's preference for one format. */
-interface Verdict {
+interface Preference {
   readonly quality: number;
-  readonly exactness: Exactness;
+  readonly specificity: Specificity;
   /** The range's place in the header. */
   readonly place: number;
 }
 
-const unwanted: Verdict = { quality: 0, exactness: 0, place: Number.POSITIVE_INFINITY };
+const unwanted: Preference = { quality: 0, specificity: 0, place: Number.POSITIVE_INFINITY };
 
 export function negotiate(
   accept: string | undefined,
@@ -40,30 +40,31 @@ export function negotiate(
   let [chosen] = offers;
   let best = unwanted;
   for (const offer of offers) {
-    const verdict = verdictOn(offer, ranges);
-    if (!isBetter(verdict, best)) continue;
+    const preference = preferenceFor(offer, ranges);
+    if (!isBetter(preference, best)) continue;
     chosen = offer;
-    best = verdict;
+    best = preference;
   }
   return chosen;
 }
 
-function isBetter(one: Verdict, other: Verdict): boolean {
+function isBetter(one: Preference, other: Preference): boolean {
   if (one.quality !== other.quality) return one.quality > other.quality;
-  if (one.exactness !== other.exactness) return one.exactness > other.exactness;
+  if (one.specificity !== other.specificity) return one.specificity > other.specificity;
   return one.place < other.place;
 }
 
-function verdictOn(offer: Encoding, ranges: readonly Range[]): Verdict {
-  let verdict = unwanted;
+function preferenceFor(offer: Encoding, ranges: readonly Range[]): Preference {
+  let preference = unwanted;
   for (const [place, range] of ranges.entries()) {
-    const exactness = exactnessOf(range, offer);
-    if (exactness > verdict.exactness) verdict = { quality: range.quality, exactness, place };
+    const specificity = specificityOf(range, offer);
+    if (specificity > preference.specificity)
+      preference = { quality: range.quality, specificity, place };
   }
-  return verdict;
+  return preference;
 }
 
-function exactnessOf({ type, parameters }: Range, { mediaType, version }: Encoding): Exactness {
+function specificityOf({ type, parameters }: Range, { mediaType, version }: Encoding): Specificity {
   // Other parameters, such as the escaping of names, change nothing here.
   const charset = parameters.get('charset')?.toLowerCase() ?? 'utf-8';
   if (charset !== 'utf-8') return 0;

@@ -4,7 +4,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { isError } from '../../common/realm.ts';
 
 /** The desired address of a node's server. */
-export interface Place {
+export interface BindOptions {
   /** Port of the node at position 0; 0 asks for any free port. */
   readonly basePort: number;
   /** Position of the node among those that share the base port, and perhaps the host. */
@@ -20,9 +20,9 @@ export interface Place {
  * @returns the port, or null when no port could be used, which is logged too. Never throws, because
  * a node must not fail because of its metrics.
  */
-export async function bindNear(
+export async function bindWithFallback(
   server: Server,
-  { basePort, position, host }: Place,
+  { basePort, position, host }: BindOptions,
   log: (line: string) => void,
 ): Promise<number | null> {
   const wanted = basePort === 0 ? 0 : basePort + position;

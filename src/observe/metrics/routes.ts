@@ -1,11 +1,11 @@
 import { contentTypeOf, type Encoding } from './family.ts';
 import { allOk, describeOutcomes, type Probe, runChecks } from './health.ts';
 import { negotiate } from './negotiation.ts';
-import type { Renderings } from './renderings.ts';
+import type { ScrapeCache } from './renderings.ts';
 
 /** The contents that the routes show. */
 export interface Site {
-  readonly renderings: Renderings;
+  readonly renderings: ScrapeCache;
   /** The first one is the default. */
   readonly encodings: readonly [Encoding, ...Encoding[]];
   /** Called at each request. */
@@ -93,12 +93,12 @@ function resourceAt(
     case 'ready':
       return probePage(site.readyz(), check, query);
     default:
-      return check === undefined ? wholeAt(site, name, query, accept) : undefined;
+      return check === undefined ? simpleResourceAt(site, name, query, accept) : undefined;
   }
 }
 
 /** Looks up a resource that has no subpaths. */
-function wholeAt(
+function simpleResourceAt(
   site: Site,
   name: string,
   query: URLSearchParams,
@@ -140,11 +140,11 @@ function probePage(
   only: string | undefined,
   query: URLSearchParams,
 ): (() => Reply) | undefined {
-  const asked = only === undefined ? checks : checks.filter((check) => check.name === only);
-  if (only !== undefined && asked.length === 0) return undefined;
+  const selected = only === undefined ? checks : checks.filter((check) => check.name === only);
+  if (only !== undefined && selected.length === 0) return undefined;
   return () => {
     const excluded = query.getAll('exclude');
-    const outcomes = runChecks(asked, excluded);
+    const outcomes = runChecks(selected, excluded);
     const body = describeOutcomes(name, outcomes, { verbose: query.has('verbose'), excluded });
     return text(allOk(outcomes) ? 200 : 503, body);
   };

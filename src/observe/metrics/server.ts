@@ -4,9 +4,9 @@ import { isNativePromise } from '../../common/realm.ts';
 import { Connections } from './connections.ts';
 import { defineProbe, type HealthCheck, type Probe } from './health.ts';
 import { openMetricsFormat } from './openmetrics-format.ts';
-import { bindNear } from './port.ts';
+import { bindWithFallback } from './port.ts';
 import type { Registry } from './registry.ts';
-import { Renderings } from './renderings.ts';
+import { ScrapeCache } from './renderings.ts';
 import { answer, type Reply, type Route, type Site, text } from './routes.ts';
 import { textFormat } from './text-format.ts';
 
@@ -110,7 +110,7 @@ export async function serveWithRoutes(
   ];
   const site: Site = {
     routes,
-    renderings: new Renderings(registry),
+    renderings: new ScrapeCache(registry),
     encodings: [textFormat, openMetricsFormat],
     // Health checks may be registered later.
     livez: () => withChecksOf(registry, livez),
@@ -122,7 +122,7 @@ export async function serveWithRoutes(
   const server = guardedServer(limits);
   const connections = new Connections(server, limits);
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
-    if (!connections.mayAsk(request.socket)) return void request.socket.destroy();
+    if (!connections.admitRequest(request.socket)) return void request.socket.destroy();
     const { socket } = request;
     const send = (reply: Reply): void =>
       connections.hold(socket, response, respond(reply, request, response));
@@ -133,7 +133,7 @@ export async function serveWithRoutes(
   };
   server.on('request', onRequest);
   server.on('checkContinue', onRequest); // answered like any other, without sending 100 Continue
-  const port = await bindNear(server, { ...options, host }, log);
+  const port = await bindWithFallback(server, { ...options, host }, log);
   return port === null ? null : { port, close: () => close(server) };
 }
 

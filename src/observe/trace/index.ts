@@ -5,7 +5,7 @@ export { TraceFault } from './decode.ts';
 export { encodeEvent, encodeHeader } from './encode.ts';
 export type * from './format.ts';
 export { traceFormat, traceVersion } from './format.ts';
-export { isOfAllNodes, mergeTraces } from './merge.ts';
+export { coversAllNodes, mergeTraces } from './merge.ts';
 export { NodeTrace, type NodeTraceOptions } from './node-trace.ts';
 export {
   type PlacedEvent,
@@ -15,8 +15,8 @@ export {
   type Trace,
   withoutPlaces,
 } from './read-trace.ts';
-export { CoreReplay, isOfNode, ReplayDifference } from './replay.ts';
-export { benchTraceName, nodeTracesName, tracesAt, writeTrace } from './run-traces.ts';
+export { CoreReplay, isNodeEvent, ReplayDifference } from './replay.ts';
+export { harnessTraceName, nodeTracesName, tracesAt, writeTrace } from './run-traces.ts';
 export { eventKinds, innerSchema, schema } from './schema.ts';
 export { shivizLines, shivizPattern } from './shiviz.ts';
 export { summaryOf } from './summary.ts';

@@ -7,7 +7,7 @@
 import { TraceFault } from './decode.ts';
 import { roundMs } from './encode.ts';
 import type { TraceEvent, TraceHeader, TraceLevel } from './format.ts';
-import { likenessOf, messagesSent, messageTakenIn } from './node-messages.ts';
+import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts';
 import type { PlacedEvent, PlacedTrace } from './read-trace.ts';
 
 /**
@@ -51,26 +51,26 @@ function startOf({ startedAtMs }: TraceHeader): number {
 
 function mergedHeader(base: TraceHeader, headers: readonly TraceHeader[]): TraceHeader {
   const nodes = new Set([base, ...headers].flatMap((header) => header.nodes));
-  const told = headers.flatMap(nodesTold);
-  const about = base.source === 'node' ? { ...base.about, node: told.join(' ') } : base.about;
+  const traced = headers.flatMap(tracedNodes);
+  const about = base.source === 'node' ? { ...base.about, node: traced.join(' ') } : base.about;
   return { ...base, level: levelOf(base, headers), nodes: [...nodes], about };
 }
 
 /** The nodes that have written this trace about themselves. */
-function nodesTold({ source, about }: TraceHeader): readonly string[] {
+function tracedNodes({ source, about }: TraceHeader): readonly string[] {
   return source === 'node' ? (about['node'] ?? '').split(' ') : [];
 }
 
 /** Whether a trace covers all nodes. One that was written by nodes may cover only some. */
-export function isOfAllNodes(header: TraceHeader): boolean {
-  const told = nodesTold(header);
-  return header.source !== 'node' || header.nodes.every((node) => told.includes(node));
+export function coversAllNodes(header: TraceHeader): boolean {
+  const traced = tracedNodes(header);
+  return header.source !== 'node' || header.nodes.every((node) => traced.includes(node));
 }
 
 function levelOf(base: TraceHeader, headers: readonly TraceHeader[]): TraceLevel {
-  const ofNodes = headers.filter(({ source }) => source === 'node');
-  if (ofNodes.length === 0) return base.level;
-  return ofNodes.every(({ level }) => level === 'full') ? 'full' : 'roles';
+  const nodeHeaders = headers.filter(({ source }) => source === 'node');
+  if (nodeHeaders.length === 0) return base.level;
+  return nodeHeaders.every(({ level }) => level === 'full') ? 'full' : 'roles';
 }
 
 /** A trace that is being read, with its next event on the common clock. */
@@ -90,9 +90,9 @@ function* merge(
   const heads = traces.map(({ header, events }): Head => {
     const iterator = events[Symbol.iterator]();
     const shiftMs = startOf(header) - startOf(base);
-    return { events: iterator, shiftMs, nodes: nodesTold(header), next: null, timeMs: 0 };
+    return { events: iterator, shiftMs, nodes: tracedNodes(header), next: null, timeMs: 0 };
   });
-  const sent = new Sent();
+  const sent = new SentMessages();
   let lastMs = Number.NEGATIVE_INFINITY;
   try {
     for (const head of heads) advance(head);
@@ -117,7 +117,7 @@ function advance(head: Head): void {
 }
 
 /** The earliest event that waits for no sender, or the earliest if all wait. Null at the end. */
-function choose(heads: readonly Head[], sent: Sent): Head | null {
+function choose(heads: readonly Head[], sent: SentMessages): Head | null {
   const waiting = heads.filter(({ next }) => next !== null).sort((a, b) => a.timeMs - b.timeMs);
   return waiting.find((head) => !waitsForSender(head, heads, sent)) ?? waiting[0] ?? null;
 }
@@ -125,9 +125,9 @@ function choose(heads: readonly Head[], sent: Sent): Head | null {
 function waitsForSender(
   { next, timeMs, nodes }: Head,
   heads: readonly Head[],
-  sent: Sent,
+  sent: SentMessages,
 ): boolean {
-  const message = next === null ? null : messageTakenIn(next.event);
+  const message = next === null ? null : messageReceived(next.event);
   if (message === null || nodes.includes(message.from)) return false;
   const sender = heads.find((head) => head.nodes.includes(message.from));
   if (sender === undefined || sender.next === null) return false;
@@ -135,18 +135,18 @@ function waitsForSender(
 }
 
 /** The recently sent messages. A message may arrive twice, or never. */
-class Sent {
-  readonly #likenesses = new Set<string>();
+class SentMessages {
+  readonly #fingerprints = new Set<string>();
 
   note(event: TraceEvent): void {
-    for (const message of messagesSent(event)) this.#likenesses.add(likenessOf(message));
-    for (const oldest of this.#likenesses) {
-      if (this.#likenesses.size <= maxRemembered) break;
-      this.#likenesses.delete(oldest);
+    for (const message of messagesSent(event)) this.#fingerprints.add(fingerprintOf(message));
+    for (const oldest of this.#fingerprints) {
+      if (this.#fingerprints.size <= maxRemembered) break;
+      this.#fingerprints.delete(oldest);
     }
   }
 
-  has(message: Parameters<typeof likenessOf>[0]): boolean {
-    return this.#likenesses.has(likenessOf(message));
+  has(message: Parameters<typeof fingerprintOf>[0]): boolean {
+    return this.#fingerprints.has(fingerprintOf(message));
   }
 }

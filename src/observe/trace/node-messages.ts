@@ -16,13 +16,13 @@ export function messagesSent(event: TraceEvent): readonly Message<unknown>[] {
   });
 }
 
-export function messageTakenIn(event: TraceEvent): Message<unknown> | null {
+export function messageReceived(event: TraceEvent): Message<unknown> | null {
   if (event.kind !== 'step' || event.input.kind !== 'receive') return null;
   return event.input.message;
 }
 
 /** A string that matches a sent message with its receipt. Entries are identified by index and term. */
-export function likenessOf(message: Message<unknown>): string {
+export function fingerprintOf(message: Message<unknown>): string {
   switch (message.kind) {
     case 'appendRequest': {
       const { entries, ...rest } = message;

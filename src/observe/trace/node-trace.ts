@@ -163,13 +163,13 @@ interface Opened {
 /** Limits the first line, because the file may not be a trace. */
 const maxHeaderBytes = 1024 * 1024;
 
-function openForRun(path: string, isOfRun: (header: TraceHeader) => boolean): Opened {
+function openForRun(path: string, isSameRun: (header: TraceHeader) => boolean): Opened {
   // This mode reads at any offset, and always appends.
   const file = openSync(path, 'a+');
   try {
     const header = headerOf(path, file);
-    const isContinued = header !== null && isOfRun(header);
-    if (isContinued) cutAfterLastLine(file);
+    const isContinued = header !== null && isSameRun(header);
+    if (isContinued) truncateAfterLastLine(file);
     else ftruncateSync(file, 0);
     return { file, header: isContinued ? header : null };
   } catch (error) {
@@ -193,7 +193,7 @@ function headerOf(path: string, file: number): TraceHeader | null {
 }
 
 /** Removes an incomplete last line, which a kill may have left. */
-function cutAfterLastLine(file: number): void {
+function truncateAfterLastLine(file: number): void {
   const piece = Buffer.alloc(64 * 1024);
   let end = fstatSync(file).size;
   for (;;) {

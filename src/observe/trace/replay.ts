@@ -75,7 +75,7 @@ export class CoreReplay {
     const [wanted, found] =
       at < 0 ? [undefined, actual[effects.length]] : [effects[at], actual[at]];
     throw new ReplayDifference(
-      `${this.#node} emits ${shown(found)} where the trace has ${shown(wanted)}`,
+      `${this.#node} emits ${formatValue(found)} where the trace has ${formatValue(wanted)}`,
     );
   }
 
@@ -87,7 +87,7 @@ export class CoreReplay {
       return;
     }
     throw new ReplayDifference(
-      `${this.#node} accepts ${shown(input)} without halting, unlike in the trace`,
+      `${this.#node} accepts ${formatValue(input)} without halting, unlike in the trace`,
     );
   }
 
@@ -111,14 +111,14 @@ export class CoreReplay {
   }
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === undefined) return 'nothing';
   const text = jsonOf(value);
   return text.length > 300 ? `${text.slice(0, 300)}…` : text;
 }
 
 /** Whether this event happened inside this node. */
-export function isOfNode(event: TraceEvent, node: string): event is TraceEvent & NodeEvent {
+export function isNodeEvent(event: TraceEvent, node: string): event is TraceEvent & NodeEvent {
   return (
     'node' in event && event.node === node && event.kind !== 'invoke' && event.kind !== 'broken'
   );

@@ -6,7 +6,7 @@ import type { Trace } from './read-trace.ts';
 import { FileSink, TraceWriter } from './writer.ts';
 
 /** The trace of the test harness: messages, clients, faults. */
-export const benchTraceName = 'trace.jsonl';
+export const harnessTraceName = 'trace.jsonl';
 
 /** The directory with the nodes' own traces, one file each. */
 export const nodeTracesName = 'trace';
@@ -14,10 +14,10 @@ export const nodeTracesName = 'trace';
 /** Lists the trace files in a run's directory or any other directory. For a file, returns that file. */
 export function tracesAt(path: string): readonly string[] {
   if (!existsSync(path) || !statSync(path).isDirectory()) return [path];
-  const ofRun = join(path, benchTraceName);
-  const ofNodes = existsSync(ofRun) ? join(path, nodeTracesName) : path;
+  const runTrace = join(path, harnessTraceName);
+  const nodeTraceDirectory = existsSync(runTrace) ? join(path, nodeTracesName) : path;
   // A process that was killed early has written nothing.
-  return [ofRun, ...tracesIn(ofNodes)].filter(hasContent);
+  return [runTrace, ...tracesIn(nodeTraceDirectory)].filter(hasContent);
 }
 
 function hasContent(path: string): boolean {

@@ -28,15 +28,18 @@ const count = shape(
   'a non-negative integer',
   (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 );
-const trueIfThere = shape('true', (value) => value === undefined || value === true);
+const optionalTrue = shape('true', (value) => value === undefined || value === true);
 const anything = shape('present', (value) => value !== undefined);
 const object = shape('an object', isObject);
-const texts = shape(
+const strings = shape(
   'a list of strings',
   (value) => Array.isArray(value) && value.every((item) => typeof item === 'string'),
 );
 
-const textsIfThere = shape(texts.should, (value) => value === undefined || texts.accepts(value));
+const optionalStrings = shape(
+  strings.should,
+  (value) => value === undefined || strings.accepts(value),
+);
 
 const withKind = (value: unknown): boolean => isObject(value) && typeof value['kind'] === 'string';
 
@@ -119,7 +122,7 @@ export const schema: {
   };
 } = {
   start: { node: text, state, core },
-  step: { node: text, input, state, afterIdle: trueIfThere },
+  step: { node: text, input, state, afterIdle: optionalTrue },
   drain: { node: text, effects },
   role: { node: text, role: text, term: count, leader: textOrNull, reason: text },
   durable: { node: text, write: object },
@@ -136,7 +139,7 @@ export const schema: {
     f: text,
     key: anything,
     value: anything,
-    final: trueIfThere,
+    final: optionalTrue,
   },
   complete: {
     operation: count,
@@ -147,8 +150,8 @@ export const schema: {
   fault: {
     fault: text,
     phase: oneOf('begin', 'end', 'moment'),
-    nodes: texts,
-    isolated: textsIfThere,
+    nodes: strings,
+    isolated: optionalStrings,
     text,
   },
   broken: { rule: text, node: textOrNull, detail: text },
@@ -178,7 +181,7 @@ export function isKnownKind(kind: unknown): kind is Happening['kind'] {
 const headerFields: Fields = {
   source: oneOf('node', 'bench', 'simulation', 'scenario'),
   level: oneOf('full', 'roles'),
-  nodes: texts,
+  nodes: strings,
   startedAtMs: shape(
     'a number or null',
     (value) => value === null || (typeof value === 'number' && Number.isFinite(value)),

@@ -8,7 +8,7 @@
  */
 
 import type { TraceEvent } from './format.ts';
-import { likenessOf, messagesSent, messageTakenIn } from './node-messages.ts';
+import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts';
 
 /** The pattern that ShiViz uses when the line is empty. */
 export const shivizPattern = '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})';
@@ -26,7 +26,7 @@ type Clock = { readonly [host: string]: number };
 const maxRemembered = 200_000;
 
 /** The number of equal messages to remember. */
-const maxAlike = 100;
+const maxIdentical = 100;
 
 /** The lines of the log, each without its line break. */
 export function* shivizLines(
@@ -38,21 +38,21 @@ export function* shivizLines(
   yield shivizPattern;
   yield '';
   for (const event of events) {
-    const happened = hasNetwork ? ofNetwork(event, clocks) : ofCores(event, clocks);
-    if (happened === null) continue;
-    const { host, clock } = happened;
+    const clocked = hasNetwork ? fromNetworkEvent(event, clocks) : fromCoreEvent(event, clocks);
+    if (clocked === null) continue;
+    const { host, clock } = clocked;
     const time = `${event.timeMs.toFixed(3)} ms`;
     yield `${time} ${describe(event).split('\n')[0]}`;
     yield `${hostName(host)} ${JSON.stringify(clock)}`;
   }
 }
 
-interface Happened {
+interface ClockedEvent {
   readonly host: string;
   readonly clock: Clock;
 }
 
-function ofNetwork(event: TraceEvent, clocks: VectorClocks): Happened | null {
+function fromNetworkEvent(event: TraceEvent, clocks: VectorClocks): ClockedEvent | null {
   switch (event.kind) {
     case 'send':
       clocks.hosts.set(event.id, event.to);
@@ -66,10 +66,11 @@ function ofNetwork(event: TraceEvent, clocks: VectorClocks): Happened | null {
   }
 }
 
-function ofCores(event: TraceEvent, clocks: VectorClocks): Happened | null {
-  const taken = messageTakenIn(event);
-  if (event.kind === 'step' && taken !== null) return clocks.receive(event.node, likenessOf(taken));
-  const sent = messagesSent(event).map(likenessOf);
+function fromCoreEvent(event: TraceEvent, clocks: VectorClocks): ClockedEvent | null {
+  const received = messageReceived(event);
+  if (event.kind === 'step' && received !== null)
+    return clocks.receive(event.node, fingerprintOf(received));
+  const sent = messagesSent(event).map(fingerprintOf);
   if (event.kind === 'drain' && sent.length > 0) return clocks.send(event.node, sent);
   return isOwn(event) ? clocks.note(event.node) : null;
 }
@@ -102,11 +103,11 @@ class VectorClocks {
    */
   readonly #sent = new Map<string, Clock[]>();
 
-  note(host: string): Happened {
+  note(host: string): ClockedEvent {
     return { host, clock: this.#advance(host, {}) };
   }
 
-  send(host: string, messages: readonly string[]): Happened {
+  send(host: string, messages: readonly string[]): ClockedEvent {
     const clock = this.#advance(host, {});
     for (const message of messages) remember(this.#sent, message, clock);
     for (const oldest of this.hosts.keys()) {
@@ -116,7 +117,7 @@ class VectorClocks {
     return { host, clock };
   }
 
-  receive(host: string, message: string): Happened {
+  receive(host: string, message: string): ClockedEvent {
     const alike = this.#sent.get(message) ?? [];
     // A message may arrive twice.
     const heard = alike.length > 1 ? alike.shift() : alike[0];
@@ -140,7 +141,7 @@ class VectorClocks {
 function remember(sent: Map<string, Clock[]>, message: string, clock: Clock): void {
   const alike = sent.get(message) ?? [];
   sent.delete(message);
-  sent.set(message, [...alike.slice(-maxAlike), clock]);
+  sent.set(message, [...alike.slice(-maxIdentical), clock]);
   for (const oldest of sent.keys()) {
     if (sent.size <= maxRemembered) return;
     sent.delete(oldest);

@@ -2,7 +2,7 @@
 
 import { type StoreRule, storeRule } from './rule.ts';
 import { command, commands, hardState, metaAt, text } from './samples.ts';
-import { assertThat, type StoreHarness, type Trial } from './trial.ts';
+import { assertThat, type StoreHarness, type StoreTester } from './trial.ts';
 
 /** A harness that can make the medium fail. */
 export interface FailingStoreHarness extends StoreHarness {
@@ -20,11 +20,11 @@ async function assertFails(outcome: Promise<void>, what: string): Promise<void> 
   assertThat(failed, () => `${what} was reported as durable`);
 }
 
-async function assertAllFail(trial: Trial<FailingStoreHarness>): Promise<void> {
+async function assertAllFail(tester: StoreTester<FailingStoreHarness>): Promise<void> {
   const failures = [
-    trial.queue({ entries: [command(6)] }),
-    trial.queue({ hardState: hardState(2, 'n2') }),
-    trial.queue({ entries: commands(7, 9) }),
+    tester.queue({ entries: [command(6)] }),
+    tester.queue({ hardState: hardState(2, 'n2') }),
+    tester.queue({ entries: commands(7, 9) }),
   ];
   for (const failure of failures) await assertFails(failure, 'a write that failed');
 }
@@ -32,35 +32,35 @@ async function assertAllFail(trial: Trial<FailingStoreHarness>): Promise<void> {
 export const failingRules: readonly StoreRule<FailingStoreHarness>[] = [
   storeRule(
     'a failed write is not acknowledged, and earlier durable writes are kept',
-    async (trial) => {
-      await trial.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
-      trial.harness.fail();
-      await assertAllFail(trial);
-      await trial.reopen();
-      await trial.write({ entries: [command(trial.reported.lastIndex + 1, 3)] });
-      await trial.reopen();
+    async (tester) => {
+      await tester.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
+      tester.harness.fail();
+      await assertAllFail(tester);
+      await tester.reopen();
+      await tester.write({ entries: [command(tester.acknowledged.lastIndex + 1, 3)] });
+      await tester.reopen();
     },
   ),
 
   storeRule(
     'after a failure, every later write fails even if the medium has recovered',
-    async (trial) => {
-      await trial.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
-      trial.harness.fail();
-      await assertFails(trial.queue({ entries: [command(6)] }), 'a write that failed');
-      trial.harness.recover();
-      await assertFails(trial.queue({ entries: [command(7)] }), 'a write after a failed one');
-      await assertFails(trial.queue({}), 'a barrier after a failed write');
-      await trial.reopen();
+    async (tester) => {
+      await tester.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
+      tester.harness.fail();
+      await assertFails(tester.queue({ entries: [command(6)] }), 'a write that failed');
+      tester.harness.recover();
+      await assertFails(tester.queue({ entries: [command(7)] }), 'a write after a failed one');
+      await assertFails(tester.queue({}), 'a barrier after a failed write');
+      await tester.reopen();
     },
   ),
 
-  storeRule('a failed snapshot save keeps the previous snapshot', async (trial) => {
-    await trial.write({ entries: commands(1, 9) });
-    await trial.save(metaAt(4), text('before'));
-    trial.harness.fail();
-    await assertFails(trial.queueSave(metaAt(8), text('after')), 'a snapshot that failed');
-    await trial.assertRead([4, 0, 10], text('before'));
-    await trial.reopen();
+  storeRule('a failed snapshot save keeps the previous snapshot', async (tester) => {
+    await tester.write({ entries: commands(1, 9) });
+    await tester.save(metaAt(4), text('before'));
+    tester.harness.fail();
+    await assertFails(tester.queueSave(metaAt(8), text('after')), 'a snapshot that failed');
+    await tester.assertRead([4, 0, 10], text('before'));
+    await tester.reopen();
   }),
 ];

@@ -2,29 +2,29 @@
 
 import type { StoredState, StoreWrite } from '../log-store.ts';
 import { partsOf, StoredContents } from '../stored-contents.ts';
-import { loadFault, type Snapshot } from './load-fault.ts';
+import { loadMismatch, type Snapshot } from './load-fault.ts';
 
 /** A write that was submitted to the store but not yet acknowledged. */
 export interface Pending {
   readonly parts: readonly StoreWrite<string>[];
 }
 
-export class Ledger {
+export class ExpectedWrites {
   /** The acknowledged writes. A load must return them. */
-  #reported = new StoredContents<string>();
+  #acknowledged = new StoredContents<string>();
   /** The unacknowledged writes, oldest first. */
   #pending: Pending[] = [];
   readonly #saving = new Set<Snapshot>();
 
-  get reported(): StoredContents<string> {
-    return this.#reported;
+  get acknowledged(): StoredContents<string> {
+    return this.#acknowledged;
   }
 
   get hasPending(): boolean {
     return this.#pending.length > 0 || this.#saving.size > 0;
   }
 
-  handIn(write: StoreWrite<string>): Pending {
+  submit(write: StoreWrite<string>): Pending {
     const { snapshotChunk: chunk } = write;
     // The store may change the bytes that it gets, so the expected bytes are a copy.
     const snapshotChunk = chunk && { ...chunk, data: chunk.data.slice() };
@@ -34,50 +34,50 @@ export class Ledger {
   }
 
   /** Records that a write was acknowledged. Returns false if an earlier write is still unacknowledged. */
-  report(pending: Pending): boolean {
+  acknowledge(pending: Pending): boolean {
     const isNext = this.#pending[0] === pending;
     this.#pending = this.#pending.filter((other) => other !== pending);
-    for (const part of pending.parts) this.#reported.write(part);
+    for (const part of pending.parts) this.#acknowledged.write(part);
     return isNext;
   }
 
-  handInSnapshot(meta: Snapshot['meta'], data: Uint8Array): Snapshot {
+  submitSnapshot(meta: Snapshot['meta'], data: Uint8Array): Snapshot {
     const snapshot = { meta, data: data.slice() };
     this.#saving.add(snapshot);
     return snapshot;
   }
 
-  reportSnapshot(snapshot: Snapshot): void {
+  acknowledgeSnapshot(snapshot: Snapshot): void {
     this.#saving.delete(snapshot);
-    this.#reported.saveSnapshot(snapshot.meta, snapshot.data);
+    this.#acknowledged.saveSnapshot(snapshot.meta, snapshot.data);
   }
 
   /**
    * Checks a loaded state: it must contain all acknowledged writes, and may contain a prefix of the unacknowledged
    * ones. A valid state counts as acknowledged from then on. Returns a description of the mismatch, or null.
    */
-  judge(state: StoredState<string>): string | null {
+  checkLoaded(state: StoredState<string>): string | null {
     let fault: string | null = null;
     for (const candidate of this.#candidates()) {
       candidate.restart();
-      const problem = loadFault(candidate, state);
+      const problem = loadMismatch(candidate, state);
       if (problem === null) {
-        this.#reported = candidate;
+        this.#acknowledged = candidate;
         this.#pending = [];
         this.#saving.clear();
         return null;
       }
       fault ??= problem;
     }
-    const whatever = 'no prefix of the unacknowledged writes matches; ';
-    return this.hasPending ? whatever + fault : fault;
+    const prefix = 'no prefix of the unacknowledged writes matches; ';
+    return this.hasPending ? prefix + fault : fault;
   }
 
   /** Yields the acknowledged state, extended by each prefix of the unacknowledged writes. */
   *#candidates(): Generator<StoredContents<string>> {
     const parts = this.#pending.flatMap((pending) => pending.parts);
     for (const saved of subsets([...this.#saving])) {
-      const candidate = this.#reported.copy();
+      const candidate = this.#acknowledged.copy();
       for (const { meta, data } of saved) candidate.saveSnapshot(meta, data);
       yield candidate.copy();
       for (const part of parts) {

@@ -3,7 +3,7 @@
 import type { Entry, SnapshotMeta } from '../../raft/index.ts';
 import type { StoredState } from '../log-store.ts';
 import type { StoredContents } from '../stored-contents.ts';
-import { firstDifference, shownEntry, shownMeta, shownValue } from './shown.ts';
+import { firstDifference, formatEntry, formatMeta, formatValue } from './shown.ts';
 
 export interface Snapshot {
   readonly meta: SnapshotMeta;
@@ -14,26 +14,26 @@ export interface Snapshot {
  * Describes how the loaded state differs from the expected one, or returns null. The expected state
  * is not compacted, so a store may or may not have entries that a snapshot covers.
  */
-export function loadFault(
+export function loadMismatch(
   wanted: StoredContents<string>,
   { hardState, snapshot, entries }: StoredState<string>,
 ): string | null {
   return (
-    differs('term and vote', shownValue(wanted.hardState), shownValue(hardState)) ??
-    snapshotFault(wanted.snapshot, snapshot) ??
+    differs('term and vote', formatValue(wanted.hardState), formatValue(hardState)) ??
+    snapshotMismatch(wanted.snapshot, snapshot) ??
     gap(entries) ??
-    entriesFault(wanted, entries)
+    entriesMismatch(wanted, entries)
   );
 }
 
-function snapshotFault(wanted: Snapshot | null, found: Snapshot | null): string | null {
-  const fault = differs('the snapshot', shownMeta(wanted?.meta), shownMeta(found?.meta));
-  if (fault !== null || wanted === null || found === null) return fault;
+function snapshotMismatch(wanted: Snapshot | null, found: Snapshot | null): string | null {
+  const mismatch = differs('the snapshot', formatMeta(wanted?.meta), formatMeta(found?.meta));
+  if (mismatch !== null || wanted === null || found === null) return mismatch;
   const difference = firstDifference(wanted.data, found.data);
   return difference === null ? null : `the contents of the snapshot: ${difference}`;
 }
 
-function entriesFault(
+function entriesMismatch(
   { snapshot, entries }: StoredContents<string>,
   found: readonly Entry<string>[],
 ): string | null {
@@ -44,14 +44,14 @@ function entriesFault(
   const length = Math.max(wanted.length, beyond.length);
   for (let position = 0; position < length; position++) {
     const where = `entry ${wanted[position]?.index ?? beyond[position]?.index}`;
-    const fault = differs(where, shownEntry(wanted[position]), shownEntry(beyond[position]));
-    if (fault !== null) return fault;
+    const mismatch = differs(where, formatEntry(wanted[position]), formatEntry(beyond[position]));
+    if (mismatch !== null) return mismatch;
   }
   const written = new Map(entries.map((entry) => [entry.index, entry]));
   for (const entry of found.slice(0, found.length - beyond.length)) {
     const where = `entry ${entry.index}, which the snapshot covers,`;
-    const fault = differs(where, shownEntry(written.get(entry.index)), shownEntry(entry));
-    if (fault !== null) return fault;
+    const mismatch = differs(where, formatEntry(written.get(entry.index)), formatEntry(entry));
+    if (mismatch !== null) return mismatch;
   }
   return null;
 }

@@ -10,7 +10,7 @@ import {
   bytes,
   chunk,
   command,
-  createChance,
+  createRng,
   hardState,
   membership,
   membershipEntry,
@@ -19,13 +19,13 @@ import {
   oddNames,
   truncate,
 } from './samples.ts';
-import { assertThat, type Trial } from './trial.ts';
+import { assertThat, type StoreTester } from './trial.ts';
 
 const stepsPerWalk = 250;
 
 class Walk {
-  readonly #trial: Trial;
-  readonly #chance: (limit: number) => number;
+  readonly #tester: StoreTester;
+  readonly #rng: (limit: number) => number;
   /** The last log index and the commit index, according to the writes submitted so far. */
   #lastIndex = 0;
   #committedIndex = 0;
@@ -35,9 +35,9 @@ class Walk {
     null;
   #outcomes: Promise<void>[] = [];
 
-  constructor(trial: Trial, seed: number) {
-    this.#trial = trial;
-    this.#chance = createChance(seed);
+  constructor(tester: StoreTester, seed: number) {
+    this.#tester = tester;
+    this.#rng = createRng(seed);
   }
 
   async run(): Promise<void> {
@@ -47,7 +47,7 @@ class Walk {
   }
 
   async #step(): Promise<void> {
-    const drawn = this.#chance(100);
+    const drawn = this.#rng(100);
     if (drawn < 60) this.#write();
     else if (drawn < 70) await this.#settle();
     else if (drawn < 78) await this.#save();
@@ -62,32 +62,32 @@ class Walk {
 
   /** An integer from `from` to `to`, both included. */
   #between(from: number, to: number): number {
-    return from + this.#chance(to - from + 1);
+    return from + this.#rng(to - from + 1);
   }
 
   #write(): void {
     const write: Partial<StoreWrite<string>> = {
-      ...(this.#chance(3) === 0 ? { hardState: this.#nextHardState() } : {}),
-      ...(this.#chance(4) === 0 ? this.#nextChunk() : {}),
-      ...(this.#chance(4) === 0 ? this.#nextTruncation() : {}),
-      entries: Array.from({ length: this.#chance(4) }, () => this.#nextEntry()),
+      ...(this.#rng(3) === 0 ? { hardState: this.#nextHardState() } : {}),
+      ...(this.#rng(4) === 0 ? this.#nextChunk() : {}),
+      ...(this.#rng(4) === 0 ? this.#nextTruncation() : {}),
+      entries: Array.from({ length: this.#rng(4) }, () => this.#nextEntry()),
     };
-    this.#outcomes.push(this.#trial.queue(write));
+    this.#outcomes.push(this.#tester.queue(write));
   }
 
   #nextHardState(): ReturnType<typeof hardState> {
-    this.#term += this.#chance(3);
-    return hardState(this.#term, oddNames[this.#chance(oddNames.length + 1)] ?? null);
+    this.#term += this.#rng(3);
+    return hardState(this.#term, oddNames[this.#rng(oddNames.length + 1)] ?? null);
   }
 
   #nextChunk(): ReturnType<typeof chunk> {
-    if (this.#receiving === null || this.#chance(5) === 0) {
+    if (this.#receiving === null || this.#rng(5) === 0) {
       const index = this.#between(this.#committedIndex + 1, this.#lastIndex + 5);
-      const content = bytes(this.#chance(3000), this.#chance(1000));
+      const content = bytes(this.#rng(3000), this.#rng(1000));
       this.#receiving = { index, content, offset: 0 };
     }
     const { index, content, offset } = this.#receiving;
-    const isLast = this.#chance(2) === 0;
+    const isLast = this.#rng(2) === 0;
     const end = isLast ? content.length : this.#between(offset, content.length);
     this.#receiving.offset = end;
     if (isLast) {
@@ -108,36 +108,36 @@ class Walk {
   #nextEntry(): Entry<string> {
     this.#lastIndex++;
     const index = this.#lastIndex;
-    const kind = this.#chance(10);
+    const kind = this.#rng(10);
     if (kind === 0) return noop(index, this.#term);
     if (kind === 1) return membershipEntry(index, membership(['n1'], [], oddNames), this.#term);
-    return command(index, this.#term, 'x'.repeat(this.#chance(kind === 2 ? 2000 : 20)));
+    return command(index, this.#term, 'x'.repeat(this.#rng(kind === 2 ? 2000 : 20)));
   }
 
   /** A snapshot covers only committed and durable entries. */
   async #save(): Promise<void> {
     await this.#settle();
-    const { reported } = this.#trial;
+    const { acknowledged: reported } = this.#tester;
     const durable = reported.entries.filter(({ index }) => index <= this.#committedIndex);
-    const last = durable[this.#chance(durable.length)];
+    const last = durable[this.#rng(durable.length)];
     if (last === undefined || last.index <= (reported.snapshot?.meta.index ?? 0)) return;
-    const data = bytes(this.#chance(3000), last.index);
-    this.#outcomes.push(this.#trial.queueSave(metaAt(last.index, last.term), data));
+    const data = bytes(this.#rng(3000), last.index);
+    this.#outcomes.push(this.#tester.queueSave(metaAt(last.index, last.term), data));
   }
 
   #compact(): void {
-    const covered = this.#trial.reported.snapshot?.meta.index ?? 0;
-    if (covered > 0) this.#trial.compact(this.#between(Math.max(1, covered - 20), covered));
+    const covered = this.#tester.acknowledged.snapshot?.meta.index ?? 0;
+    if (covered > 0) this.#tester.compact(this.#between(Math.max(1, covered - 20), covered));
   }
 
   async #read(): Promise<void> {
-    const { snapshot } = this.#trial.reported;
+    const { snapshot } = this.#tester.acknowledged;
     if (snapshot === null) return;
     const { length } = snapshot.data;
     const offset = this.#between(0, length);
     const maxBytes = this.#between(1, length + 1);
-    const isReplaced = this.#trial.hasPending;
-    const part = await this.#trial.read(snapshot.meta.index, offset, maxBytes);
+    const isReplaced = this.#tester.hasPending;
+    const part = await this.#tester.read(snapshot.meta.index, offset, maxBytes);
     if (part === null && isReplaced) return;
     const end = Math.min(length, offset + maxBytes);
     const isRight =
@@ -152,13 +152,13 @@ class Walk {
 
   async #settle(): Promise<void> {
     await Promise.all(this.#outcomes.splice(0));
-    this.#trial.assertNoFault();
+    this.#tester.assertNoViolation();
   }
 
   async #reopen(ending: 'crash' | 'close'): Promise<void> {
     this.#outcomes = [];
-    await this.#trial.reopen(ending);
-    const { reported } = this.#trial;
+    await this.#tester.reopen(ending);
+    const { acknowledged: reported } = this.#tester;
     this.#receiving = null;
     this.#lastIndex = reported.lastIndex;
     const covered = reported.snapshot?.meta.index ?? 0;
@@ -168,7 +168,7 @@ class Walk {
 }
 
 export const randomWalkRules: readonly StoreRule[] = [1, 2, 3, 4, 5].map((seed) =>
-  storeRule(`random walk ${seed}: each load returns all acknowledged writes`, (trial) =>
-    new Walk(trial, seed).run(),
+  storeRule(`random walk ${seed}: each load returns all acknowledged writes`, (tester) =>
+    new Walk(tester, seed).run(),
   ),
 );

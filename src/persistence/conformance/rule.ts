@@ -1,5 +1,5 @@
 import { isError } from '../../common/realm.ts';
-import { type StoreHarness, Trial } from './trial.ts';
+import { type StoreHarness, StoreTester } from './trial.ts';
 
 /** One conformance test for a `LogStore`, in a form that any test runner can run. */
 export interface StoreRule<Harness extends StoreHarness = StoreHarness> {
@@ -15,15 +15,15 @@ export interface StoreRule<Harness extends StoreHarness = StoreHarness> {
 
 export function storeRule<Harness extends StoreHarness = StoreHarness>(
   rule: string,
-  story: (trial: Trial<Harness>) => Promise<void>,
+  scenario: (tester: StoreTester<Harness>) => Promise<void>,
 ): StoreRule<Harness> {
   return {
     rule,
     async run(harness) {
       try {
-        const trial = await Trial.begin(harness);
-        await story(trial);
-        trial.assertNoFault();
+        const tester = await StoreTester.begin(harness);
+        await scenario(tester);
+        tester.assertNoViolation();
       } catch (cause) {
         const problem = isError(cause) ? cause.message : String(cause);
         throw new Error(`${rule}: ${problem}`, { cause });

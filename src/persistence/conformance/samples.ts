@@ -24,7 +24,7 @@ export const oddNames: readonly string[] = [
   'x'.repeat(1000),
 ];
 
-export const greatest: number = Number.MAX_SAFE_INTEGER;
+export const maxSafeInteger: number = Number.MAX_SAFE_INTEGER;
 
 export function hardState(currentTerm: number, votedFor: string | null = null): HardState {
   return { currentTerm: currentTerm as Term, votedFor: votedFor as NodeId | null };
@@ -119,7 +119,7 @@ export function bytes(length: number, seed = 1): Uint8Array {
 }
 
 /** Returns a seeded generator of integers from 0 up to, but not including, a limit: mulberry32. */
-export function createChance(seed: number): (limit: number) => number {
+export function createRng(seed: number): (limit: number) => number {
   let state = seed;
   return (limit) => {
     state = (state + 0x6d2b79f5) | 0;

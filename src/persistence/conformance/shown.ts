@@ -3,27 +3,27 @@
 import type { Entry, Membership, SnapshotMeta } from '../../raft/index.ts';
 
 /** The value as JSON, with its keys in alphabetical order. */
-export function shownValue(value: object): string {
+export function formatValue(value: object): string {
   return JSON.stringify(value, Object.keys(value).sort());
 }
 
-function shownMembership({ voters, outgoing, learners }: Membership): string {
+function formatMembership({ voters, outgoing, learners }: Membership): string {
   return JSON.stringify({ voters: [...voters], outgoing: [...outgoing], learners: [...learners] });
 }
 
-export function shownEntry(entry: Entry<string> | undefined): string {
+export function formatEntry(entry: Entry<string> | undefined): string {
   if (entry === undefined) return 'none';
   const head = `${entry.kind} ${entry.index} of term ${entry.term}, ${entry.bytes} bytes`;
   if (entry.kind === 'noop') return head;
   const content =
-    entry.kind === 'command' ? JSON.stringify(entry.command) : shownMembership(entry.membership);
+    entry.kind === 'command' ? JSON.stringify(entry.command) : formatMembership(entry.membership);
   return `${head}: ${content}`;
 }
 
-export function shownMeta(meta: SnapshotMeta | undefined): string {
+export function formatMeta(meta: SnapshotMeta | undefined): string {
   if (meta === undefined) return 'none';
   const { index, term, membership } = meta;
-  const members = `${shownMembership(membership.membership)} of ${membership.index}`;
+  const members = `${formatMembership(membership.membership)} of ${membership.index}`;
   return `one that ends at ${index} of term ${term} with ${members}`;
 }
 

@@ -4,14 +4,14 @@ import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
 import type { LogStore, OpenSnapshot, StoredLog } from '../log-store.ts';
 import { type StoreRule, storeRule } from './rule.ts';
 import { bytes, chunk, commands, hardState, metaAt, text } from './samples.ts';
-import { firstDifference, shownEntry, shownMeta, shownValue } from './shown.ts';
+import { firstDifference, formatEntry, formatMeta, formatValue } from './shown.ts';
 import { assertThat } from './trial.ts';
 
 const all = Number.POSITIVE_INFINITY;
 
-function shownLog({ hardState, snapshot, entries }: StoredLog<string>): string {
-  const lines = [shownValue(hardState), shownMeta(snapshot ?? undefined)];
-  return [...lines, ...entries.map(shownEntry)].join('\n');
+function formatLog({ hardState, snapshot, entries }: StoredLog<string>): string {
+  const lines = [formatValue(hardState), formatMeta(snapshot ?? undefined)];
+  return [...lines, ...entries.map(formatEntry)].join('\n');
 }
 
 function open(store: LogStore<string>, index: number): Promise<OpenSnapshot | null> {
@@ -45,30 +45,30 @@ function save(
 }
 
 export const snapshotPartsRules: readonly StoreRule[] = [
-  storeRule('loadLog returns the same state as load, without the snapshot data', async (trial) => {
-    await trial.write({ hardState: hardState(2), entries: commands(1, 10) });
-    await trial.save(metaAt(4), bytes(200_000));
-    const whole = await trial.reopen('close');
-    await trial.harness.close();
-    const store = await trial.harness.open();
+  storeRule('loadLog returns the same state as load, without the snapshot data', async (tester) => {
+    await tester.write({ hardState: hardState(2), entries: commands(1, 10) });
+    await tester.save(metaAt(4), bytes(200_000));
+    const whole = await tester.reopen('close');
+    await tester.harness.close();
+    const store = await tester.harness.open();
     if (store.loadLog === undefined) return;
     const log = await store.loadLog();
-    const expected = shownLog({ ...whole, snapshot: whole.snapshot?.meta ?? null });
-    const found = shownLog(log);
+    const expected = formatLog({ ...whole, snapshot: whole.snapshot?.meta ?? null });
+    const found = formatLog(log);
     assertThat(found === expected, () => `expected ${expected}\nfound ${found}`);
     await assertData(await open(store, 4), bytes(200_000));
     assertThat((await open(store, 3)) === null, () => 'a nonexistent snapshot was opened');
   }),
 
-  storeRule('an open snapshot stays readable after a newer one replaces it', async (trial) => {
-    const { store } = trial;
+  storeRule('an open snapshot stays readable after a newer one replaces it', async (tester) => {
+    const { store } = tester;
     if (store.openSnapshot === undefined) return;
-    await trial.write({ entries: commands(1, 10) });
-    await trial.save(metaAt(4), text('saved'));
+    await tester.write({ entries: commands(1, 10) });
+    await tester.save(metaAt(4), text('saved'));
     const saved = await open(store, 4);
-    await trial.write(chunk(metaAt(12), 0, text('received'), true));
+    await tester.write(chunk(metaAt(12), 0, text('received'), true));
     const received = await open(store, 12);
-    await trial.write(chunk(metaAt(20), 0, text('newest'), true));
+    await tester.write(chunk(metaAt(20), 0, text('newest'), true));
     await assertData(saved, text('saved'));
     await assertData(received, text('received'));
     saved?.close();
@@ -77,22 +77,22 @@ export const snapshotPartsRules: readonly StoreRule[] = [
     await assertData(await open(store, 20), text('newest'));
   }),
 
-  storeRule('saveSnapshotParts saves either all parts or none', async (trial) => {
-    const { store } = trial;
+  storeRule('saveSnapshotParts saves either all parts or none', async (tester) => {
+    const { store } = tester;
     if (store.saveSnapshotParts === undefined) return;
-    await trial.write({ entries: commands(1, 10) });
+    await tester.write({ entries: commands(1, 10) });
     const parts = [text('in '), bytes(0), text('three '), text('parts')];
     const failure = await save(store, metaAt(4), parts);
     assertThat(failure === null, () => `saving has failed: ${failure?.message}`);
-    await trial.assertRead([4, 0, all], text('in three parts'));
-    const breakingOff = function* (): Iterable<Uint8Array> {
+    await tester.assertRead([4, 0, all], text('in three parts'));
+    const failingParts = function* (): Iterable<Uint8Array> {
       yield text('a beginning');
       throw new Error('injected failure while producing a part');
     };
-    const reason = await save(store, metaAt(8), breakingOff());
+    const reason = await save(store, metaAt(8), failingParts());
     assertThat(reason !== null, () => 'a snapshot was saved although producing a part failed');
-    await trial.assertRead([8, 0, all], null);
-    await trial.assertRead([4, 0, all], text('in three parts'));
-    await trial.write({ entries: commands(11, 12) });
+    await tester.assertRead([8, 0, all], null);
+    await tester.assertRead([4, 0, all], text('in three parts'));
+    await tester.write({ entries: commands(11, 12) });
   }),
 ];

@@ -6,7 +6,7 @@
 import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
 import type { LogStore, SnapshotPart, StoredState, StoreWrite } from '../log-store.ts';
 import type { StoredContents } from '../stored-contents.ts';
-import { Ledger } from './ledger.ts';
+import { ExpectedWrites } from './ledger.ts';
 import { firstDifference } from './shown.ts';
 
 /** Opens stores for the conformance tests, all on one storage medium, such as a directory, bucket or object. */
@@ -23,22 +23,22 @@ export interface StoreHarness {
   destroy(): Promise<void>;
 }
 
-export type Ending = 'close' | 'crash';
+export type ShutdownKind = 'close' | 'crash';
 
-export const nothing: StoreWrite<string> = {
+export const emptyWrite: StoreWrite<string> = {
   hardState: null,
   snapshotChunk: null,
   truncateFrom: null,
   entries: [],
 };
 
-export class Trial<Harness extends StoreHarness = StoreHarness> {
+export class StoreTester<Harness extends StoreHarness = StoreHarness> {
   readonly harness: Harness;
-  readonly #ledger = new Ledger();
+  readonly #expected = new ExpectedWrites();
   #store: LogStore<string>;
-  #life = 1;
+  #incarnation = 1;
   /** A contract violation that was detected in a callback. It is thrown later. */
-  #fault: string | null = null;
+  #violation: string | null = null;
 
   private constructor(harness: Harness, store: LogStore<string>) {
     this.harness = harness;
@@ -46,15 +46,17 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
   }
 
   /** Opens the store for the first time. */
-  static async begin<Harness extends StoreHarness>(harness: Harness): Promise<Trial<Harness>> {
+  static async begin<Harness extends StoreHarness>(
+    harness: Harness,
+  ): Promise<StoreTester<Harness>> {
     const store = await harness.open();
-    const trial = new Trial(harness, store);
-    trial.#compare(await store.load(), 'a new store');
-    return trial;
+    const tester = new StoreTester(harness, store);
+    tester.#compare(await store.load(), 'a new store');
+    return tester;
   }
 
-  get reported(): StoredContents<string> {
-    return this.#ledger.reported;
+  get acknowledged(): StoredContents<string> {
+    return this.#expected.acknowledged;
   }
 
   get store(): LogStore<string> {
@@ -62,16 +64,16 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
   }
 
   get hasPending(): boolean {
-    return this.#ledger.hasPending;
+    return this.#expected.hasPending;
   }
 
   /**
    * Closes or crashes the store, and reopens it. It must load all acknowledged writes. After a crash, it may also load
    * a prefix of the unacknowledged ones.
    */
-  async reopen(ending: Ending = 'crash'): Promise<StoredState<string>> {
-    this.assertNoFault();
-    this.#life++;
+  async reopen(ending: ShutdownKind = 'crash'): Promise<StoredState<string>> {
+    this.assertNoViolation();
+    this.#incarnation++;
     if (ending === 'close') await this.harness.close();
     else await this.harness.crash();
     const store = await this.harness.open();
@@ -84,7 +86,7 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
   /** Writes, and waits for the acknowledgement. Omitted fields are left unchanged. */
   async write(parts: Partial<StoreWrite<string>>): Promise<void> {
     await this.queue(parts);
-    this.assertNoFault();
+    this.assertNoViolation();
   }
 
   /**
@@ -92,17 +94,17 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
    *
    * @param onAcknowledged called synchronously from the store's callback
    */
-  queue(parts: Partial<StoreWrite<string>>, onReported: () => void = () => {}): Promise<void> {
-    const write = { ...nothing, ...parts };
-    const pending = this.#ledger.handIn(write);
+  queue(parts: Partial<StoreWrite<string>>, onAcknowledged: () => void = () => {}): Promise<void> {
+    const write = { ...emptyWrite, ...parts };
+    const pending = this.#expected.submit(write);
     return this.#watch(
       'a write',
       (done) => this.#store.write(write, done),
       () => {
-        if (!this.#ledger.report(pending)) {
-          this.#fault ??= 'writes were acknowledged out of order';
+        if (!this.#expected.acknowledge(pending)) {
+          this.#violation ??= 'writes were acknowledged out of order';
         }
-        onReported();
+        onAcknowledged();
       },
     );
   }
@@ -110,34 +112,34 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
   /** Saves a local snapshot, and waits for the acknowledgement. */
   async save(meta: SnapshotMeta, data: Uint8Array): Promise<void> {
     await this.queueSave(meta, data);
-    this.assertNoFault();
+    this.assertNoViolation();
   }
 
   queueSave(meta: SnapshotMeta, data: Uint8Array): Promise<void> {
-    const snapshot = this.#ledger.handInSnapshot(meta, data);
+    const snapshot = this.#expected.submitSnapshot(meta, data);
     return this.#watch(
       'saving a snapshot',
       (done) => this.#store.saveSnapshot(meta, data, done),
-      () => this.#ledger.reportSnapshot(snapshot),
+      () => this.#expected.acknowledgeSnapshot(snapshot),
     );
   }
 
   #watch(
     what: string,
     start: (done: (failure: Error | null) => void) => void,
-    onReported: () => void,
+    onAcknowledged: () => void,
   ): Promise<void> {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     let reports = 0;
     const outcome = new Promise<void>((resolve, reject) => {
       start((failure) => {
         // Ignore callbacks from a store that has crashed.
-        if (life !== this.#life) return;
+        if (incarnation !== this.#incarnation) return;
         reports++;
-        if (reports > 1) this.#fault ??= `${what} was acknowledged twice`;
+        if (reports > 1) this.#violation ??= `${what} was acknowledged twice`;
         else if (failure !== null) reject(new Error(`${what} failed: ${failure.message}`));
         else {
-          onReported();
+          onAcknowledged();
           resolve();
         }
       });
@@ -177,12 +179,12 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
     this.#store.compact(index as LogIndex);
   }
 
-  assertNoFault(): void {
-    assertThat(this.#fault === null, () => this.#fault ?? '');
+  assertNoViolation(): void {
+    assertThat(this.#violation === null, () => this.#violation ?? '');
   }
 
   #compare(state: StoredState<string>, when: string): void {
-    const fault = this.#ledger.judge(state);
+    const fault = this.#expected.checkLoaded(state);
     assertThat(fault === null, () => `${when}: ${fault}`);
   }
 }

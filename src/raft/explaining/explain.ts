@@ -6,22 +6,22 @@
  * It reports only what this node knows, which may be out of date.
  */
 
-import { knowsCommitted, matchIndexOf } from '../commitment.ts';
+import { hasCommittedInTerm, matchIndexOf } from '../commitment.ts';
 import { lastIndex, lastTerm, termAt } from '../log.ts';
 import { latestMembership, mayCampaign, membershipInEffect } from '../membership.ts';
-import { hasRoom, type Progress } from '../progress.ts';
+import { canSendAppend, type Progress } from '../progress.ts';
 import { isJoint, isVoter, majority } from '../quorum.ts';
 import type { Follower, Leader, RaftState, Role } from '../state.ts';
 import { silenceLimit } from '../timing/heartbeats.ts';
-import { asLogIndex, type LogIndex, later, type Membership, type NodeId } from '../types.ts';
+import { asLogIndex, type LogIndex, type Membership, maxIndex, type NodeId } from '../types.ts';
 
 /** Formats a duration given in ticks. */
-type TimeText = (ticks: number) => string;
+type FormatTicks = (ticks: number) => string;
 
 /** Returns lines of text: see `Raft.explain`. */
 export function explain(state: RaftState<unknown>, index?: LogIndex, tickMs?: number): string {
-  const time: TimeText = (ticks) =>
-    tickMs === undefined ? counted(ticks, 'tick') : `${Math.round(ticks * tickMs)} ms`;
+  const time: FormatTicks = (ticks) =>
+    tickMs === undefined ? pluralize(ticks, 'tick') : `${Math.round(ticks * tickMs)} ms`;
   const { role, haltReason } = state;
   if (haltReason !== null) return `${state.id} has stopped permanently: ${haltReason}`;
   const lines = [headline(state), ...explainMembership(state)];
@@ -59,7 +59,8 @@ function explainCommit(state: RaftState<unknown>, index: LogIndex): string[] {
   if (index <= commitIndex) return [`index ${index} is committed`];
   if (index > lastIndex(log)) return [`index ${index} is not in the log; nothing waits to commit`];
   const subject = `index ${at(index, termAt(log, index) ?? 0)} is not committed`;
-  if (role.kind !== 'leader') return [`${subject}: only a leader decides, and ${whoLeads(role)}`];
+  if (role.kind !== 'leader')
+    return [`${subject}: only a leader decides, and ${describeLeader(role)}`];
   const lines = [subject];
   if (index < role.termStart) {
     lines.push(
@@ -67,19 +68,19 @@ function explainCommit(state: RaftState<unknown>, index: LogIndex): string[] {
         `index ${role.termStart}, the first of this term (paper 5.4.2)`,
     );
   }
-  const goal = later(index, role.termStart);
-  for (const side of sidesOf(membershipInEffect(state))) {
-    lines.push(`  ${holders(state, role, side, goal)}`);
+  const goal = maxIndex(index, role.termStart);
+  for (const group of voterGroups(membershipInEffect(state))) {
+    lines.push(`  ${describeReplication(state, role, group, goal)}`);
   }
   return lines;
 }
 
 /** The groups of voters that each need a majority. */
-function sidesOf({ voters, outgoing }: Membership): readonly (readonly NodeId[])[] {
+function voterGroups({ voters, outgoing }: Membership): readonly (readonly NodeId[])[] {
   return outgoing.length === 0 ? [voters] : [voters, outgoing];
 }
 
-function holders(
+function describeReplication(
   state: RaftState<unknown>,
   leader: Leader,
   voters: readonly NodeId[],
@@ -90,12 +91,12 @@ function holders(
   const missing = voters.filter((voter) => reached(voter) < index);
   const lacking = missing.map((voter) => `${voter} (has ${reached(voter)})`).join(', ');
   const has = having.length === 1 ? 'has' : 'have';
-  const count = `${having.length} of ${counted(voters.length, 'voter')} ${has} index ${index} on disk`;
+  const count = `${having.length} of ${pluralize(voters.length, 'voter')} ${has} index ${index} on disk`;
   const needed = majority(voters.length);
   return `${count}, ${needed} ${needed === 1 ? 'is' : 'are'} needed; missing: ${lacking || 'nobody'}`;
 }
 
-function whoLeads(role: Exclude<Role, Leader>): string {
+function describeLeader(role: Exclude<Role, Leader>): string {
   if (role.kind !== 'follower') return 'this node is looking for one';
   return role.leader === null ? 'none is known' : `${role.leader} leads`;
 }
@@ -103,17 +104,17 @@ function whoLeads(role: Exclude<Role, Leader>): string {
 function explainElection(
   state: RaftState<unknown>,
   role: Exclude<Role, Leader>,
-  time: TimeText,
+  time: FormatTicks,
 ): string[] {
   const membership = membershipInEffect(state);
   if (!mayCampaign(state)) return ['this node is not a voter: it never campaigns'];
   if (role.kind === 'follower') return [explainFollower(state, role, time)];
   const phase = role.kind === 'candidate' ? 'vote' : 'pre-vote';
-  const lines = sidesOf(membership).map((voters) => {
+  const lines = voterGroups(membership).map((voters) => {
     const granted = voters.filter((voter) => role.granted.includes(voter));
     const silent = voters.filter((voter) => !role.granted.includes(voter));
     return (
-      `has ${granted.length} of the ${counted(majority(voters.length), phase)} it needs` +
+      `has ${granted.length} of the ${pluralize(majority(voters.length), phase)} it needs` +
       `${granted.length > 0 ? `, from ${granted.join(' ')}` : ''}; not from ${silent.join(' ')}`
     );
   });
@@ -127,7 +128,7 @@ function explainElection(
   return lines;
 }
 
-function explainFollower(state: RaftState<unknown>, role: Follower, time: TimeText): string {
+function explainFollower(state: RaftState<unknown>, role: Follower, time: FormatTicks): string {
   const left = state.electionTimeoutTicks - state.electionElapsedTicks;
   const next = `it will campaign in ${time(Math.max(0, left))} if it hears nothing`;
   if (role.leader === null) return `knows no leader; ${next}`;
@@ -135,14 +136,14 @@ function explainFollower(state: RaftState<unknown>, role: Follower, time: TimeTe
   return `heard its leader ${role.leader} ${time(silence)} ago; ${next}`;
 }
 
-function explainLeader(state: RaftState<unknown>, leader: Leader, time: TimeText): string[] {
+function explainLeader(state: RaftState<unknown>, leader: Leader, time: FormatTicks): string[] {
   const lines = leader.progress.map((progress) => `  ${explainPeer(state, progress, time)}`);
   if (leader.reads.length > 0) {
-    const cause = knowsCommitted(state, leader)
+    const cause = hasCommittedInTerm(state, leader)
       ? 'a quorum to confirm leadership in a new heartbeat round'
       : `the first commit of this term, index ${leader.termStart}`;
     const { length } = leader.reads;
-    lines.push(`${counted(length, 'read')} ${length === 1 ? 'waits' : 'wait'} for ${cause}`);
+    lines.push(`${pluralize(length, 'read')} ${length === 1 ? 'waits' : 'wait'} for ${cause}`);
   }
   if (leader.change !== null) {
     const waiting = leader.change.catchUps.map(({ peer, roundEnd }) => `${peer} (to ${roundEnd})`);
@@ -161,7 +162,7 @@ function explainLeader(state: RaftState<unknown>, leader: Leader, time: TimeText
 }
 
 /** The state of one follower, and what delays it. */
-function explainPeer(state: RaftState<unknown>, progress: Progress, time: TimeText): string {
+function explainPeer(state: RaftState<unknown>, progress: Progress, time: FormatTicks): string {
   const { peer, mode, matchIndex, nextIndex, ticksSinceContact } = progress;
   const silent =
     ticksSinceContact >= silenceLimit(state, peer)
@@ -175,18 +176,18 @@ function explainPeer(state: RaftState<unknown>, progress: Progress, time: TimeTe
         ? `${has}: about to be asked whether it has index ${nextIndex - 1}`
         : `${has}: gets no entries until it answers whether it has index ${nextIndex - 1}`;
     case 'replicate':
-      if (!hasRoom(progress, state.settings)) {
-        const window = `${counted(mode.inflight.length, 'append')} of ${counted(mode.inflightBytes, 'byte')}`;
+      if (!canSendAppend(progress, state.settings)) {
+        const window = `${pluralize(mode.inflight.length, 'append')} of ${pluralize(mode.inflightBytes, 'byte')}`;
         return `${has}: its window is full with ${window} unanswered`;
       }
       return mode.inflight.length > 0
-        ? `${has}: ${counted(mode.inflight.length, 'append')} in flight`
+        ? `${has}: ${pluralize(mode.inflight.length, 'append')} in flight`
         : has;
     case 'snapshot':
       return `${has}: receiving the snapshot at index ${mode.snapshot.index}, offset ${mode.offset}`;
   }
 }
 
-function counted(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`;
+function pluralize(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

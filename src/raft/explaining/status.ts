@@ -3,7 +3,7 @@
 import type { RoleKind } from '../contract.ts';
 import { firstIndex, lastIndex, lastTerm } from '../log.ts';
 import { committedMembership, mayCampaign, membershipInEffect } from '../membership.ts';
-import { hearsLeader } from '../roles.ts';
+import { hasLiveLeader } from '../roles.ts';
 import { knownLeader, type RaftState } from '../state.ts';
 import { asLogIndex, type LogIndex, type Membership, type NodeId, type Term } from '../types.ts';
 
@@ -73,11 +73,11 @@ export interface RaftStatus {
 }
 
 export function statusOf(state: RaftState<unknown>): RaftStatus {
-  return statusAfter(state.haltReason, runningStatus(state));
+  return statusWithHalt(state.haltReason, runningStatus(state));
 }
 
 /** Returns `status` adjusted for a halted node, or unchanged if `haltReason` is null. */
-export function statusAfter(haltReason: string | null, status: RaftStatus): RaftStatus {
+export function statusWithHalt(haltReason: string | null, status: RaftStatus): RaftStatus {
   if (haltReason === null) return status;
   return {
     ...status,
@@ -95,8 +95,8 @@ export function statusAfter(haltReason: string | null, status: RaftStatus): Raft
  * The leader to report. A node that may not campaign remains a follower when its leader is silent,
  * so it reports the leader only if it has heard from it recently.
  */
-function heardLeader(state: RaftState<unknown>): NodeId | null {
-  return mayCampaign(state) || hearsLeader(state) ? knownLeader(state) : null;
+function reportedLeader(state: RaftState<unknown>): NodeId | null {
+  return mayCampaign(state) || hasLiveLeader(state) ? knownLeader(state) : null;
 }
 
 function runningStatus(state: RaftState<unknown>): RaftStatus {
@@ -107,7 +107,7 @@ function runningStatus(state: RaftState<unknown>): RaftStatus {
     role: role.kind,
     currentTerm: state.currentTerm,
     votedFor: state.votedFor,
-    leader: heardLeader(state),
+    leader: reportedLeader(state),
     membership: membershipInEffect(state),
     committedMembership: committedMembership(state),
     firstIndex: firstIndex(log),

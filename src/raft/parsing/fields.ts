@@ -41,6 +41,6 @@ export function flag(fields: Fields, name: string): boolean {
 }
 
 /** Describes an untrusted value for an error message: a string is truncated, any other value becomes its type. */
-export function shown(value: unknown): string {
+export function describeValue(value: unknown): string {
   return typeof value === 'string' ? value.slice(0, 40) : typeof value;
 }

@@ -4,7 +4,7 @@
  */
 
 import type { AppendResult, Message, MessageKind, SnapshotResult } from '../messages.ts';
-import { membershipFault } from '../quorum.ts';
+import { membershipProblem } from '../quorum.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -16,7 +16,7 @@ import {
   type SnapshotMeta,
   type Term,
 } from '../types.ts';
-import { check, count, FieldFault, type Fields, flag, object, shown } from './fields.ts';
+import { check, count, describeValue, FieldFault, type Fields, flag, object } from './fields.ts';
 
 /** A message, or a description of what is wrong with it. */
 export type ParsedMessage<Command> =
@@ -207,10 +207,10 @@ function membership(fields: Fields): Membership {
     outgoing: nodes(fields, 'outgoing'),
     learners: nodes(fields, 'learners'),
   };
-  const fault = membershipFault(parsed.voters, parsed.learners);
+  const fault = membershipProblem(parsed.voters, parsed.learners);
   check(fault === null, fault ?? '');
-  const isOnce = new Set(parsed.outgoing).size === parsed.outgoing.length;
-  check(isOnce, 'outgoing contains a duplicate node ID');
+  const isUnique = new Set(parsed.outgoing).size === parsed.outgoing.length;
+  check(isUnique, 'outgoing contains a duplicate node ID');
   return parsed;
 }
 
@@ -233,7 +233,7 @@ function snapshotResult(fields: Fields): SnapshotResult {
     case 'installed':
       return { kind: 'installed' };
     default:
-      throw new FieldFault(`result has an unknown kind: ${shown(fields['kind'])}`);
+      throw new FieldFault(`result has an unknown kind: ${describeValue(fields['kind'])}`);
   }
 }
 
@@ -275,7 +275,7 @@ function appendResult(fields: Fields): AppendResult {
         hintTerm: termIn(fields, 'hintTerm'),
       };
     default:
-      throw new FieldFault(`result has an unknown kind: ${shown(fields['kind'])}`);
+      throw new FieldFault(`result has an unknown kind: ${describeValue(fields['kind'])}`);
   }
 }
 

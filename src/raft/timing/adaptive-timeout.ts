@@ -23,13 +23,13 @@
 
 import type { PreVoteRequest } from '../messages.ts';
 import { progressOf } from '../progress.ts';
-import { crowding, defaultSettings, type Settings } from '../settings.ts';
+import { clusterScale, defaultSettings, type Settings } from '../settings.ts';
 import type { Leader, RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
-import { crowdingOf } from './backoff.ts';
+import { clusterScaleOf } from './backoff.ts';
 import {
-  allowance,
-  excuseUnasked,
+  capUnpolledSilence,
+  delayMargin,
   heartbeatInterval,
   quietTime,
   silenceLimit,
@@ -65,10 +65,10 @@ const stallMargin = 2;
  * A stall moves the estimate towards its duration by this fraction of the difference. A single stall may be due to
  * process startup, but repeated stalls bring the estimate close to their duration.
  */
-const stallLearning = 1 / 2;
+const stallGain = 1 / 2;
 
 /** The stall estimate decays by this fraction per tick: a half-life of 14 s with 10 ms ticks. */
-const stallFading = 1 / 2000;
+const stallDecay = 1 / 2000;
 
 /**
  * A stall sample is capped at this multiple of the minimum election timeout, because a longer one may be a one-off
@@ -83,7 +83,7 @@ const growthPerAlarm = 1.5;
 const busyStallTicks = 4;
 
 /** `alarmTicks` decays by this fraction per tick: a half-life of 1.4 s on a quiet machine, 5 min on a busy one. */
-const alarmFading = { quiet: 1 / 200, busy: 1 / 43_000 };
+const alarmDecay = { quiet: 1 / 200, busy: 1 / 43_000 };
 
 /**
  * Once per heartbeat interval, adapts the election timeout and the commit hint interval to the quorum round-trip time
@@ -98,14 +98,14 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   const roundTrip = quorumRoundTrip(state, leader);
   if (roundTrip === null) return;
   // With more followers, it is more likely that a message to one of them is very late.
-  const byNetwork = roundTripsPerTimeout * roundTrip * Math.sqrt(crowdingOf(state));
+  const byNetwork = roundTripsPerTimeout * roundTrip * Math.sqrt(clusterScaleOf(state));
   leader.intervalTicks = intervalFor(state, leader, roundTrip);
-  const forStalls = Math.max(allowance(state), stallMargin * state.stallTicks);
-  const wanted = Math.max(byNetwork, leader.intervalTicks + forStalls, state.alarmTicks);
-  const most = growthPerRound * state.electionTicks;
+  const forStalls = Math.max(delayMargin(state), stallMargin * state.stallTicks);
+  const targetTicks = Math.max(byNetwork, leader.intervalTicks + forStalls, state.alarmTicks);
+  const maxTicks = growthPerRound * state.electionTicks;
   const quietBefore = quietTime(state);
-  state.electionTicks = clampElectionTicks(state, Math.min(wanted, most));
-  if (quietTime(state) < quietBefore) excuseUnasked(state, leader);
+  state.electionTicks = clampElectionTicks(state, Math.min(targetTicks, maxTicks));
+  if (quietTime(state) < quietBefore) capUnpolledSilence(state, leader);
 }
 
 /**
@@ -116,7 +116,7 @@ export function estimateRoundTrip(electionTicks: number, settings: Settings, siz
   const { min, max } = settings.electionTimeoutTicks;
   if (electionTicks <= min) return 0;
   if (electionTicks >= Math.floor(max / 2)) return Number.POSITIVE_INFINITY;
-  return electionTicks / (roundTripsPerTimeout * Math.sqrt(crowding(size)));
+  return electionTicks / (roundTripsPerTimeout * Math.sqrt(clusterScale(size)));
 }
 
 /**
@@ -138,14 +138,14 @@ function intervalFor(
 }
 
 /** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */
-export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
-  const remembered = state.stallTicks * (1 - stallFading);
-  const usualTicks = Math.ceil(defaultSettings.electionTimeoutTicks.min * crowdingOf(state));
-  const most = stallLimit * Math.min(state.settings.electionTimeoutTicks.min, usualTicks);
-  const longer = Math.min(lateTicks, most) - remembered;
-  state.stallTicks = longer > 0 ? remembered + longer * stallLearning : remembered;
+export function recordStall(state: RaftState<unknown>, lateTicks: number): void {
+  const remembered = state.stallTicks * (1 - stallDecay);
+  const usualTicks = Math.ceil(defaultSettings.electionTimeoutTicks.min * clusterScaleOf(state));
+  const maxTicks = stallLimit * Math.min(state.settings.electionTimeoutTicks.min, usualTicks);
+  const longer = Math.min(lateTicks, maxTicks) - remembered;
+  state.stallTicks = longer > 0 ? remembered + longer * stallGain : remembered;
   const isBusy = state.stallTicks >= busyStallTicks;
-  state.alarmTicks *= 1 - (isBusy ? alarmFading.busy : alarmFading.quiet);
+  state.alarmTicks *= 1 - (isBusy ? alarmDecay.busy : alarmDecay.quiet);
 }
 
 /**
@@ -157,15 +157,16 @@ export function startLeaderTiming(state: RaftState<unknown>, leader: Leader): vo
   state.campaigns = 0;
   state.unansweredPreVotes = 0;
   leader.intervalTicks = shortInterval(state);
-  const wanted = state.settings.heartbeatTicks + stallMargin * state.stallTicks;
-  if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
+  const targetTicks = state.settings.heartbeatTicks + stallMargin * state.stallTicks;
+  if (targetTicks > state.electionTicks)
+    state.electionTicks = clampElectionTicks(state, targetTicks);
 }
 
 /**
  * Handles a pre-vote request to the leader. It is a false alarm if the follower is in the leader's
  * term and was heard recently. Otherwise the follower missed the election, or was cut off.
  */
-export function noteFalseAlarm(
+export function recordFalseAlarm(
   state: RaftState<unknown>,
   leader: Leader,
   { from, term }: PreVoteRequest,
@@ -178,7 +179,7 @@ export function noteFalseAlarm(
 }
 
 /** Adopts the leader's election timeout, or a longer one if the link to the leader requires it. */
-export function followElectionTicks(
+export function adoptElectionTicks(
   state: RaftState<unknown>,
   { from, electionTicks }: { readonly from: NodeId; readonly electionTicks: number },
 ): void {
@@ -187,10 +188,10 @@ export function followElectionTicks(
 }
 
 /** Extends a follower's election timeout, including the running timer, when the link to its leader slows down. */
-export function followLink(state: RaftState<unknown>, peer: NodeId): void {
+export function adaptToLeaderLink(state: RaftState<unknown>, peer: NodeId): void {
   const { role, electionTicks: before } = state;
   if (role.kind !== 'follower' || role.leader !== peer) return;
-  followElectionTicks(state, { from: peer, electionTicks: before });
+  adoptElectionTicks(state, { from: peer, electionTicks: before });
   state.electionTimeoutTicks += state.electionTicks - before;
 }
 
@@ -198,12 +199,13 @@ export function followLink(state: RaftState<unknown>, peer: NodeId): void {
  * Raises the election timeout after a slow pre-vote response, even if that pre-vote has already ended. The growth per
  * campaign is limited, because a partition or a pause may have delayed the response.
  */
-export function notePreVoteAnswered(state: RaftState<unknown>, round: number): void {
+export function adaptToPreVoteLatency(state: RaftState<unknown>, round: number): void {
   const start = preVoteStart(state, round);
   if (start === null) return;
-  const most = growthPerCampaign * state.electionTimeoutTicks;
-  const wanted = Math.min(roundTripsPerTimeout * (state.ticks - start), most);
-  if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
+  const maxTicks = growthPerCampaign * state.electionTimeoutTicks;
+  const targetTicks = Math.min(roundTripsPerTimeout * (state.ticks - start), maxTicks);
+  if (targetTicks > state.electionTicks)
+    state.electionTicks = clampElectionTicks(state, targetTicks);
 }
 
 /** The retransmission timeout for requests: at least one round trip. */

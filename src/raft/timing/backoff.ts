@@ -4,15 +4,15 @@
  */
 
 import { membershipInEffect } from '../membership.ts';
-import { crowding } from '../settings.ts';
+import { clusterScale } from '../settings.ts';
 import type { RaftState } from '../state.ts';
 
 /** The retry interval grows to at most this multiple of the initial interval. */
-const maxRepeatBackoff = 4;
+const maxRetryBackoff = 4;
 
 /** `clusterScale` of the current voters: 1 for up to seven voters, and more for a larger cluster. */
-export function crowdingOf(state: RaftState<unknown>): number {
-  return crowding(membershipInEffect(state).voters.length);
+export function clusterScaleOf(state: RaftState<unknown>): number {
+  return clusterScale(membershipInEffect(state).voters.length);
 }
 
 /**
@@ -22,15 +22,15 @@ export function crowdingOf(state: RaftState<unknown>): number {
  * once. It also doubles with each failed campaign, up to the number of other voters. With more
  * voters each may wait longer, and one of them still campaigns soon after a quorum is reachable.
  */
-export function slowdown(state: RaftState<unknown>): number {
+export function backoffFactor(state: RaftState<unknown>): number {
   const voters = membershipInEffect(state).voters.length;
   const backoff = state.campaigns <= 1 ? 1 : Math.min(2 ** (state.campaigns - 1), voters - 1);
-  return crowding(voters) * Math.max(1, backoff);
+  return clusterScale(voters) * Math.max(1, backoff);
 }
 
 /** Ticks until a request of this age is next retried. Retries occur after 1, 2 and 4 intervals, then every 4. */
-export function ticksToRepeat(ageTicks: number, firstInterval: number): number {
+export function ticksUntilRetry(ageTicks: number, firstInterval: number): number {
   let interval = firstInterval;
-  while (2 * interval <= Math.min(ageTicks, maxRepeatBackoff * firstInterval)) interval *= 2;
+  while (2 * interval <= Math.min(ageTicks, maxRetryBackoff * firstInterval)) interval *= 2;
   return interval - (ageTicks % interval);
 }

@@ -7,11 +7,11 @@ import { lastIndex, lastTerm } from '../log.ts';
 import type { PreVoteRequest } from '../messages.ts';
 import type { Candidate, PreCandidate, RaftState } from '../state.ts';
 import { retryInterval, shortInterval } from './adaptive-timeout.ts';
-import { crowdingOf, slowdown } from './backoff.ts';
+import { backoffFactor, clusterScaleOf } from './backoff.ts';
 import { resetElectionTimer } from './election-timer.ts';
 
 /** Pre-vote probes are at least this many heartbeats apart, even with two voters, where `backoffFactor` is 1. */
-const leastTrialFactor = 4;
+const minProbingFactor = 4;
 
 /** Advances the retry timer for vote requests, and returns whether to retransmit them now. */
 export function tickVoteRequests(
@@ -31,7 +31,9 @@ export function tickVoteRequests(
 function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;
   const isTrial = role.kind === 'preCandidate' && role.isTrial;
-  const factor = isTrial ? Math.max(2 * slowdown(state), leastTrialFactor) : slowdown(state);
+  const factor = isTrial
+    ? Math.max(2 * backoffFactor(state), minProbingFactor)
+    : backoffFactor(state);
   if (factor === 1) return shortInterval(state);
   return Math.max(heartbeatTicks * factor, retryInterval(state));
 }
@@ -41,7 +43,7 @@ function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Can
  * campaigns first. It does so only once, because the sender may be unable to win.
  */
 export function yieldFirstCampaign(state: RaftState<unknown>): void {
-  if (state.campaigns > 0 || crowdingOf(state) === 1) return;
+  if (state.campaigns > 0 || clusterScaleOf(state) === 1) return;
   state.campaigns = 1;
   resetElectionTimer(state);
 }
@@ -52,7 +54,7 @@ export function yieldFirstCampaign(state: RaftState<unknown>): void {
  * timeout: it grants pre-votes to others, and waits only for the random remainder of its own timeout. With lease reads,
  * the follower must wait for the full timeout.
  */
-export function noteResignation(state: RaftState<unknown>, message: PreVoteRequest): void {
+export function detectLeaderStepDown(state: RaftState<unknown>, message: PreVoteRequest): void {
   const { role, electionTicks, settings } = state;
   if (role.kind !== 'follower' || role.leader !== message.from || settings.leaseReads) return;
   // A request for the current term is stale: the leader sent it before it was elected.

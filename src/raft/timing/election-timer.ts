@@ -9,7 +9,7 @@
 
 import { nextInteger } from '../random.ts';
 import type { RaftState } from '../state.ts';
-import { slowdown } from './backoff.ts';
+import { backoffFactor } from './backoff.ts';
 
 /** Election timeouts are drawn from [T, (1 + spread) T). */
 const waitSpread = 1 / 3;
@@ -17,7 +17,7 @@ const waitSpread = 1 / 3;
 /** Restarts the timer with a new random timeout of at least `electionTicks`. */
 export function resetElectionTimer(state: RaftState<unknown>): void {
   const { electionTicks: shortest, settings } = state;
-  const spread = waitSpread * slowdown(state);
+  const spread = waitSpread * backoffFactor(state);
   const longest = Math.min(Math.ceil((1 + spread) * shortest), settings.electionTimeoutTicks.max);
   state.electionElapsedTicks = 0;
   state.electionTimeoutTicks = nextInteger(state.random, shortest, longest);

@@ -8,10 +8,10 @@
  * The intervals grow with T, the shortest election timeout (adaptive-timeout.ts).
  */
 
-import { hasUnanswered, type Progress } from '../progress.ts';
+import { hasUnacknowledged, type Progress } from '../progress.ts';
 import type { Leader, RaftState } from '../state.ts';
-import { earlier, type NodeId } from '../types.ts';
-import { patienceFor } from './links.ts';
+import { minIndex, type NodeId } from '../types.ts';
+import { responseTimeoutFor } from './links.ts';
 
 /** A follower that sends requests but no responses gets a heartbeat after this multiple of `quietTime`. */
 const quietTimesUnanswered = 4;
@@ -36,7 +36,7 @@ function lacksOnlyCommit(state: RaftState<unknown>, progress: Progress): boolean
   return (
     mode.kind === 'replicate' &&
     mode.inflight.length === 0 &&
-    progress.toldCommit < earlier(state.commitIndex, progress.matchIndex)
+    progress.toldCommit < minIndex(state.commitIndex, progress.matchIndex)
   );
 }
 
@@ -50,7 +50,7 @@ function isIntervalOver(
   { ticksSinceSent, toldElectionTicks }: Progress,
 ): boolean {
   if (quietTime(state) === 0) return false;
-  const promised = toldElectionTicks - allowance(state);
+  const promised = toldElectionTicks - delayMargin(state);
   return ticksSinceSent >= Math.min(leader.intervalTicks, promised);
 }
 
@@ -80,7 +80,7 @@ export function isHeartbeatDue(
   return (
     progress.ticksSinceContact >= quiet ||
     progress.ticksSinceAnswer >= quietTimesUnanswered * quiet ||
-    (hasUnanswered(progress) && progress.ticksSinceAccept >= state.electionTicks / 2) ||
+    (hasUnacknowledged(progress) && progress.ticksSinceAccept >= state.electionTicks / 2) ||
     progress.priority === null
   );
 }
@@ -94,30 +94,30 @@ export function isAnyHeartbeatDue(state: RaftState<unknown>, leader: Leader): bo
 /** If `quietTime` is 0, schedules a heartbeat to all followers once per heartbeat interval. */
 export function tickBroadcast(state: RaftState<unknown>, leader: Leader): void {
   leader.ticksSinceBroadcast++;
-  const isAskingAlways = quietTime(state) === 0;
-  if (isAskingAlways && leader.ticksSinceBroadcast >= heartbeatInterval(state)) {
+  const alwaysBroadcasts = quietTime(state) === 0;
+  if (alwaysBroadcasts && leader.ticksSinceBroadcast >= heartbeatInterval(state)) {
     leader.broadcastDue = true;
   }
 }
 
 /** Records that the follower was sent an append. Appends count as the leader's traffic. */
-export function noteAppendSent(
+export function recordAppendSent(
   state: RaftState<unknown>,
   leader: Leader,
   progress: Progress,
 ): void {
   leader.hasTraffic = true;
-  noteRequestSent(state, progress);
+  recordRequestSent(state, progress);
 }
 
 /** Records that the follower was sent an append or a heartbeat, which it must answer. */
-export function noteRequestSent(state: RaftState<unknown>, progress: Progress): void {
+export function recordRequestSent(state: RaftState<unknown>, progress: Progress): void {
   progress.ticksSinceAsked = 0;
-  noteCommitSent(state, progress);
+  recordCommitSent(state, progress);
 }
 
 /** Records that the follower was sent the current commit index and election timeout. */
-export function noteCommitSent(state: RaftState<unknown>, progress: Progress): void {
+export function recordCommitSent(state: RaftState<unknown>, progress: Progress): void {
   progress.toldCommit = state.commitIndex;
   progress.toldElectionTicks = state.electionTicks;
   progress.ticksSinceSent = 0;
@@ -138,15 +138,15 @@ export function quietTime(state: RaftState<unknown>): number {
  * has asked it several times. The limit is generous, because one slow response delays all later ones.
  */
 export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
-  const patience = patienceFor(state, peer);
-  return state.settings.quietTicks === 0 ? patience : 2 * patience + quietTime(state);
+  const timeoutTicks = responseTimeoutFor(state, peer);
+  return state.settings.quietTicks === 0 ? timeoutTicks : 2 * timeoutTicks + quietTime(state);
 }
 
 /**
  * Caps the recorded silence of followers that were not sent a request, after `quietTime` has shrunk. Otherwise they
  * could reach the new `silenceLimit` before they have a chance to respond.
  */
-export function excuseUnasked(state: RaftState<unknown>, leader: Leader): void {
+export function capUnpolledSilence(state: RaftState<unknown>, leader: Leader): void {
   for (const progress of leader.progress) {
     if (progress.ticksSinceAsked < progress.ticksSinceContact) continue;
     progress.ticksSinceContact = Math.min(progress.ticksSinceContact, quietTime(state));
@@ -154,7 +154,7 @@ export function excuseUnasked(state: RaftState<unknown>, leader: Leader): void {
 }
 
 /** The minimum margin between the leader's send interval and a follower's election timeout, in ticks. */
-export function allowance({ settings }: RaftState<unknown>): number {
+export function delayMargin({ settings }: RaftState<unknown>): number {
   return settings.electionTimeoutTicks.min - settings.heartbeatTicks;
 }
 

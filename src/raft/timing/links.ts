@@ -8,27 +8,27 @@ import { progressOf } from '../progress.ts';
 import type { RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
 
-type Timed = Pick<RaftState<unknown>, 'electionTicks'> & {
+type TimingState = Pick<RaftState<unknown>, 'electionTicks'> & {
   readonly links: Readonly<RaftState<unknown>['links']>;
 };
 
 /** The response timeout that the driver measured for this peer, in ticks, or 0 if it reported none. */
-export function linkTicks({ links }: Timed, peer: NodeId): number {
+export function linkTicks({ links }: TimingState, peer: NodeId): number {
   for (const link of links) if (link.peer === peer) return link.ticks;
   return 0;
 }
 
 /** How long to wait for this peer's response: the election timeout, or longer on a slow link. */
-export function patienceFor(state: Timed, peer: NodeId): number {
+export function responseTimeoutFor(state: TimingState, peer: NodeId): number {
   return Math.max(state.electionTicks, linkTicks(state, peer));
 }
 
 /** The largest `responseTimeoutFor` of any peer. */
-export function longestPatience({ electionTicks, links }: Timed): number {
+export function maxResponseTimeout({ electionTicks, links }: TimingState): number {
   return links.reduce((longest, { ticks }) => Math.max(longest, ticks), electionTicks);
 }
 
-export function noteLink(state: RaftState<unknown>, peer: NodeId, ticks: number): void {
+export function recordLinkTimeout(state: RaftState<unknown>, peer: NodeId, ticks: number): void {
   state.links = state.links.filter((link) => link.peer !== peer);
   if (ticks > 0) state.links.push({ peer, ticks });
 }
@@ -37,7 +37,7 @@ export function noteLink(state: RaftState<unknown>, peer: NodeId, ticks: number)
  * Records that a large message to or from a peer is making progress. Like a heartbeat or its response, this proves that
  * the peer is alive. It confirms neither reads nor leases, because the term of a partial message is unknown.
  */
-export function noteAlive(state: RaftState<unknown>, peer: NodeId): void {
+export function recordPeerAlive(state: RaftState<unknown>, peer: NodeId): void {
   const { role } = state;
   if (role.kind === 'follower' && role.leader === peer) {
     state.leaderHeardTicks = state.ticks;

@@ -6,7 +6,7 @@
 import { membershipInEffect } from '../membership.ts';
 import type { AppendResult } from '../messages.ts';
 import { type Progress, progressOf } from '../progress.ts';
-import { hasQuorum, membersThatDecide } from '../quorum.ts';
+import { allVoters, hasQuorum } from '../quorum.ts';
 import type { Leader, RaftState, RoundStart } from '../state.ts';
 import type { LogIndex, NodeId } from '../types.ts';
 import { silenceLimit } from './heartbeats.ts';
@@ -15,7 +15,7 @@ import { silenceLimit } from './heartbeats.ts';
 const maxRoundStarts = 512;
 
 /** Remembers when a round began. */
-export function noteRoundStart(state: RaftState<unknown>, leader: Leader): void {
+export function recordRoundStart(state: RaftState<unknown>, leader: Leader): void {
   rememberStart(leader.roundStarts, { round: leader.round, ticks: state.ticks });
 }
 
@@ -52,7 +52,7 @@ function startOf(starts: readonly RoundStart[], round: number): number | null {
 }
 
 /** Records a round-trip sample from a follower's first response in a round. */
-export function noteRoundTrip(
+export function recordRoundTrip(
   state: RaftState<unknown>,
   leader: Leader,
   progress: Progress,
@@ -72,7 +72,7 @@ export function timeAppend(
 }
 
 /** Measures the round trip of an accepted append. Appends that were sent again are not measured. */
-export function noteAppendAnswered(
+export function recordAppendRoundTrip(
   state: RaftState<unknown>,
   progress: Progress,
   result: AppendResult,
@@ -98,12 +98,13 @@ export function quorumRoundTrip(state: RaftState<unknown>, leader: Leader): numb
   const roundTripTo = (voter: NodeId): number => {
     if (voter === state.id) return 0;
     const progress = progressOf(leader, voter);
-    const isHeard = progress !== null && progress.ticksSinceContact < silenceLimit(state, voter);
-    return (isHeard ? progress.roundTrip : null) ?? Number.POSITIVE_INFINITY;
+    const isReachable =
+      progress !== null && progress.ticksSinceContact < silenceLimit(state, voter);
+    return (isReachable ? progress.roundTrip : null) ?? Number.POSITIVE_INFINITY;
   };
   const membership = membershipInEffect(state);
   let shortest = Number.POSITIVE_INFINITY;
-  for (const member of membersThatDecide(membership)) {
+  for (const member of allVoters(membership)) {
     const time = roundTripTo(member);
     if (time < shortest && hasQuorum(membership, (voter) => roundTripTo(voter) <= time)) {
       shortest = time;

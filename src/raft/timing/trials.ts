@@ -10,7 +10,7 @@
  */
 
 import { membershipInEffect } from '../membership.ts';
-import { membersThatDecide } from '../quorum.ts';
+import { allVoters } from '../quorum.ts';
 import { nextFraction } from '../random.ts';
 import type { PreCandidate, RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
@@ -23,22 +23,22 @@ import { preVoteStart } from './round-trips.ts';
 const maxUnanswered = 12;
 
 /** The count of unanswered requests is reset after this many maximum election timeouts without a pre-vote. */
-const rememberedTimeouts = 2;
+const resetAfterTimeouts = 2;
 
 /**
  * Decides whether a new pre-vote starts in probing mode. A message from the former leader does not end probing
  * immediately, because it may be an old message that was delayed by congestion.
  */
-export function beginsAsTrial(state: RaftState<unknown>): boolean {
+export function startsWithProbing(state: RaftState<unknown>): boolean {
   const ticksSinceAsked = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
   const { max } = state.settings.electionTimeoutTicks;
-  if (ticksSinceAsked > rememberedTimeouts * max) state.unansweredPreVotes = 0;
+  if (ticksSinceAsked > resetAfterTimeouts * max) state.unansweredPreVotes = 0;
   return state.unansweredPreVotes >= maxUnanswered;
 }
 
 /** Chooses the recipients of a round: all voters that have not granted a pre-vote or, while probing, one of them. */
 export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): readonly NodeId[] {
-  const voters = membersThatDecide(membershipInEffect(state));
+  const voters = allVoters(membershipInEffect(state));
   const missing = voters.filter((voter) => !role.granted.includes(voter));
   if (state.unansweredPreVotes >= maxUnanswered) {
     // Adding this node's position spreads the requests of different nodes over the voters.
@@ -53,12 +53,12 @@ export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): rea
  * Records a response to the current pre-vote, and returns whether it ends probing. If so, the node has a full election
  * timeout in which to ask all voters.
  */
-export function noteAnswerInTime(
+export function recordTimelyResponse(
   state: RaftState<unknown>,
   role: PreCandidate,
   round: number,
 ): boolean {
-  if (role.isTrial && !drawAdmission(state, round)) return false;
+  if (role.isTrial && !shouldEndProbing(state, round)) return false;
   state.unansweredPreVotes = 0;
   if (!role.isTrial) return false;
   role.isTrial = false;
@@ -71,8 +71,8 @@ export function noteAnswerInTime(
  * congest the network again. A slow response therefore ends probing only with some probability: the fraction of the
  * voters that could campaign one after another within the maximum election timeout.
  */
-function drawAdmission(state: RaftState<unknown>, round: number): boolean {
+function shouldEndProbing(state: RaftState<unknown>, round: number): boolean {
   const roundTrip = state.ticks - (preVoteStart(state, round) ?? state.ticks);
-  const ticksForAll = roundTrip * membersThatDecide(membershipInEffect(state)).length;
+  const ticksForAll = roundTrip * allVoters(membershipInEffect(state)).length;
   return nextFraction(state.random) * ticksForAll < state.settings.electionTimeoutTicks.max;
 }

@@ -30,7 +30,7 @@ const guaranteedFraction = 1 / 4;
 const maxGrowth = 4;
 
 /** At this latency or above, gradual growth would make a burst miss its deadline, so the limit starts high. */
-const far = { latencyMs: 50, initialBytes: 4 * 1024 * 1024 };
+const highLatency = { latencyMs: 50, initialBytes: 4 * 1024 * 1024 };
 
 /** The measurements of a completed request. */
 export interface Sample {
@@ -52,12 +52,15 @@ export class InFlightLimit {
   }
 
   get limit(): number {
-    const isFar = Number.isFinite(this.#minLatencyMs) && this.#minLatencyMs >= far.latencyMs;
-    return isFar && !this.#hasShrunk ? Math.max(this.#limit, far.initialBytes) : this.#limit;
+    const isHighLatency =
+      Number.isFinite(this.#minLatencyMs) && this.#minLatencyMs >= highLatency.latencyMs;
+    return isHighLatency && !this.#hasShrunk
+      ? Math.max(this.#limit, highLatency.initialBytes)
+      : this.#limit;
   }
 
   /** Whether another request of any cost may begin. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#inFlight < this.limit;
   }
 
@@ -79,15 +82,15 @@ export class InFlightLimit {
     const bySpeed = this.#targetDelayMs * load.ownBytesPerMs;
     const guaranteed = Math.min(minBytes, guaranteedFraction * bySpeed);
     const byDelay = (inFlight * this.#targetDelayMs) / load.delayMs;
-    const fitting = Math.min(Math.max(guaranteed, byDelay), Math.max(minBytes, byLatency));
-    if (fitting < inFlight) {
+    const sustainable = Math.min(Math.max(guaranteed, byDelay), Math.max(minBytes, byLatency));
+    if (sustainable < inFlight) {
       // The added constant lets the nodes converge to equal shares.
-      this.#limit = fitting + requestOverheadBytes;
+      this.#limit = sustainable + requestOverheadBytes;
       this.#hasShrunk = true;
       return;
     }
     // An unused limit stays small, because the next burst may have slower commands.
     const wanted = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
-    this.#limit = Math.max(this.#limit, Math.min(fitting, wanted));
+    this.#limit = Math.max(this.#limit, Math.min(sustainable, wanted));
   }
 }

@@ -53,7 +53,7 @@ export class LoadShedder<Command, Query, Result> {
     const cost = isPassing ? 0 : bytes + requestOverheadBytes;
     const waiting = { client: 'application', cost, startMs, deadlineMs, latestMs, request };
     const { queue, inFlight } = this.#lanes.at(sizeClass);
-    if (queue.size === 0 && (isPassing || inFlight.hasRoom)) this.#leave(sizeClass, waiting);
+    if (queue.size === 0 && (isPassing || inFlight.hasCapacity)) this.#leave(sizeClass, waiting);
     else queue.add(waiting);
   }
 
@@ -92,7 +92,7 @@ export class LoadShedder<Command, Query, Result> {
     this.#options.clock.defer(() => {
       this.#isFlushDue = false;
       for (const [sizeClass, lane] of this.#lanes.all.entries()) {
-        while (lane.inFlight.hasRoom) {
+        while (lane.inFlight.hasCapacity) {
           const next = lane.queue.take();
           if (next === null) break;
           this.#leave(sizeClass, next);

@@ -5,7 +5,7 @@
 
 import type { PeerMessageKind } from '../parse-peer-message.ts';
 
-type Part =
+type MessageRole =
   /** The receiver is expected to respond promptly. */
   | 'request'
   | 'response'
@@ -13,7 +13,7 @@ type Part =
   | 'notification';
 
 /** The role of each message kind in failure detection. The compiler checks that none is missing. */
-const parts: { readonly [K in PeerMessageKind]: Part } = {
+const messageRoles: { readonly [K in PeerMessageKind]: MessageRole } = {
   preVoteRequest: 'request',
   preVoteResponse: 'response',
   // A node with a live leader ignores vote requests.
@@ -37,24 +37,24 @@ const parts: { readonly [K in PeerMessageKind]: Part } = {
 };
 
 /** The minimum time before a peer is suspected, in milliseconds. A healthy process may be busy for this long. */
-const minPatienceMs = 40;
+const minTimeoutMs = 40;
 
-const maxPatienceMs = 2000;
+const maxTimeoutMs = 2000;
 
-const maxForbearance = 8;
+const maxTimeoutFactor = 8;
 
 /** The timeout increase after a false suspicion decays over about this many responses. */
-const answersOfForbearance = 5000;
+const timeoutFactorDecayResponses = 5000;
 
 /** The timeout used until the first round trip has been measured. */
-const firstPatienceMs = 250;
+const initialTimeoutMs = 250;
 
 /** Messages larger than this are assumed to delay later ones, at a bandwidth of `slowestBytesPerMs`. */
-export const longBytes: number = 16 * 1024;
+export const largeMessageBytes: number = 16 * 1024;
 const slowestBytesPerMs = 1000;
 
-export class Conversation {
-  readonly #linkPatienceMs: () => number;
+export class FailureDetector {
+  readonly #linkTimeoutMs: () => number;
   /** When the oldest unanswered request was sent, or null. */
   #askedAtMs: number | null = null;
   #lastAskedAtMs = 0;
@@ -62,53 +62,53 @@ export class Conversation {
   #meanMs: number | null = null;
   #deviationMs = 0;
   /** Multiplies the timeout. It grows after each false suspicion. */
-  #patienceFactor = 1;
+  #timeoutFactor = 1;
   /** Until this time, large messages may still be in transit to the peer and delay other messages. */
-  #heldUpUntilMs = 0;
+  #congestedUntilMs = 0;
 
   /** @param linkTimeoutMs the minimum timeout for a response, as measured by the network */
-  constructor(linkPatienceMs: () => number) {
-    this.#linkPatienceMs = linkPatienceMs;
+  constructor(linkTimeoutMs: () => number) {
+    this.#linkTimeoutMs = linkTimeoutMs;
   }
 
   /** When the peer will be suspected if it does not respond; null if no request is outstanding. */
-  get doubtAtMs(): number | null {
+  get suspectAtMs(): number | null {
     if (this.#askedAtMs === null) return null;
-    return Math.max(this.#askedAtMs + this.#patienceMs(), this.#heldUpUntilMs);
+    return Math.max(this.#askedAtMs + this.#timeoutMs(), this.#congestedUntilMs);
   }
 
   /** Whether messages to the peer may be delayed merely by the volume of data sent. */
-  isHeldUp(nowMs: number): boolean {
-    return nowMs < this.#heldUpUntilMs;
+  isCongested(nowMs: number): boolean {
+    return nowMs < this.#congestedUntilMs;
   }
 
   /** Records the size of a large message that was sent to the peer. */
-  noteBytes(bytes: number, nowMs: number): void {
-    const untilMs = Math.max(nowMs, this.#heldUpUntilMs) + bytes / slowestBytesPerMs;
-    this.#heldUpUntilMs = Math.min(untilMs, nowMs + maxPatienceMs);
+  recordBytesSent(bytes: number, nowMs: number): void {
+    const untilMs = Math.max(nowMs, this.#congestedUntilMs) + bytes / slowestBytesPerMs;
+    this.#congestedUntilMs = Math.min(untilMs, nowMs + maxTimeoutMs);
   }
 
   /** Records that a large message has made progress. */
-  noteAlive(nowMs: number): void {
-    this.#heldUpUntilMs = Math.max(this.#heldUpUntilMs, nowMs + this.#linkPatienceMs());
+  recordProgress(nowMs: number): void {
+    this.#congestedUntilMs = Math.max(this.#congestedUntilMs, nowMs + this.#linkTimeoutMs());
   }
 
-  #patienceMs(): number {
-    const ownMs = this.#meanMs === null ? firstPatienceMs : this.usualPatienceMs;
-    return Math.max(ownMs, this.#linkPatienceMs());
+  #timeoutMs(): number {
+    const ownMs = this.#meanMs === null ? initialTimeoutMs : this.measuredTimeoutMs;
+    return Math.max(ownMs, this.#linkTimeoutMs());
   }
 
   /** The response timeout derived from the measured round-trip times. */
-  get usualPatienceMs(): number {
-    if (this.#meanMs === null) return minPatienceMs;
-    const expectedMs = this.#patienceFactor * (2 * this.#meanMs + 4 * this.#deviationMs);
-    const leastMs = this.#patienceFactor * minPatienceMs;
-    return Math.max(leastMs, Math.min(expectedMs, maxPatienceMs));
+  get measuredTimeoutMs(): number {
+    if (this.#meanMs === null) return minTimeoutMs;
+    const expectedMs = this.#timeoutFactor * (2 * this.#meanMs + 4 * this.#deviationMs);
+    const minMs = this.#timeoutFactor * minTimeoutMs;
+    return Math.max(minMs, Math.min(expectedMs, maxTimeoutMs));
   }
 
   /** Records a sent message. Returns true if it is a request and no other request was outstanding. */
-  noteSent(kind: PeerMessageKind, nowMs: number): boolean {
-    if (parts[kind] !== 'request') return false;
+  recordSent(kind: PeerMessageKind, nowMs: number): boolean {
+    if (messageRoles[kind] !== 'request') return false;
     this.#lastAskedAtMs = nowMs;
     if (this.#askedAtMs !== null) return false;
     this.#askedAtMs = nowMs;
@@ -116,8 +116,8 @@ export class Conversation {
   }
 
   /** Records a message from the peer, on any path. True when it is a response. */
-  noteHeard(kind: PeerMessageKind, nowMs: number): boolean {
-    if (parts[kind] !== 'response') return false;
+  recordReceived(kind: PeerMessageKind, nowMs: number): boolean {
+    if (messageRoles[kind] !== 'response') return false;
     const askedAtMs = this.#askedAtMs;
     if (askedAtMs === null) return true;
     this.#measure(nowMs - askedAtMs);
@@ -127,17 +127,17 @@ export class Conversation {
   }
 
   /** Records a false suspicion: the links to and from the peer work, so the peer was only busy. */
-  noteFalseDoubt(): void {
-    this.#patienceFactor = Math.min(maxForbearance, 2 * this.#patienceFactor);
+  recordFalseSuspicion(): void {
+    this.#timeoutFactor = Math.min(maxTimeoutFactor, 2 * this.#timeoutFactor);
   }
 
   /** Stops waiting for responses, because the outstanding requests may be lost. */
-  forgetQuestions(): void {
+  clearPendingRequests(): void {
     this.#askedAtMs = null;
   }
 
   #measure(tookMs: number): void {
-    this.#patienceFactor += (1 - this.#patienceFactor) / answersOfForbearance;
+    this.#timeoutFactor += (1 - this.#timeoutFactor) / timeoutFactorDecayResponses;
     if (this.#meanMs === null) {
       this.#meanMs = tookMs;
       this.#deviationMs = tookMs / 2;
@@ -149,7 +149,7 @@ export class Conversation {
 }
 
 /** The size of the deduplication window. A duplicate that arrives after this many other messages is treated as new. */
-const remembered = 4096;
+const maxRecentNumbers = 4096;
 
 /** Detects recently seen sequence numbers, in bounded memory. */
 export class RecentNumbers {
@@ -160,7 +160,7 @@ export class RecentNumbers {
   add(number: number): boolean {
     if (this.#numbers.has(number)) return false;
     this.#numbers.add(number);
-    if (this.#numbers.size > remembered) {
+    if (this.#numbers.size > maxRecentNumbers) {
       const [oldest] = this.#numbers;
       if (oldest !== undefined) this.#numbers.delete(oldest);
     }

@@ -14,20 +14,20 @@ import { isDirect, type Peer } from './peer.ts';
 const checkWaitMs = { first: 250, max: 4000 };
 
 /** A node that cannot reach most peers directly uses a relay in only one of this many attempts. */
-const triesPerUnlikelyDetour = 4;
+const relayPeriodWhenIsolated = 4;
 
 /**
  * Chooses the next path to a suspected peer: through a healthy node, or over the direct link. If most peers are silent,
  * this node is probably partitioned or the network is overloaded, and relaying seldom helps.
  */
-export function tryNextDetour(peer: Peer, peers: readonly Peer[]): void {
-  const helpers = peers.filter((other) => !other.isDoubted && isDirect(other));
-  const period = 2 * helpers.length >= peers.length ? 1 : triesPerUnlikelyDetour;
+export function tryNextRoute(peer: Peer, peers: readonly Peer[]): void {
+  const relays = peers.filter((other) => !other.isSuspected && isDirect(other));
+  const period = 2 * relays.length >= peers.length ? 1 : relayPeriodWhenIsolated;
   peer.tries++;
   // Offsetting by the peer's position spreads a leader's relayed traffic over its followers.
   const rotation = peers.indexOf(peer) + peer.tries / period;
-  const helper = peer.tries % period === 0 ? helpers[rotation % helpers.length] : undefined;
-  peer.path = helper === undefined ? [peer.id] : [helper.id, peer.id];
+  const relay = peer.tries % period === 0 ? relays[rotation % relays.length] : undefined;
+  peer.path = relay === undefined ? [peer.id] : [relay.id, peer.id];
 }
 
 /**
@@ -37,9 +37,9 @@ export function tryNextDetour(peer: Peer, peers: readonly Peer[]): void {
  *
  * @param from the packet's last hop: a relay, or the peer itself
  */
-export function followArrival(peer: Peer, from: NodeId, nowMs: number): void {
+export function adoptReversePath(peer: Peer, from: NodeId, nowMs: number): void {
   if (peer.path[0] !== from) {
-    const isSilent = peer.isDoubted || nowMs - peer.heardAtMs >= peer.conversation.usualPatienceMs;
+    const isSilent = peer.isSuspected || nowMs - peer.heardAtMs >= peer.detector.measuredTimeoutMs;
     if (from !== peer.id && !isSilent) return;
     peer.path = from === peer.id ? [peer.id] : [from, peer.id];
   }
@@ -50,7 +50,7 @@ export function followArrival(peer: Peer, from: NodeId, nowMs: number): void {
  * Whether to send a copy of a message over the direct link, while the message takes a relay route. If
  * the copy arrives, the peer knows that the link works again.
  */
-export function takeCheck(peer: Peer, nowMs: number): boolean {
+export function claimDirectLinkCheck(peer: Peer, nowMs: number): boolean {
   const { check } = peer;
   if (check !== null && nowMs < check.atMs) return false;
   const waitMs = check === null ? checkWaitMs.first : Math.min(2 * check.waitMs, checkWaitMs.max);

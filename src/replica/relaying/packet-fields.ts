@@ -50,7 +50,7 @@ export function parsePacket<Payload extends TypedFields>(fields: Payload): Packe
       };
     case 'survey': {
       const heard = plainObject(fields['heard'], 'heard');
-      for (const hearer in heard) names(heard[hearer], 'heard');
+      for (const receiver in heard) names(heard[receiver], 'heard');
       const word = { number: count(fields, 'number'), heard: heard as SurveyWord['heard'] };
       return { kind: 'survey', word };
     }

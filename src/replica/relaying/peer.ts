@@ -2,17 +2,17 @@
 
 import type { NodeId } from '../../raft/index.ts';
 import type { Cancel } from '../clock.ts';
-import { Conversation, RecentNumbers } from './conversation.ts';
+import { FailureDetector, RecentNumbers } from './conversation.ts';
 
 export interface Peer {
   readonly id: NodeId;
-  readonly conversation: Conversation;
+  readonly detector: FailureDetector;
   /** The hops on the route to this peer, ending with the peer itself. */
   path: readonly NodeId[];
   /** Cancels the pending switch to a relay route. Null if none is pending. */
   cancelNextPath: Cancel | null;
   /** Whether the peer missed a response timeout and has not been found reachable since. */
-  isDoubted: boolean;
+  isSuspected: boolean;
   /** The sequence numbers of recent relayed messages from this peer, for deduplication. */
   readonly seen: RecentNumbers;
   /** When the peer was last heard over the reverse of `path`. Only large clusters use it. */
@@ -24,13 +24,13 @@ export interface Peer {
 }
 
 /** @param linkTimeoutMs see `RelayingTransportOptions` */
-export function createPeer(id: NodeId, linkPatienceMs: () => number): Peer {
+export function createPeer(id: NodeId, linkTimeoutMs: () => number): Peer {
   return {
     id,
-    conversation: new Conversation(linkPatienceMs),
+    detector: new FailureDetector(linkTimeoutMs),
     path: [id],
     cancelNextPath: null,
-    isDoubted: false,
+    isSuspected: false,
     seen: new RecentNumbers(),
     heardAtMs: Number.NEGATIVE_INFINITY,
     tries: 0,
@@ -43,7 +43,7 @@ export function isDirect({ path }: Peer): boolean {
   return path.length === 1;
 }
 
-export function forgetNextPath(peer: Peer): void {
+export function cancelPathSwitch(peer: Peer): void {
   peer.cancelNextPath?.();
   peer.cancelNextPath = null;
 }

@@ -13,14 +13,14 @@
  */
 
 import type { NodeId } from '../../raft/index.ts';
-import { numbersPerLife } from '../../raft/life.ts';
+import { sequencesPerIncarnation } from '../../raft/life.ts';
 import type { Cancel, Clock } from '../clock.ts';
 import type { PeerMessageKind } from '../parse-peer-message.ts';
-import { longBytes } from './conversation.ts';
-import { followArrival, takeCheck, tryNextDetour } from './detours.ts';
+import { largeMessageBytes } from './conversation.ts';
+import { adoptReversePath, claimDirectLinkCheck, tryNextRoute } from './detours.ts';
 import type { Packet, RelayedPacket } from './packet.ts';
-import { createPeer, forgetNextPath, isDirect, type Peer } from './peer.ts';
-import { Surveyor } from './surveyor.ts';
+import { cancelPathSwitch, createPeer, isDirect, type Peer } from './peer.ts';
+import { LinkProber } from './surveyor.ts';
 
 /** The fields of a message that this transport uses. */
 export interface Addressed {
@@ -60,7 +60,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   readonly #options: RelayingTransportOptions<Message, Payload>;
   readonly #nodes: NodeId[];
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #surveyor: Surveyor;
+  readonly #prober: LinkProber;
   #nextNumber: number;
   #cancelWatch: Cancel | null = null;
   #isStopped = false;
@@ -69,16 +69,16 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#options = options;
     const { id, nodes, clock, life, sendOver } = options;
     this.#nodes = [...nodes];
-    this.#surveyor = new Surveyor({
+    this.#prober = new LinkProber({
       id,
       nodes: this.#nodes,
       clock,
       send: (to, word) => sendOver(to, { kind: 'survey', word }),
-      onNews: () => this.#followSurvey(),
-      onEnd: () => this.#leaveDeadDetours(),
-      hasDoubts: () => [...this.#peers.values()].some(({ isDoubted }) => isDoubted),
+      onUpdate: () => this.#updateRoutes(),
+      onEnd: () => this.#dropDeadRoutes(),
+      hasSuspects: () => [...this.#peers.values()].some(({ isSuspected: isDoubted }) => isDoubted),
     });
-    this.#nextNumber = life * numbersPerLife;
+    this.#nextNumber = life * sequencesPerIncarnation;
     for (const node of nodes) if (node !== id) this.#addPeer(node);
   }
 
@@ -101,21 +101,21 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   remove(node: NodeId): void {
     const at = this.#nodes.indexOf(node);
     if (at < 0 || node === this.#options.id) return;
-    const wasLarge = !this.#surveyor.isInCharge;
+    const wasLarge = !this.#prober.initiatesProbes;
     this.#nodes.splice(at, 1);
-    for (const peer of this.#peers.values()) forgetNextPath(peer);
+    for (const peer of this.#peers.values()) cancelPathSwitch(peer);
     this.#peers.delete(node);
     const peers = [...this.#peers.values()];
     // Reset the routes that pass through the removed node.
     for (const peer of peers) if (peer.path.includes(node)) peer.path = [peer.id];
     // If the cluster is now small enough for link probes, only a probe can clear suspicions and relay routes.
-    const isTroubled = peers.some((peer) => peer.isDoubted || !isDirect(peer));
-    if (wasLarge && isTroubled && !this.#isStopped) this.#surveyor.begin();
+    const needsProbe = peers.some((peer) => peer.isSuspected || !isDirect(peer));
+    if (wasLarge && needsProbe && !this.#isStopped) this.#prober.begin();
   }
 
   /** Whether the node is believed to be reachable in both directions. */
   reaches(node: NodeId): boolean {
-    return this.#peers.get(node)?.isDoubted !== true;
+    return this.#peers.get(node)?.isSuspected !== true;
   }
 
   /**
@@ -132,12 +132,12 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     }
     const { clock, encode } = this.#options;
     const nowMs = clock.now();
-    if (peer.conversation.noteSent(kind, nowMs)) this.#watch();
+    if (peer.detector.recordSent(kind, nowMs)) this.#watch();
     // Two kinds are never duplicated. A forwarded command must not arrive twice, and a receiver that restarts between
     // two copies would accept both. A copy of a small snapshot chunk could overtake a large chunk, which would then be
     // retransmitted.
     const mayCopy = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
-    const isChecking = !isDirect(peer) && mayCopy && takeCheck(peer, nowMs);
+    const isChecking = !isDirect(peer) && mayCopy && claimDirectLinkCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
   }
 
@@ -159,38 +159,38 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   /** Records how much was sent to a peer. Large messages delay those sent after them. */
   noteBytes(to: NodeId, bytes: number): void {
-    if (bytes < longBytes) return;
-    this.#peers.get(to)?.conversation.noteBytes(bytes, this.#options.clock.now());
+    if (bytes < largeMessageBytes) return;
+    this.#peers.get(to)?.detector.recordBytesSent(bytes, this.#options.clock.now());
   }
 
   /**
    * Records progress of a large message on the direct link with a peer. The link works, but other messages may be late.
    */
   noteAlive(node: NodeId): void {
-    this.#peers.get(node)?.conversation.noteAlive(this.#options.clock.now());
+    this.#peers.get(node)?.detector.recordProgress(this.#options.clock.now());
   }
 
   /** Handles a packet that has arrived over the link from a peer. */
   receive(from: NodeId, packet: Packet<Payload>): void {
     const peer = this.#peers.get(from);
     if (this.#isStopped || peer === undefined) return;
-    if (packet.kind === 'survey') return this.#surveyor.receive(from, packet.word);
-    this.#surveyor.noteDirect(from);
-    if (packet.kind === 'relayed') return this.#takeRelayed(from, packet);
+    if (packet.kind === 'survey') return this.#prober.receive(from, packet.word);
+    this.#prober.recordDirectPacket(from);
+    if (packet.kind === 'relayed') return this.#receiveRelayed(from, packet);
     // Both directions use the direct link again, so reset the backoff of direct link checks.
     if (isDirect(peer)) peer.check = null;
-    this.#noteArrival(peer, from);
-    this.#arrived(peer, packet.payload);
+    this.#recordArrival(peer, from);
+    this.#deliver(peer, packet.payload);
   }
 
-  #takeRelayed(from: NodeId, packet: RelayedPacket<Payload>): void {
+  #receiveRelayed(from: NodeId, packet: RelayedPacket<Payload>): void {
     const { origin, number, payload } = packet;
     const [next, ...path] = packet.path;
     if (next === undefined) {
       const peer = this.#peers.get(origin);
       if (peer === undefined) return;
-      this.#noteArrival(peer, from);
-      if (peer.seen.add(number)) this.#arrived(peer, payload);
+      this.#recordArrival(peer, from);
+      if (peer.seen.add(number)) this.#deliver(peer, payload);
       return;
     }
     // The sender chose the path, so validate it: a loop-free path cannot be longer than this.
@@ -200,72 +200,72 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /** In a large cluster, any packet from a peer clears the suspicion and provides a return path. */
-  #noteArrival(peer: Peer, from: NodeId): void {
-    if (this.#surveyor.isInCharge) return;
-    const { isDoubted } = peer;
+  #recordArrival(peer: Peer, from: NodeId): void {
+    if (this.#prober.initiatesProbes) return;
+    const { isSuspected: isDoubted } = peer;
     const wasDirect = isDirect(peer);
-    followArrival(peer, from, this.#options.clock.now());
-    peer.isDoubted = false;
+    adoptReversePath(peer, from, this.#options.clock.now());
+    peer.isSuspected = false;
     if (isDirect(peer)) {
       // The peer was only slow. Retransmitting would slow it down further.
-      if (isDoubted) peer.conversation.noteFalseDoubt();
-    } else if (isDoubted || wasDirect) this.#noteLost(peer);
+      if (isDoubted) peer.detector.recordFalseSuspicion();
+    } else if (isDoubted || wasDirect) this.#reportLoss(peer);
   }
 
-  #arrived(peer: Peer, payload: Payload): void {
+  #deliver(peer: Peer, payload: Payload): void {
     const { clock, decode, deliver } = this.#options;
     const message = decode(peer.id, payload);
     if (message === null) return;
-    const isAnswer = peer.conversation.noteHeard(message.kind, clock.now());
+    const isResponse = peer.detector.recordReceived(message.kind, clock.now());
     deliver(message);
     // The peer was only busy. Do not wait for the next link probe, which may be half a second away.
-    if (!isAnswer || !peer.isDoubted || !this.#isReachable(peer)) return;
-    this.#trust(peer);
-    this.#noteLost(peer);
+    if (!isResponse || !peer.isSuspected || !this.#isReachable(peer)) return;
+    this.#clearSuspicion(peer);
+    this.#reportLoss(peer);
   }
 
   /** Cancels all timers. After this, no links are probed and no losses are reported. */
   stop(): void {
     this.#isStopped = true;
-    for (const peer of this.#peers.values()) forgetNextPath(peer);
+    for (const peer of this.#peers.values()) cancelPathSwitch(peer);
     this.#cancelWatch?.();
-    this.#surveyor.stop();
+    this.#prober.stop();
   }
 
   /** Starts a timer for the first response that will be overdue. */
   #watch(): void {
     if (this.#cancelWatch !== null || this.#isStopped) return;
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { conversation } of this.#peers.values()) {
-      earliestMs = Math.min(earliestMs, conversation.doubtAtMs ?? Number.POSITIVE_INFINITY);
+    for (const { detector: conversation } of this.#peers.values()) {
+      earliestMs = Math.min(earliestMs, conversation.suspectAtMs ?? Number.POSITIVE_INFINITY);
     }
     if (earliestMs === Number.POSITIVE_INFINITY) return;
     const { clock } = this.#options;
     this.#cancelWatch = clock.after(earliestMs - clock.now(), () => {
       this.#cancelWatch = null;
-      this.#doubt(clock.now());
+      this.#suspectOverduePeers(clock.now());
       this.#watch();
     });
   }
 
-  #doubt(nowMs: number): void {
+  #suspectOverduePeers(nowMs: number): void {
     const peers = [...this.#peers.values()];
     const late = peers.filter(
-      ({ conversation: { doubtAtMs } }) => doubtAtMs !== null && doubtAtMs <= nowMs,
+      ({ detector: { suspectAtMs: doubtAtMs } }) => doubtAtMs !== null && doubtAtMs <= nowMs,
     );
     // A peer that is known to be out of reach needs no new link probe.
-    const isNew = late.some((peer) => !peer.isDoubted || this.#isReachable(peer));
+    const isNew = late.some((peer) => !peer.isSuspected || this.#isReachable(peer));
     for (const peer of late) {
-      peer.conversation.forgetQuestions();
-      peer.isDoubted = true;
+      peer.detector.clearPendingRequests();
+      peer.isSuspected = true;
     }
-    if (!this.#surveyor.isInCharge) for (const peer of late) tryNextDetour(peer, peers);
-    else if (isNew) this.#surveyor.begin();
+    if (!this.#prober.initiatesProbes) for (const peer of late) tryNextRoute(peer, peers);
+    else if (isNew) this.#prober.begin();
   }
 
   #isReachable({ id: peer }: Peer): boolean {
     const { id } = this.#options;
-    const { survey } = this.#surveyor;
+    const { probe: survey } = this.#prober;
     return survey.path(id, peer) !== null && survey.path(peer, id) !== null;
   }
 
@@ -273,61 +273,62 @@ export class RelayingTransport<Message extends Addressed, Payload> {
    * Updates each peer's path from the link probe. A path is kept until a new one is found. No relay is chosen while
    * large messages may be delaying the probe message that confirms the direct link.
    */
-  #followSurvey(): void {
+  #updateRoutes(): void {
     const nowMs = this.#options.clock.now();
     const lost: Peer[] = [];
     for (const peer of this.#peers.values()) {
-      const path = this.#surveyor.survey.path(this.#options.id, peer.id);
-      const isKept = path === null || (path.length > 1 && peer.conversation.isHeldUp(nowMs));
-      const isAnother = !isKept && this.#offer(peer, path);
-      const isFound = peer.isDoubted && this.#isReachable(peer);
-      if (isFound) this.#trust(peer);
-      if (isAnother || isFound) lost.push(peer);
+      const path = this.#prober.probe.path(this.#options.id, peer.id);
+      const isKept = path === null || (path.length > 1 && peer.detector.isCongested(nowMs));
+      const hasChanged = !isKept && this.#offerPath(peer, path);
+      const isFound = peer.isSuspected && this.#isReachable(peer);
+      if (isFound) this.#clearSuspicion(peer);
+      if (hasChanged || isFound) lost.push(peer);
     }
-    for (const peer of lost) this.#noteLost(peer);
+    for (const peer of lost) this.#reportLoss(peer);
   }
 
   /**
    * Proposes a path, and returns whether the peer's path changed immediately. A direct link is abandoned only after its
    * response timeout, because on a high-latency or lossy link the probe may discover a relay route first.
    */
-  #offer(peer: Peer, path: readonly NodeId[]): boolean {
+  #offerPath(peer: Peer, path: readonly NodeId[]): boolean {
     const { clock, patienceMs } = this.#options;
     const waitMs = isDirect(peer) && path.length > 1 ? (patienceMs?.(peer.id) ?? 0) : 0;
     if (waitMs === 0) {
-      forgetNextPath(peer);
-      const isAnother = !isSamePath(path, peer.path);
+      cancelPathSwitch(peer);
+      const hasChanged = !isSamePath(path, peer.path);
       peer.path = path;
-      return isAnother;
+      return hasChanged;
     }
     peer.cancelNextPath ??= clock.after(waitMs, () => {
       peer.cancelNextPath = null;
-      if (peer.conversation.isHeldUp(clock.now())) return;
+      if (peer.detector.isCongested(clock.now())) return;
       peer.path = path;
-      this.#noteLost(peer);
+      this.#reportLoss(peer);
     });
     return false;
   }
 
   /** Drops routes through silent relays. A distant node may not find a replacement before the next probe starts. */
-  #leaveDeadDetours(): void {
-    const { survey } = this.#surveyor;
+  #dropDeadRoutes(): void {
+    const { probe: survey } = this.#prober;
     for (const peer of this.#peers.values()) {
-      const isDead = peer.path.some((node) => node !== peer.id && !survey.takesPart(node));
-      if (isDead && survey.works(peer.id, this.#options.id)) peer.path = [peer.id];
+      const isDead = peer.path.some((node) => node !== peer.id && !survey.isParticipant(node));
+      if (isDead && survey.isLinkUp(peer.id, this.#options.id)) peer.path = [peer.id];
     }
   }
 
   /** A suspected peer can be reached again. */
-  #trust(peer: Peer): void {
+  #clearSuspicion(peer: Peer): void {
     const { id } = this.#options;
-    const { survey } = this.#surveyor;
-    peer.isDoubted = false;
-    if (survey.works(id, peer.id) && survey.works(peer.id, id)) peer.conversation.noteFalseDoubt();
+    const { probe: survey } = this.#prober;
+    peer.isSuspected = false;
+    if (survey.isLinkUp(id, peer.id) && survey.isLinkUp(peer.id, id))
+      peer.detector.recordFalseSuspicion();
   }
 
-  #noteLost({ id, conversation }: Peer): void {
-    conversation.forgetQuestions();
+  #reportLoss({ id, detector: conversation }: Peer): void {
+    conversation.clearPendingRequests();
     this.#options.onLost(id);
   }
 }

@@ -21,7 +21,7 @@ export interface SurveyWord {
 }
 
 /** The result of merging a received probe message. */
-export type SurveyNews =
+export type MergeResult =
   /** The message is from an earlier link probe, so its sender does not know the current one. */
   | 'old'
   /** A later link probe has begun, and this node now takes part in it. */
@@ -29,7 +29,7 @@ export type SurveyNews =
   | 'more'
   | 'nothing';
 
-export class Survey {
+export class LinkProbe {
   readonly #id: NodeId;
   readonly #nodes: readonly NodeId[];
   #number = 0;
@@ -40,7 +40,7 @@ export class Survey {
   /** The highest fact count in any message from each node. All of those facts are in `#heard`. */
   readonly #factsFrom = new Map<NodeId, number>();
   /** The cached outgoing message, or null if it must be rebuilt. */
-  #word: SurveyWord | null = null;
+  #message: SurveyWord | null = null;
 
   /** @param nodes all nodes of the cluster; the caller may add others to this list later */
   constructor(id: NodeId, nodes: readonly NodeId[]) {
@@ -59,28 +59,28 @@ export class Survey {
     this.#heard.clear();
     this.#facts = 0;
     this.#factsFrom.clear();
-    this.#note(this.#id, []);
+    this.#recordLinks(this.#id, []);
   }
 
   /** The probe message to send now. */
-  word(): SurveyWord {
-    this.#word ??= { number: this.#number, heard: Object.fromEntries(this.#heard) };
-    return this.#word;
+  message(): SurveyWord {
+    this.#message ??= { number: this.#number, heard: Object.fromEntries(this.#heard) };
+    return this.#message;
   }
 
   /** Merges the links reported in another node's probe message. */
-  take(from: NodeId, { number, heard }: SurveyWord): SurveyNews {
+  merge(from: NodeId, { number, heard }: SurveyWord): MergeResult {
     if (number < this.#number) return 'old';
     const isLater = number > this.#number;
     if (isLater) this.begin(number);
     const factsBefore = this.#facts;
-    this.#note(this.#id, [from]);
+    this.#recordLinks(this.#id, [from]);
     let facts = 0;
-    for (const hearer of this.#nodes) {
+    for (const receiver of this.#nodes) {
       // Own properties only, because a node may be called "constructor".
-      if (!Object.hasOwn(heard, hearer)) continue;
+      if (!Object.hasOwn(heard, receiver)) continue;
       // A node that takes part but has heard no other node yet is recorded too.
-      facts += 1 + this.#note(hearer, heard[hearer] ?? []);
+      facts += 1 + this.#recordLinks(receiver, heard[receiver] ?? []);
     }
     this.#factsFrom.set(from, Math.max(facts, this.#factsFrom.get(from) ?? 0));
     if (isLater) return 'joined';
@@ -88,18 +88,18 @@ export class Survey {
   }
 
   /** Whether `node` has heard from this node and already knows every fact that this node knows. */
-  hasNoNewsFor(node: NodeId): boolean {
-    return this.works(this.#id, node) && this.#factsFrom.get(node) === this.#facts;
+  isPeerUpToDate(node: NodeId): boolean {
+    return this.isLinkUp(this.#id, node) && this.#factsFrom.get(node) === this.#facts;
   }
 
   /** Records working links from `senders` to `receiver`. Returns how many senders are other members of the cluster. */
-  #note(hearer: NodeId, senders: readonly NodeId[]): number {
-    const before = this.#heard.get(hearer);
+  #recordLinks(receiver: NodeId, senders: readonly NodeId[]): number {
+    const before = this.#heard.get(receiver);
     let known = before ?? [];
     let others = 0;
     for (const sender of senders) {
       if (!known.includes(sender)) {
-        if (hearer === sender || !this.#nodes.includes(sender)) continue;
+        if (receiver === sender || !this.#nodes.includes(sender)) continue;
         known = [...known, sender];
         this.#facts++;
       }
@@ -107,30 +107,30 @@ export class Survey {
     }
     if (before === undefined) this.#facts++;
     if (known === before) return others;
-    this.#heard.set(hearer, known);
-    this.#word = null;
+    this.#heard.set(receiver, known);
+    this.#message = null;
     return others;
   }
 
-  takesPart(node: NodeId): boolean {
+  isParticipant(node: NodeId): boolean {
     return this.#heard.has(node);
   }
 
   /** Whether messages from `sender` reach `receiver` directly, as far as is known. */
-  works(sender: NodeId, hearer: NodeId): boolean {
-    return this.#heard.get(hearer)?.includes(sender) ?? false;
+  isLinkUp(sender: NodeId, receiver: NodeId): boolean {
+    return this.#heard.get(receiver)?.includes(sender) ?? false;
   }
 
   /** The set of working links, encoded as a string for comparison. */
   get links(): string {
     const nodes = this.#nodes;
-    return nodes.map((hearer) => nodes.map((sender) => this.works(sender, hearer))).join();
+    return nodes.map((receiver) => nodes.map((sender) => this.isLinkUp(sender, receiver))).join();
   }
 
   /** Whether every link works. */
   get isComplete(): boolean {
-    return this.#nodes.every((hearer) =>
-      this.#nodes.every((sender) => sender === hearer || this.works(sender, hearer)),
+    return this.#nodes.every((receiver) =>
+      this.#nodes.every((sender) => sender === receiver || this.isLinkUp(sender, receiver)),
     );
   }
 
@@ -139,7 +139,7 @@ export class Survey {
    * is known. Ties are broken by node order.
    */
   path(from: NodeId, to: NodeId): readonly NodeId[] | null {
-    if (this.works(from, to)) return [to];
+    if (this.isLinkUp(from, to)) return [to];
     if (!this.#heard.has(to)) return null;
     const reached = [from];
     const paths: (readonly NodeId[])[] = [[]];
@@ -147,7 +147,7 @@ export class Survey {
       const last = path.at(-1) ?? from;
       if (last === to) return path;
       for (const next of this.#nodes) {
-        if (reached.includes(next) || !this.works(last, next)) continue;
+        if (reached.includes(next) || !this.isLinkUp(last, next)) continue;
         reached.push(next);
         paths.push([...path, next]);
       }

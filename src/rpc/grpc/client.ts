@@ -16,7 +16,7 @@ export interface CallOptions {
 }
 
 /** The callbacks for a stream's responses. */
-export interface AnswerReceiver {
+export interface ResponseReceiver {
   /** The bytes are valid only until this callback returns. */
   onMessage(message: Buffer): void;
   /** Called when part of a large message has arrived. */
@@ -36,7 +36,7 @@ export interface ClientStream {
 const never = Number.NEGATIVE_INFINITY;
 
 /** The server has not started processing the call, so it is safe to retry on another server. */
-export class CallNotBegun extends GrpcError {}
+export class CallNotStarted extends GrpcError {}
 
 export class GrpcClient {
   readonly #connection: Connection;
@@ -45,8 +45,8 @@ export class GrpcClient {
   #openCalls = 0;
   #isRetired = false;
   /** When the last WINDOW_UPDATE arrived, and when the last chunk of a large response arrived. */
-  #creditMs = never;
-  #partMs = never;
+  #lastWindowUpdateMs = never;
+  #lastChunkMs = never;
 
   constructor(socket: Socket, authority: string) {
     this.#authority = authority;
@@ -55,7 +55,7 @@ export class GrpcClient {
       isServer: false,
       onGoAway: () => this.retire(),
       onCredit: () => {
-        this.#creditMs = monotonicMs();
+        this.#lastWindowUpdateMs = monotonicMs();
       },
     });
   }
@@ -72,7 +72,7 @@ export class GrpcClient {
   /** Whether the client can start another call. */
   get isOpen(): boolean {
     const { isOpen, ids } = this.#connection;
-    return isOpen && !this.#isRetired && ids.areLeft(this.#openCalls);
+    return isOpen && !this.#isRetired && ids.canOpenStream(this.#openCalls);
   }
 
   get roundTripMs(): number {
@@ -97,15 +97,15 @@ export class GrpcClient {
   /** @throws GrpcError when the call fails */
   unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      let answer: Buffer | null = null;
+      let response: Buffer | null = null;
       const stream = this.stream(path, options, {
         onMessage: (message) => {
-          answer = Buffer.from(message);
+          response = Buffer.from(message);
         },
         onEnd: (error) => {
           if (error !== null) reject(error);
-          else if (answer === null) reject(new GrpcError(codes.internal, 'no response message'));
-          else resolve(answer);
+          else if (response === null) reject(new GrpcError(codes.internal, 'no response message'));
+          else resolve(response);
         },
       });
       stream.send(request);
@@ -113,14 +113,14 @@ export class GrpcClient {
     });
   }
 
-  stream(path: string, options: CallOptions, receiver: AnswerReceiver): ClientStream {
+  stream(path: string, options: CallOptions, receiver: ResponseReceiver): ClientStream {
     const { timeoutMs = Number.POSITIVE_INFINITY, metadata = [] } = options;
     if (!this.isOpen) {
       const text = `the connection to ${this.#authority} is closed`;
-      inMicrotask(() => receiver.onEnd(new CallNotBegun(codes.unavailable, text)));
+      inMicrotask(() => receiver.onEnd(new CallNotStarted(codes.unavailable, text)));
       return { send() {}, end() {}, cancel() {}, movedMs: () => never };
     }
-    const isLimited = timeoutMs < 2 ** 31;
+    const hasDeadline = timeoutMs < 2 ** 31;
     let cancelTimer = (): void => {};
     let isOver = false;
     this.#openCalls++;
@@ -148,7 +148,7 @@ export class GrpcClient {
         'application/grpc',
         'te',
         'trailers',
-        ...(isLimited ? ['grpc-timeout', formatTimeout(timeoutMs)] : []),
+        ...(hasDeadline ? ['grpc-timeout', formatTimeout(timeoutMs)] : []),
         ...metadata,
       ],
       {
@@ -164,7 +164,7 @@ export class GrpcClient {
         onData: (bytes, from, to) => {
           messages?.push(bytes.subarray(from, to));
           if (!messages?.isInMessage) return;
-          this.#partMs = monotonicMs();
+          this.#lastChunkMs = monotonicMs();
           receiver.onPart?.();
         },
         onEnd() {
@@ -181,20 +181,21 @@ export class GrpcClient {
       stream.reset();
       finish(new GrpcError(code, message));
     };
-    if (isLimited) {
+    if (hasDeadline) {
       cancelTimer = after(timeoutMs, () => cancel(codes.deadlineExceeded, 'no answer in time'));
     }
     return {
       send: (message) => sendMessage(stream, [message]),
       end: () => stream.end(),
       cancel: () => cancel(codes.cancelled, 'cancelled'),
-      movedMs: () => Math.max(this.#partMs, stream.hasQueued ? this.#creditMs : never),
+      movedMs: () =>
+        Math.max(this.#lastChunkMs, stream.hasQueued ? this.#lastWindowUpdateMs : never),
     };
   }
 
   #resetError(code: number): GrpcError {
     if (code === errors.refusedStream) {
-      return new CallNotBegun(codes.unavailable, `${this.#authority} is not accepting new calls`);
+      return new CallNotStarted(codes.unavailable, `${this.#authority} is not accepting new calls`);
     }
     const text = this.#connection.isOpen
       ? `${this.#authority} reset the stream with code ${code}`
@@ -216,7 +217,7 @@ function errorOf(status: Headers): GrpcError | null {
   }
   const httpStatus = headerOf(status, ':status') ?? '';
   // Proxies return these statuses when the server is temporarily unavailable.
-  const isPassing = ['429', '502', '503', '504'].includes(httpStatus);
+  const isTransient = ['429', '502', '503', '504'].includes(httpStatus);
   const text = `the response is not gRPC; its HTTP status is ${httpStatus || 'missing'}`;
-  return new GrpcError(isPassing ? codes.unavailable : codes.unknown, text);
+  return new GrpcError(isTransient ? codes.unavailable : codes.unknown, text);
 }

@@ -2,7 +2,7 @@
 
 import { gunzip, gunzipSync } from 'node:zlib';
 import type { Stream } from '../http2/stream.ts';
-import { KeptBytes } from '../kept-bytes.ts';
+import { ReassemblyBuffer } from '../kept-bytes.ts';
 import { type Account, unlimited } from '../shares.ts';
 import { codes, GrpcError } from './status.ts';
 
@@ -11,7 +11,7 @@ const prefixBytes = 5;
 const prefix = Buffer.alloc(prefixBytes);
 const prefixView = new DataView(prefix.buffer, prefix.byteOffset);
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 /**
  * Sends a message, which may come in several parts. The caller must not change them.
@@ -42,7 +42,7 @@ export function wholeMessage(bytes: Buffer, from: number, to: number): Buffer | 
 }
 
 /** Messages up to this size are decompressed synchronously, which is faster than using the thread pool. */
-const smallBytes = 16 * 1024;
+const maxSyncInflateBytes = 16 * 1024;
 
 interface MessageStreamOptions {
   readonly maxMessageBytes: number;
@@ -57,14 +57,14 @@ interface MessageStreamOptions {
 
 export class MessageStream {
   readonly #options: MessageStreamOptions;
-  readonly #kept = new KeptBytes();
+  readonly #pending = new ReassemblyBuffer();
   /** The size of the next message with its prefix; 0 until that is known. */
-  #needs = 0;
+  #neededBytes = 0;
   /** The number of bytes that are currently charged to the account. */
-  #paidBytes = 0;
+  #reservedBytes = 0;
   #isInflating = false;
   #isClosed = false;
-  #hasEnded: (() => void) | null = null;
+  #onEnd: (() => void) | null = null;
 
   constructor(options: MessageStreamOptions) {
     this.#options = options;
@@ -72,35 +72,35 @@ export class MessageStream {
 
   /** Whether a message has been partially received. */
   get isInMessage(): boolean {
-    return this.#kept.length > 0;
+    return this.#pending.length > 0;
   }
 
   push(chunk: Buffer): void {
     try {
       this.#push(chunk);
-      this.#pay();
+      this.#reserveMemory();
     } catch (error) {
       this.#report(error);
     }
   }
 
   /** Reserves memory for the whole message as soon as its length is known, so that it is not rejected halfway. */
-  #pay(): void {
+  #reserveMemory(): void {
     const { account = unlimited, maxMessageBytes } = this.#options;
     if (this.#isClosed) return;
     const inflated = this.#isInflating ? maxMessageBytes : 0;
-    const more = Math.max(this.#needs, this.#kept.length) + inflated - this.#paidBytes;
+    const more = Math.max(this.#neededBytes, this.#pending.length) + inflated - this.#reservedBytes;
     if (more > 0 && !account.arriving.hasRoom(more)) throw account.refuse();
     account.arriving.add(more);
-    this.#paidBytes += more;
+    this.#reservedBytes += more;
   }
 
   /** Discards any partial message, and releases its memory. */
   close(): void {
     this.#isClosed = true;
-    this.#kept.take();
-    this.#options.account?.arriving.giveBack(this.#paidBytes);
-    this.#paidBytes = 0;
+    this.#pending.take();
+    this.#options.account?.arriving.giveBack(this.#reservedBytes);
+    this.#reservedBytes = 0;
   }
 
   /** Reports messages that are too long, or compressed in an unknown way. */
@@ -110,28 +110,29 @@ export class MessageStream {
   }
 
   #push(chunk: Buffer): void {
-    if (this.#kept.length === 0 && !this.#isInflating) return this.#kept.add(this.#take(chunk));
-    this.#kept.add(chunk, this.#needs);
-    if (!this.#isInflating && this.#kept.length >= Math.max(prefixBytes, this.#needs))
-      this.#takeKept();
+    if (this.#pending.length === 0 && !this.#isInflating)
+      return this.#pending.add(this.#parse(chunk));
+    this.#pending.add(chunk, this.#neededBytes);
+    if (!this.#isInflating && this.#pending.length >= Math.max(prefixBytes, this.#neededBytes))
+      this.#parsePending();
   }
 
   /** Calls `done` after the last message. */
   end(done: () => void): void {
-    if (this.#isInflating) this.#hasEnded = done;
-    else if (this.#kept.length > 0) {
+    if (this.#isInflating) this.#onEnd = done;
+    else if (this.#pending.length > 0) {
       this.#options.onFault(new GrpcError(codes.internal, 'truncated message'));
     } else done();
   }
 
-  #takeKept(): void {
-    this.#kept.add(this.#take(this.#kept.take()));
+  #parsePending(): void {
+    this.#pending.add(this.#parse(this.#pending.take()));
   }
 
   /** Delivers all complete messages, and returns the rest. */
-  #take(chunk: Buffer): Buffer {
+  #parse(chunk: Buffer): Buffer {
     let rest = chunk;
-    this.#needs = 0;
+    this.#neededBytes = 0;
     while (rest.length >= prefixBytes && !this.#isInflating) {
       const length = rest.readUInt32BE(1);
       const { maxMessageBytes } = this.#options;
@@ -139,12 +140,12 @@ export class MessageStream {
         const text = `grpc: received message larger than max (${length} vs. ${maxMessageBytes})`;
         throw new GrpcError(codes.resourceExhausted, text);
       }
-      this.#needs = prefixBytes + length;
-      if (rest.length < this.#needs) return rest;
-      const message = rest.subarray(prefixBytes, this.#needs);
+      this.#neededBytes = prefixBytes + length;
+      if (rest.length < this.#neededBytes) return rest;
+      const message = rest.subarray(prefixBytes, this.#neededBytes);
       const flag = rest[0];
-      rest = rest.length === this.#needs ? nothing : rest.subarray(this.#needs);
-      this.#needs = 0;
+      rest = rest.length === this.#neededBytes ? emptyBuffer : rest.subarray(this.#neededBytes);
+      this.#neededBytes = 0;
       if (flag === 0) this.#options.onMessage(message);
       else this.#inflate(flag as number, message);
     }
@@ -163,7 +164,7 @@ export class MessageStream {
       codes.resourceExhausted,
       'a message cannot be decompressed, or is too long',
     );
-    if (message.length <= smallBytes) {
+    if (message.length <= maxSyncInflateBytes) {
       let inflated: Buffer;
       try {
         inflated = gunzipSync(message, options);
@@ -178,13 +179,13 @@ export class MessageStream {
       if (error !== null) return this.#options.onFault(fault);
       this.#options.onMessage(inflated);
       try {
-        if (this.#kept.length > 0) this.#takeKept();
-        this.#pay();
+        if (this.#pending.length > 0) this.#parsePending();
+        this.#reserveMemory();
       } catch (error) {
         this.#report(error);
       }
-      const ended = this.#hasEnded;
-      this.#hasEnded = null;
+      const ended = this.#onEnd;
+      this.#onEnd = null;
       if (ended !== null) this.end(ended);
     });
   }

@@ -10,7 +10,7 @@ import { beginMessage, MessageStream, sendMessage, wholeMessage } from './messag
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
 /** Called once when a call ends. The error is null on success, and `cancellation` if the client has gone. */
-export type OnOver = (
+export type OnCallEnd = (
   error: { readonly code: number; readonly message: string } | null,
   durationMs: number,
   sentBytes: number,
@@ -49,7 +49,7 @@ export interface UnaryCall {
   /** Called when the client cancels the call or disconnects. */
   onCancel?: (() => void) | null;
   /** Reserved for request logging. Method handlers must not set it. */
-  onOver?: OnOver | null;
+  onOver?: OnCallEnd | null;
   /** Fails the call with DEADLINE_EXCEEDED when its timeout expires. Most methods enforce it themselves. */
   limitTime?(): void;
 }
@@ -131,7 +131,7 @@ export interface GrpcServerOptions {
   readonly account?: Account;
 }
 
-const answerHeaders: Headers = [':status', '200', 'content-type', 'application/grpc'];
+const responseHeaders: Headers = [':status', '200', 'content-type', 'application/grpc'];
 const okTrailers: Headers = ['grpc-status', '0'];
 
 export function isGrpc(headers: Headers): boolean {
@@ -147,7 +147,7 @@ export class ServerCall implements StreamCall {
   readonly #onHandled: OnHandled | undefined;
   readonly #startMs = performance.now();
   #isInOpenStreams = false;
-  #hasAnswered = false;
+  #hasSentHeaders = false;
   #isInMessage = false;
   #isOver = false;
   #sentBytes = 0;
@@ -156,7 +156,7 @@ export class ServerCall implements StreamCall {
   readonly timeoutMs: number;
   /** Called when the call is cancelled or aborted. Nothing can be sent afterwards. */
   onCancel: (() => void) | null = null;
-  onOver: OnOver | null = null;
+  onOver: OnCallEnd | null = null;
   identity: UnaryCall['identity'] = undefined;
   /** Reassembles the client's messages. Null as long as each has arrived in exactly one frame, the common case. */
   messages: MessageStream | null = null;
@@ -213,9 +213,9 @@ export class ServerCall implements StreamCall {
   }
 
   accept(): void {
-    if (this.#hasAnswered || this.#isOver) return;
-    this.#hasAnswered = true;
-    this.#stream.sendHeaders(answerHeaders);
+    if (this.#hasSentHeaders || this.#isOver) return;
+    this.#hasSentHeaders = true;
+    this.#stream.sendHeaders(responseHeaders);
   }
 
   get waitingBytes(): number {
@@ -273,8 +273,8 @@ export class ServerCall implements StreamCall {
     }
     // Reset the stream afterwards, so that the client stops sending data that would be discarded.
     this.#stream.resetsWhenDone = true;
-    if (this.#hasAnswered) this.#stream.end(status);
-    else this.#stream.sendHeaders([...answerHeaders, ...status], true);
+    if (this.#hasSentHeaders) this.#stream.end(status);
+    else this.#stream.sendHeaders([...responseHeaders, ...status], true);
   }
 
   get isInMessage(): boolean {
@@ -287,7 +287,7 @@ export class ServerCall implements StreamCall {
     this.#stream.reset(errors.refusedStream);
   }
 
-  #finish(error: Parameters<OnOver>[0]): void {
+  #finish(error: Parameters<OnCallEnd>[0]): void {
     this.#isOver = true;
     this.#cancelTimer?.();
     this.messages?.close();
@@ -350,7 +350,7 @@ class CallReceiver implements StreamReceiver {
     const call = this.#call;
     // Unary handlers enforce their own deadlines.
     if (method.kind === 'unary') {
-      this.#method = new OnlyMessage(method, call);
+      this.#method = new UnaryReceiver(method, call);
       return;
     }
     call.limitTime();
@@ -367,7 +367,7 @@ class CallReceiver implements StreamReceiver {
     observer?.onReceived?.(to - from);
     if (this.#call.isOver) return;
     const message = this.#call.messages === null ? wholeMessage(bytes, from, to) : null;
-    if (message !== null && message.length <= maxMessageBytes) return this.#pass(message);
+    if (message !== null && message.length <= maxMessageBytes) return this.#deliver(message);
     this.#call.messages ??= this.#createMessages();
     this.#call.messages.push(bytes.subarray(from, to));
   }
@@ -377,12 +377,12 @@ class CallReceiver implements StreamReceiver {
       maxMessageBytes: this.#options.maxMessageBytes,
       encoding: this.#call.metadata('grpc-encoding') ?? 'identity',
       account: this.#call.account,
-      onMessage: (message) => this.#pass(message),
+      onMessage: (message) => this.#deliver(message),
       onFault: (error) => this.#fail(error),
     });
   }
 
-  #pass(message: Buffer): void {
+  #deliver(message: Buffer): void {
     try {
       const { account, isOver } = this.#call;
       if (isOver) return;
@@ -394,11 +394,11 @@ class CallReceiver implements StreamReceiver {
   }
 
   onEnd(): void {
-    if (this.#call.messages === null) this.#passEnd();
-    else this.#call.messages.end(() => this.#passEnd());
+    if (this.#call.messages === null) this.#deliverEnd();
+    else this.#call.messages.end(() => this.#deliverEnd());
   }
 
-  #passEnd(): void {
+  #deliverEnd(): void {
     try {
       if (!this.#call.isOver) this.#method?.onEnd();
     } catch (error) {
@@ -424,7 +424,7 @@ function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): stri
 }
 
 /** Delivers the request of a unary call. A second request message fails the call, unless it has already ended. */
-class OnlyMessage implements MessageReceiver {
+class UnaryReceiver implements MessageReceiver {
   readonly #method: UnaryMethod;
   readonly #call: ServerCall;
   #hasRequest = false;

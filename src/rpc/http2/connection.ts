@@ -17,15 +17,15 @@ import { type HeaderBlock, HeaderBlocks } from './header-blocks.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HeaderEncoder } from './header-encoder.ts';
 import type { Headers } from './header-table.ts';
-import { Intake } from './intake.ts';
+import { ReadThrottle } from './intake.ts';
 import {
-  closingMs,
-  firstWindowBytes,
+  closeTimeoutMs,
+  initialReceiveWindowBytes,
   maxCancelled,
   maxIdleFrames,
+  maxReceiveWindowBytes,
   maxStreams,
   maxUnreadBytes,
-  mostWindowBytes,
 } from './limits.ts';
 import { PingMeter } from './ping-meter.ts';
 import {
@@ -76,7 +76,7 @@ export class Connection implements StreamConnection {
   readonly sendWindow: SendWindow = new SendWindow(() => this.output.isBusy);
   readonly ids: StreamIds;
   readonly #reader: FrameReader;
-  readonly #intake: Intake;
+  readonly #throttle: ReadThrottle;
   readonly #blocks = new HeaderBlocks();
   #hasSettings = false;
   readonly #receiveWindow = new ReceiveWindow(performance.now());
@@ -97,21 +97,21 @@ export class Connection implements StreamConnection {
     this.output = new FrameWriter(socket);
     // Registered first, so that it runs before the read throttle checks whether the socket is still busy.
     socket.on('drain', () => this.sendWindow.pump());
-    this.#intake = new Intake(socket, () => this.#isFull());
+    this.#throttle = new ReadThrottle(socket, () => this.#isFull());
     this.#reader = new FrameReader(options.isServer);
     if (!options.isServer) this.output.bytes(Buffer.from(preface));
     this.output.settings([
-      [settings.initialWindowSize, mostWindowBytes],
+      [settings.initialWindowSize, maxReceiveWindowBytes],
       options.isServer
         ? [settings.maxConcurrentStreams, this.#maxStreams]
         : [settings.enablePush, 0],
     ]);
-    this.output.windowUpdate(0, firstWindowBytes - defaultWindowBytes);
+    this.output.windowUpdate(0, initialReceiveWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
     const receive = (chunk: Buffer): void => this.receive(chunk);
     socket.on(
       'data',
-      options.isServer ? (chunk: Buffer) => this.#intake.admit(chunk, receive) : receive,
+      options.isServer ? (chunk: Buffer) => this.#throttle.admit(chunk, receive) : receive,
     );
     socket.on('error', () => {}); // 'close' follows.
     socket.on('end', () => socket.end());
@@ -140,14 +140,14 @@ export class Connection implements StreamConnection {
 
   /** Opens a stream to a server. */
   open(headers: Headers, receiver: StreamReceiver): Stream {
-    const stream = this.#addStream(this.ids.take());
+    const stream = this.#addStream(this.ids.allocate());
     stream.receiver = receiver;
     stream.sendHeaders(headers);
     return stream;
   }
 
   #addStream(id: number): Stream {
-    const stream = new Stream(this, id, this.sendWindow.streamBytes, mostWindowBytes);
+    const stream = new Stream(this, id, this.sendWindow.streamBytes, maxReceiveWindowBytes);
     this.#streams.set(id, stream);
     return stream;
   }
@@ -166,7 +166,7 @@ export class Connection implements StreamConnection {
       this.#fail(isFault ? error.code : errors.internalError, (error as Error).message);
       if (!isFault) throw error;
     }
-    this.#intake.handled(chunk.length);
+    this.#throttle.handled(chunk.length);
   }
 
   #frame(frame: Frame): void {
@@ -204,7 +204,7 @@ export class Connection implements StreamConnection {
       case frames.headers:
         return this.#headers(frame);
       case frames.continuation:
-        return this.#headerBlock(this.#blocks.goOn(frame));
+        return this.#headerBlock(this.#blocks.addContinuation(frame));
       case frames.priority:
         return checkDependency(id, bytes.readUInt32BE(from));
       case frames.rstStream:
@@ -216,15 +216,15 @@ export class Connection implements StreamConnection {
       case frames.ping:
         return this.#ping(bytes.subarray(from, from + 8), (frame.flags & flags.ack) !== 0);
       case frames.goAway:
-        return this.#goneAway(uint31At(bytes, from));
+        return this.#onGoAway(uint31At(bytes, from));
       case frames.windowUpdate:
         return this.#windowUpdate(id, uint31At(bytes, from));
       default: // Unknown frame types must be ignored.
     }
   }
 
-  #ping(payload: Buffer, isAnswer: boolean): void {
-    if (!isAnswer) {
+  #ping(payload: Buffer, isAck: boolean): void {
+    if (!isAck) {
       this.output.ping(payload, true);
       // gRPC's clients slow down when they read this text.
       if (this.#pings.add()) throw new ConnectionFault(errors.enhanceYourCalm, 'too_many_pings');
@@ -237,11 +237,11 @@ export class Connection implements StreamConnection {
   }
 
   /** Handles GOAWAY. The peer ignores streams with IDs above `last`, so they are failed as refused. */
-  #goneAway(last: number): void {
+  #onGoAway(last: number): void {
     this.#options.onGoAway?.();
     for (const stream of [...this.#streams.values()]) {
       if (!this.ids.isOwn(stream.id) || stream.id <= last) continue;
-      this.#forget(stream);
+      this.#removeStream(stream);
       stream.receiver?.onReset(errors.refusedStream);
     }
   }
@@ -267,9 +267,9 @@ export class Connection implements StreamConnection {
       stream.receiver?.onData(bytes, start, end);
     }
     if (isEnd) return this.#remoteEnded(stream);
-    if (stream.receiveWindow < mostWindowBytes / 2) {
-      this.output.windowUpdate(id, mostWindowBytes - stream.receiveWindow);
-      stream.receiveWindow = mostWindowBytes;
+    if (stream.receiveWindow < maxReceiveWindowBytes / 2) {
+      this.output.windowUpdate(id, maxReceiveWindowBytes - stream.receiveWindow);
+      stream.receiveWindow = maxReceiveWindowBytes;
     }
   }
 
@@ -285,7 +285,7 @@ export class Connection implements StreamConnection {
 
   /** Called when either side closes a stream. Removes the stream once both have. */
   closed(stream: Stream): void {
-    if (stream.isLocalClosed && stream.isRemoteClosed) this.#forget(stream);
+    if (stream.isLocalClosed && stream.isRemoteClosed) this.#removeStream(stream);
   }
 
   #headers(frame: Frame): void {
@@ -339,14 +339,14 @@ export class Connection implements StreamConnection {
     this.ids.checkOpened(id);
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
-    this.#forget(stream);
+    this.#removeStream(stream);
     stream.receiver?.onReset(code);
     if (this.#options.isServer && this.#cancelled.add()) {
       throw new ConnectionFault(errors.enhanceYourCalm, 'too many streams are cancelled');
     }
   }
 
-  #forget(stream: Stream): void {
+  #removeStream(stream: Stream): void {
     this.#streams.delete(stream.id);
     this.sendWindow.forget(stream);
     this.#drop(stream);
@@ -374,7 +374,7 @@ export class Connection implements StreamConnection {
       if (name !== settings.initialWindowSize) continue;
       this.sendWindow.resizeStreams(this.#streams.values(), value);
     }
-    this.output.acceptSettings();
+    this.output.settingsAck();
     this.sendWindow.pump();
   }
 
@@ -401,7 +401,7 @@ export class Connection implements StreamConnection {
     this.output.reset(id, code);
     this.ids.addReset(id);
     const stream = this.#streams.get(id);
-    if (stream !== undefined) this.#forget(stream);
+    if (stream !== undefined) this.#removeStream(stream);
   }
 
   /**
@@ -437,7 +437,7 @@ export class Connection implements StreamConnection {
     this.#isEnded = true;
     this.#socket.end();
     // The other side may go on sending and never close.
-    const cancel = after(closingMs, () => this.#socket.destroy());
+    const cancel = after(closeTimeoutMs, () => this.#socket.destroy());
     this.#socket.once('close', cancel);
   }
 

@@ -3,22 +3,22 @@
 const periodMs = 1000;
 
 export class FloodMeter {
-  readonly #most: number;
+  readonly #maxPerSecond: number;
   #count = 0;
   /** When the count last exceeded the limit, in milliseconds. */
-  #fullAtMs = Number.NEGATIVE_INFINITY;
+  #exceededAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param maxPerSecond the number of events that are allowed per second */
-  constructor(most: number) {
-    this.#most = most;
+  constructor(maxPerSecond: number) {
+    this.#maxPerSecond = maxPerSecond;
   }
 
   /** Counts an event. Returns true if the rate limit is exceeded. */
   add(): boolean {
-    if (++this.#count <= this.#most) return false;
+    if (++this.#count <= this.#maxPerSecond) return false;
     const nowMs = performance.now();
-    const isFlood = nowMs - this.#fullAtMs < periodMs;
-    this.#fullAtMs = nowMs;
+    const isFlood = nowMs - this.#exceededAtMs < periodMs;
+    this.#exceededAtMs = nowMs;
     this.#count = 0;
     return isFlood;
   }

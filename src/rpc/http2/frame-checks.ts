@@ -13,20 +13,20 @@ import {
 } from './protocol.ts';
 
 /** Frames that belong to a stream, and those that belong to the whole connection. */
-const ofStreams: readonly number[] = [
+const streamFrameTypes: readonly number[] = [
   frames.data,
   frames.headers,
   frames.priority,
   frames.rstStream,
 ];
-const ofConnections: readonly number[] = [frames.settings, frames.ping, frames.goAway];
+const connectionFrameTypes: readonly number[] = [frames.settings, frames.ping, frames.goAway];
 
 /** @throws ConnectionFault or StreamFault when the frame has a wrong length or stream */
 export function checkFrame({ type, id, from, to }: Frame): void {
   // Fast path for the most common frames.
   if (id !== 0 && (type === frames.data || type === frames.headers)) return;
   checkLength(type, to - from);
-  if (!(id === 0 ? ofStreams : ofConnections).includes(type)) return;
+  if (!(id === 0 ? streamFrameTypes : connectionFrameTypes).includes(type)) return;
   throw new ConnectionFault(
     errors.protocolError,
     `unexpected frame of type ${type} on stream ${id}`,

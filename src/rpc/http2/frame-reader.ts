@@ -1,6 +1,6 @@
 /** Parses HTTP/2 frames from a byte stream. A frame that lies within one chunk is not copied. */
 
-import { KeptBytes } from '../kept-bytes.ts';
+import { ReassemblyBuffer } from '../kept-bytes.ts';
 import {
   ConnectionFault,
   errors,
@@ -23,9 +23,9 @@ export interface Frame {
 export class FrameReader {
   #prefaceLeft: string;
   /** The bytes of a partially received frame. */
-  readonly #kept = new KeptBytes();
+  readonly #pending = new ReassemblyBuffer();
   /** The size of that frame, as far as it is known. */
-  #needs = 0;
+  #neededBytes = 0;
 
   /** @param hasPreface whether the other side is a client */
   constructor(hasPreface: boolean) {
@@ -40,12 +40,12 @@ export class FrameReader {
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     let rest = chunk;
     // Copy only the incomplete frame: first its header, and then its payload.
-    while (this.#kept.length > 0) {
-      const missing = this.#needs - this.#kept.length;
-      this.#kept.add(rest.subarray(0, missing));
+    while (this.#pending.length > 0) {
+      const missing = this.#neededBytes - this.#pending.length;
+      this.#pending.add(rest.subarray(0, missing));
       if (rest.length < missing) return;
       rest = rest.subarray(missing);
-      this.#read(this.#kept.take(), onFrame);
+      this.#read(this.#pending.take(), onFrame);
     }
     this.#read(rest, onFrame);
   }
@@ -53,7 +53,7 @@ export class FrameReader {
   #read(bytes: Buffer, onFrame: (frame: Frame) => void): void {
     const end = bytes.length;
     let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes);
-    this.#needs = frameHeaderBytes;
+    this.#neededBytes = frameHeaderBytes;
     while (end - at >= frameHeaderBytes) {
       const length =
         ((bytes[at] as number) << 16) |
@@ -64,15 +64,15 @@ export class FrameReader {
       }
       const from = at + frameHeaderBytes;
       const to = from + length;
-      this.#needs = frameHeaderBytes + length;
+      this.#neededBytes = frameHeaderBytes + length;
       if (to > end) break;
       const id = uint31At(bytes, at + 5);
       const type = bytes[at + 3] as number;
       onFrame({ type, flags: bytes[at + 4] as number, id, bytes, from, to });
       at = to;
-      this.#needs = frameHeaderBytes;
+      this.#neededBytes = frameHeaderBytes;
     }
-    if (at < end) this.#kept.add(bytes.subarray(at, end));
+    if (at < end) this.#pending.add(bytes.subarray(at, end));
   }
 
   #skipPreface(bytes: Buffer): number {

@@ -40,7 +40,7 @@ export class FrameWriter extends Output {
     }
   }
 
-  acceptSettings(): void {
+  settingsAck(): void {
     this.frame(frames.settings, flags.ack, 0, 0);
   }
 
@@ -55,8 +55,8 @@ export class FrameWriter extends Output {
     this.uint32(code);
   }
 
-  ping(bytes: Uint8Array, isAnswer: boolean): void {
-    this.frame(frames.ping, isAnswer ? flags.ack : 0, 0, 8);
+  ping(bytes: Uint8Array, isAck: boolean): void {
+    this.frame(frames.ping, isAck ? flags.ack : 0, 0, 8);
     this.bytes(bytes);
   }
 

@@ -1,6 +1,6 @@
 /** Reassembles header blocks from HEADERS and CONTINUATION frames. */
 
-import { KeptBytes } from '../kept-bytes.ts';
+import { ReassemblyBuffer } from '../kept-bytes.ts';
 import type { Frame } from './frame-reader.ts';
 import { ConnectionFault, errors, flags, frameHeaderBytes, frames } from './protocol.ts';
 
@@ -18,7 +18,7 @@ export interface HeaderBlock {
 
 export class HeaderBlocks {
   #open: { readonly id: number; readonly isEnd: boolean; bytes: number } | null = null;
-  readonly #kept = new KeptBytes();
+  readonly #pending = new ReassemblyBuffer();
 
   /** @throws ConnectionFault when the frame comes in the middle of a block to which it does not belong */
   check({ type, id }: Frame): void {
@@ -31,15 +31,15 @@ export class HeaderBlocks {
     const isEnd = (flag & flags.endStream) !== 0;
     if (flag & flags.endHeaders) return { id, isEnd, bytes, from, to };
     this.#open = { id, isEnd, bytes: to - from };
-    this.#kept.add(bytes.subarray(from, to));
+    this.#pending.add(bytes.subarray(from, to));
     return null;
   }
 
   /** Handles a CONTINUATION frame. Returns the block once it is complete. */
-  goOn({ flags: flag, bytes, from, to }: Frame): HeaderBlock | null {
+  addContinuation({ flags: flag, bytes, from, to }: Frame): HeaderBlock | null {
     const open = this.#open;
     if (open === null) throw new ConnectionFault(errors.protocolError, 'unexpected CONTINUATION');
-    this.#kept.add(bytes.subarray(from, to));
+    this.#pending.add(bytes.subarray(from, to));
     // Count the frame header too, so that a flood of empty frames reaches the limit.
     open.bytes += to - from + frameHeaderBytes;
     if (open.bytes > maxBlockBytes) {
@@ -47,7 +47,7 @@ export class HeaderBlocks {
     }
     if (!(flag & flags.endHeaders)) return null;
     this.#open = null;
-    const whole = this.#kept.take();
+    const whole = this.#pending.take();
     return { id: open.id, isEnd: open.isEnd, bytes: whole, from: 0, to: whole.length };
   }
 }

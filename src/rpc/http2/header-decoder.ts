@@ -14,11 +14,11 @@ import { ConnectionFault, errors } from './protocol.ts';
 export const maxHeaderListBytes: number = 256 * 1024;
 
 /** Interned copies of the names that most calls have. V8 compares interned strings by their address. */
-const usualNames: ReadonlyMap<string, string> = new Map(
+const commonNames: ReadonlyMap<string, string> = new Map(
   ['client-api-version', 'grpc-accept-encoding', 'grpc-timeout', 'te'].map((name) => [name, name]),
 );
 
-const usualName = (name: string): string => usualNames.get(name) ?? name;
+const internName = (name: string): string => commonNames.get(name) ?? name;
 
 const fault = (what: string): ConnectionFault => new ConnectionFault(errors.compressionError, what);
 
@@ -67,17 +67,17 @@ export class HeaderDecoder {
   #literal(first: number): Field {
     const isAdded = first >= 0x40;
     const index = this.#integer(isAdded ? 6 : 4);
-    const name = index === 0 ? usualName(this.#text()) : this.#entry(index).name;
-    const field = fieldOf(name, this.#text());
+    const name = index === 0 ? internName(this.#string()) : this.#entry(index).name;
+    const field = fieldOf(name, this.#string());
     if (isAdded) this.#table.add(field);
     return field;
   }
 
   /** Decodes an integer with a prefix of `bits` bits. (RFC 7541, section 5.1) */
   #integer(bits: number): number {
-    const most = (1 << bits) - 1;
-    let value = this.#next() & most;
-    if (value < most) return value;
+    const prefixMax = (1 << bits) - 1;
+    let value = this.#next() & prefixMax;
+    if (value < prefixMax) return value;
     for (let shift = 0; ; shift += 7) {
       if (shift > 21) throw fault('HPACK integer is too large');
       const byte = this.#next();
@@ -86,7 +86,7 @@ export class HeaderDecoder {
     }
   }
 
-  #text(): string {
+  #string(): string {
     const isHuffman = (this.#bytes[this.#at] ?? 0) >= 128;
     const length = this.#integer(7);
     const from = this.#at;

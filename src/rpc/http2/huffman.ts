@@ -85,7 +85,7 @@ const lengths: readonly Codes[] = (() => {
 })();
 
 /** Maps the next eight input bits to `(code length << 8) | symbol`, or to 0 if the code is longer. */
-const short: Uint16Array = (() => {
+const shortCodeTable: Uint16Array = (() => {
   const table = new Uint16Array(256);
   for (const { bits, first, symbols } of lengths.filter((codes) => codes.bits <= 8)) {
     for (const [at, symbol] of symbols.entries()) {
@@ -102,8 +102,8 @@ let decoded: Buffer = Buffer.alloc(1024);
 /** Decodes a Huffman-encoded Latin-1 string. Returns null if the encoding is invalid. */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number): string | null {
   // No code is shorter than five bits.
-  const most = ((to - from) * 8) / 5;
-  if (decoded.length < most) decoded = Buffer.alloc(2 * most);
+  const maxLength = ((to - from) * 8) / 5;
+  if (decoded.length < maxLength) decoded = Buffer.alloc(2 * maxLength);
   const text = decoded;
   let length = 0;
   /** The bits that are read and not decoded yet. */
@@ -119,7 +119,9 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
     const isEnd = heldBits < 8;
     // The rest is padding with ones.
     if (isEnd && held === (1 << heldBits) - 1) return latin1(text, 0, length);
-    const entry = short[isEnd ? held << (8 - heldBits) : held >>> (heldBits - 8)] as number;
+    const entry = shortCodeTable[
+      isEnd ? held << (8 - heldBits) : held >>> (heldBits - 8)
+    ] as number;
     const bits = entry >>> 8;
     if (entry !== 0 && bits <= heldBits) {
       text[length++] = entry;

@@ -9,7 +9,7 @@ import { readBudget } from './turn-budgets.ts';
 /** A chunk of up to this size, such as a ping or a lease renewal, never waits for other connections. */
 const urgentBytes = 64;
 
-export class Intake {
+export class ReadThrottle {
   readonly #socket: Socket;
   readonly #isFull: () => boolean;
   /** The bytes received since this connection last yielded to the event loop. */

@@ -7,8 +7,8 @@ export const maxStreams: number = 50_000;
  * The initial and maximum size of the connection's flow-control window: see receive-window.ts. The initial window takes
  * a second to fill at 1 Mbit/s. Streams always get the maximum, so only the connection's window limits them.
  */
-export const firstWindowBytes: number = 128 * 1024;
-export const mostWindowBytes: number = 16 * 1024 * 1024;
+export const initialReceiveWindowBytes: number = 128 * 1024;
+export const maxReceiveWindowBytes: number = 16 * 1024 * 1024;
 
 /**
  * Large responses are paused while the socket has more than this many bytes buffered. This bounds how long a small
@@ -32,7 +32,7 @@ export const maxIdleFrames: number = 10_000;
 export const maxCancelled: number = 10_000;
 
 /** How long the other side has to close a connection that has failed, in milliseconds. */
-export const closingMs: number = 1000;
+export const closeTimeoutMs: number = 1000;
 
 /** How many reset streams to remember, so that their in-flight frames can be ignored. */
 export const maxRememberedResets: number = 1000;

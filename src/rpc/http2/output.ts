@@ -1,25 +1,25 @@
 /** Collects the frames of one turn of the event loop, and writes them to the socket together. */
 
 import type { Socket } from 'node:net';
-import { blockBytes, giveBack, takeBlock } from '../blocks.ts';
+import { acquireBlock, blockBytes, releaseBlock } from '../blocks.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
 import { flushSoon } from './turn-budgets.ts';
 
-const firstBytes = 2048;
+const initialBufferBytes = 2048;
 
 /** Output beyond this size is buffered in pooled blocks. */
 const maxShortBytes = 16 * 1024;
 
-const none = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 export class Output {
   readonly #socket: Socket;
-  #buffer: Buffer = none;
+  #buffer: Buffer = emptyBuffer;
   #at = 0;
   /** The offset of the last frame in the buffer, or null if its header has already been written to the socket. */
   #frameAt: number | null = null;
-  #isDue = false;
+  #isFlushScheduled = false;
   readonly #flush = (): void => this.flush();
 
   constructor(socket: Socket) {
@@ -90,8 +90,8 @@ export class Output {
   }
 
   #reserve(bytes: number): void {
-    if (!this.#isDue) {
-      this.#isDue = true;
+    if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true;
       flushSoon(this.#flush);
     }
     if (this.#at + bytes > this.#buffer.length) this.#grow(bytes);
@@ -102,14 +102,14 @@ export class Output {
     const needed = this.#at + bytes;
     const isLong = needed > maxShortBytes;
     const larger = isLong
-      ? takeBlock()
-      : Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length, firstBytes));
+      ? acquireBlock()
+      : Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length, initialBufferBytes));
     this.#buffer.copy(larger, 0, 0, this.#at);
     this.#buffer = larger;
   }
 
   flush(): void {
-    this.#isDue = false;
+    this.#isFlushScheduled = false;
     if (this.#at > 0) this.#write();
   }
 
@@ -123,17 +123,17 @@ export class Output {
     const isBlock = this.#isBlock();
     const length = this.#at;
     // The socket keeps a block until it is sent.
-    if (isBlock) this.#buffer = none;
+    if (isBlock) this.#buffer = emptyBuffer;
     this.#at = 0;
     this.#frameAt = null;
     if (this.#socket.destroyed || !this.#socket.writable) return;
     if (!isBlock) return void this.#socket.write(Buffer.from(buffer.subarray(0, length)));
     let isWaiting = false;
     this.#socket.write(buffer.subarray(0, length), (error) => {
-      if (isWaiting && !error) giveBack(buffer);
+      if (isWaiting && !error) releaseBlock(buffer);
     });
     // Release the block now if possible. The callback runs after this turn, which may write to hundreds of sockets.
     isWaiting = this.#socket.writableLength > 0;
-    if (!isWaiting) giveBack(buffer);
+    if (!isWaiting) releaseBlock(buffer);
   }
 }

@@ -4,19 +4,19 @@
 const maxEarlyPings = 2;
 
 export class PingMeter {
-  readonly #pauseMs: number;
+  readonly #minIntervalMs: number;
   #earlyPings = 0;
   #lastMs: number | null = null;
 
   /** @param minIntervalMs the minimum time between two pings */
-  constructor(pauseMs: number) {
-    this.#pauseMs = pauseMs;
+  constructor(minIntervalMs: number) {
+    this.#minIntervalMs = minIntervalMs;
   }
 
   /** Counts a ping. Returns whether there were too many. */
   add(): boolean {
     const nowMs = performance.now();
-    if (this.#lastMs !== null && nowMs - this.#lastMs < this.#pauseMs) this.#earlyPings++;
+    if (this.#lastMs !== null && nowMs - this.#lastMs < this.#minIntervalMs) this.#earlyPings++;
     this.#lastMs = nowMs;
     return this.#earlyPings > maxEarlyPings;
   }

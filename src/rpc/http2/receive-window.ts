@@ -5,17 +5,17 @@
  * starts small, and grows to what the link has carried in one round trip plus `queueMs`.
  */
 
-import { firstWindowBytes, mostWindowBytes } from './limits.ts';
+import { initialReceiveWindowBytes, maxReceiveWindowBytes } from './limits.ts';
 import { ConnectionFault, errors, maxFrameBytes } from './protocol.ts';
 
 /** The queueing delay that a full window may cause. This margin also lets the window grow. */
 const queueMs = 600;
 
 /** The window allows for at least this round trip, in milliseconds, because the route may change. */
-const shortestRoundTripMs = 400;
+const minRoundTripMs = 400;
 
 /** The cap on the measured round trip. A later acknowledgement means a busy peer, not a distant one. */
-const longestRoundTripMs = 2000;
+const maxRoundTripMs = 2000;
 
 /** Within this time of a WINDOW_UPDATE, the next waits until 1/8 of the window is used, as each wakes the peer. */
 const creditMs = 100;
@@ -23,9 +23,9 @@ const creditMs = 100;
 export class ReceiveWindow {
   readonly #openedMs: number;
   #roundTripMs: number | null = null;
-  #sizeBytes = firstWindowBytes;
+  #sizeBytes = initialReceiveWindowBytes;
   /** The bytes that the peer may send without more credit. */
-  #leftBytes = firstWindowBytes;
+  #leftBytes = initialReceiveWindowBytes;
   #renewedMs: number;
   /** The bytes received since `sinceMs`. A new sample begins after `untilMs`. */
   #sample = { bytes: 0, sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY };
@@ -38,7 +38,7 @@ export class ReceiveWindow {
 
   /** Measures the round trip when the peer acknowledges the settings. Later round trips would include queueing. */
   acknowledged(nowMs: number): void {
-    this.#roundTripMs ??= Math.min(nowMs - this.#openedMs, longestRoundTripMs);
+    this.#roundTripMs ??= Math.min(nowMs - this.#openedMs, maxRoundTripMs);
   }
 
   /** The round trip, or 0 until it is measured. */
@@ -62,7 +62,7 @@ export class ReceiveWindow {
 
   /** Replenishes the window, and grows it if the throughput requires. Returns the credit to send. */
   renew(nowMs: number): number {
-    const windowMs = Math.max(this.roundTripMs, shortestRoundTripMs) + queueMs;
+    const windowMs = Math.max(this.roundTripMs, minRoundTripMs) + queueMs;
     const sampleMs = windowMs / 2;
     if (nowMs >= this.#sample.untilMs) {
       // A sample includes the pause before it: after a lost packet, TCP delivers seconds of data at once.
@@ -72,7 +72,7 @@ export class ReceiveWindow {
     this.#sample.bytes += this.#sizeBytes - this.#leftBytes;
     const bytesPerMs = this.#sample.bytes / Math.max(sampleMs, nowMs - this.#sample.sinceMs);
     const wantedBytes = Math.floor(bytesPerMs * windowMs);
-    this.#sizeBytes = Math.min(Math.max(this.#sizeBytes, wantedBytes), mostWindowBytes);
+    this.#sizeBytes = Math.min(Math.max(this.#sizeBytes, wantedBytes), maxReceiveWindowBytes);
     const credit = this.#sizeBytes - this.#leftBytes;
     this.#leftBytes = this.#sizeBytes;
     return credit;

@@ -13,7 +13,7 @@ const forbidden: ReadonlySet<string> = new Set([
 ]);
 
 /** Names that most gRPC calls have. They need no check. */
-const isUsual = (name: string): boolean =>
+const isCommonName = (name: string): boolean =>
   name === 'content-type' ||
   name === 'user-agent' ||
   name === 'grpc-timeout' ||
@@ -66,7 +66,7 @@ function bitOf(name: string): number {
 export function checkNames(headers: Headers, from: number): void {
   for (let at = from; at < headers.length; at += 2) {
     const name = headers[at] as string;
-    if (isUsual(name) || (name === 'te' && headers[at + 1] === 'trailers')) continue;
+    if (isCommonName(name) || (name === 'te' && headers[at + 1] === 'trailers')) continue;
     if (name.startsWith(':') || name === '') throw malformed(`${name} is not expected here`);
     if (/[A-Z]/.test(name)) throw malformed(`${name} has capital letters`);
     if (forbidden.has(name)) throw malformed(`${name} is not allowed in HTTP/2`);

@@ -12,7 +12,7 @@ import {
 interface Sender {
   sendWindow: number;
   /** Sends queued data as far as the windows allow, stopping once `maxBytes` is reached. */
-  pump(mostBytes?: number): void;
+  pump(maxBytes?: number): void;
 }
 
 const tooLarge = (): ConnectionFault =>

@@ -23,11 +23,11 @@ export class StreamIds {
   }
 
   /** Whether this side can open another stream while `open` streams are open. */
-  areLeft(open: number): boolean {
+  canOpenStream(open: number): boolean {
     return open < this.maxOpen && this.#next <= maxStreamId;
   }
 
-  take(): number {
+  allocate(): number {
     const id = this.#next;
     this.#next += 2;
     return id;

@@ -2,7 +2,7 @@
 
 // Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
 import { setImmediate } from 'node:timers';
-import { giveBack } from '../blocks.ts';
+import { releaseBlock } from '../blocks.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Headers } from './header-table.ts';
 import { errors, maxFrameBytes, maxWindowBytes, StreamFault } from './protocol.ts';
@@ -80,8 +80,8 @@ export class Stream {
   sendNow(length: number, head: Uint8Array, parts: readonly Uint8Array[]): boolean {
     const { sendWindow, output } = this.#connection;
     const isWaiting = this.#waiting.length > 0 || this.#isEnding || this.isLocalClosed;
-    const most = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
-    if (isWaiting || length > most) return false;
+    const allowedBytes = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
+    if (isWaiting || length > allowedBytes) return false;
     this.sendWindow -= length;
     sendWindow.left -= length;
     output.data(this.id, length, false);
@@ -111,9 +111,9 @@ export class Stream {
   }
 
   /** Sends queued data as far as the windows and the socket allow, stopping once `maxBytes` is reached. */
-  pump(mostBytes: number = Number.POSITIVE_INFINITY): void {
+  pump(maxBytes: number = Number.POSITIVE_INFINITY): void {
     const connection = this.#connection;
-    if (this.#waiting.length > 0 && !this.#sendWaiting(mostBytes))
+    if (this.#waiting.length > 0 && !this.#sendWaiting(maxBytes))
       return connection.sendWindow.wait(this);
     if (!this.#isEnding || this.isLocalClosed) return;
     if (this.#trailers !== null) connection.sendHeaders(this.id, this.#trailers, true);
@@ -122,17 +122,17 @@ export class Stream {
   }
 
   /** Sends queued data. Returns true if the queue is now empty. */
-  #sendWaiting(mostBytes: number): boolean {
+  #sendWaiting(maxBytes: number): boolean {
     const { sendWindow, output } = this.#connection;
     const waiting = this.#waiting;
     let sent = 0;
-    for (let bytes = 0; sent < waiting.length && bytes < mostBytes; ) {
+    for (let bytes = 0; sent < waiting.length && bytes < maxBytes; ) {
       const next = waiting[sent] as Uint8Array;
-      const most = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
-      if (most <= 0 || output.isBusy) break;
-      const part = next.length <= most ? next : next.subarray(0, most);
+      const allowedBytes = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
+      if (allowedBytes <= 0 || output.isBusy) break;
+      const part = next.length <= allowedBytes ? next : next.subarray(0, allowedBytes);
       if (part === next) sent++;
-      else waiting[sent] = next.subarray(most);
+      else waiting[sent] = next.subarray(allowedBytes);
       bytes += part.length;
       this.#countWaiting(-part.length);
       this.sendWindow -= part.length;
@@ -140,7 +140,7 @@ export class Stream {
       const isLast = this.#isEnding && this.#trailers === null && sent === waiting.length;
       output.data(this.id, part.length, isLast);
       output.bytes(part);
-      if (part === next) giveBack(part);
+      if (part === next) releaseBlock(part);
       if (isLast) this.#closeLocal();
     }
     // Remove the sent items in one splice, because each removal shifts the rest of the array.

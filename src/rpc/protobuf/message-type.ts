@@ -57,10 +57,10 @@ interface NamedField extends Field {
 const wireTypeOf = (kind: Field['kind']): number =>
   ['bytes', 'view', 'text', 'message'].includes(kind) ? wireTypes.bytes : wireTypes.varint;
 
-const nothing: readonly never[] = Object.freeze([]);
+const emptyList: readonly never[] = Object.freeze([]);
 
 function defaultOf({ kind, isRepeated, isOptional }: Field): Value {
-  if (isRepeated) return nothing;
+  if (isRepeated) return emptyList;
   if (isOptional) return undefined;
   if (kind === 'bytes' || kind === 'view' || kind === 'text') return '';
   if (kind === 'long' || kind === 'unsigned') return 0n;
@@ -126,12 +126,12 @@ export class MessageType<T extends object> {
       if (field === undefined) reader.skip(tag, end);
       else if (tag === field.tag) {
         const value = readValue(reader, field, end, depth);
-        message[field.name] = field.isRepeated ? added(message[field.name], value) : value;
+        message[field.name] = field.isRepeated ? appendValue(message[field.name], value) : value;
       } else if (field.isRepeated && (tag & 7) === wireTypes.bytes) {
         const packedEnd = reader.length(end) + reader.at;
         while (reader.at < packedEnd) {
           const value = readValue(reader, field, packedEnd, depth);
-          message[field.name] = added(message[field.name], value);
+          message[field.name] = appendValue(message[field.name], value);
         }
       } else throw new ProtobufFault(`the field ${field.protoName} has the wrong wire type`);
     }
@@ -143,7 +143,8 @@ export class MessageType<T extends object> {
     for (const field of this.fields) {
       const value = values[field.name];
       if (field.isRepeated) {
-        for (const item of (value ?? nothing) as readonly Value[]) writeField(writer, field, item);
+        for (const item of (value ?? emptyList) as readonly Value[])
+          writeField(writer, field, item);
       } else if (value !== undefined && (field.isOptional || value !== field.empty)) {
         writeField(writer, field, value);
       }
@@ -151,8 +152,8 @@ export class MessageType<T extends object> {
   }
 }
 
-function added(values: Value, value: Value): Value {
-  if (values === nothing) return [value];
+function appendValue(values: Value, value: Value): Value {
+  if (values === emptyList) return [value];
   (values as Value[]).push(value);
   return values;
 }

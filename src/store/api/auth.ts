@@ -12,13 +12,13 @@ import {
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type ResponseHeader, responseHeader } from './kv.ts';
 
-interface Answer {
+interface WithHeader {
   readonly header: ResponseHeader | undefined;
 }
 
 const header = message(1, () => responseHeader);
 
-export interface AuthStatusResponse extends Answer {
+export interface AuthStatusResponse extends WithHeader {
   readonly enabled: boolean;
   readonly authRevision: bigint;
 }
@@ -38,7 +38,7 @@ export const authenticateRequest: MessageType<AuthenticateRequest> = new Message
   password: text(2),
 });
 
-export interface AuthenticateResponse extends Answer {
+export interface AuthenticateResponse extends WithHeader {
   readonly token: string;
 }
 
@@ -146,7 +146,7 @@ export const revokePermissionRequest: MessageType<RevokePermissionRequest> = new
 });
 
 /** The roles of a user, or of the store. */
-export interface RolesResponse extends Answer {
+export interface RolesResponse extends WithHeader {
   readonly roles: readonly string[];
 }
 
@@ -155,7 +155,7 @@ export const rolesResponse: MessageType<RolesResponse> = new MessageType({
   roles: repeated(text(2)),
 });
 
-export interface UserListResponse extends Answer {
+export interface UserListResponse extends WithHeader {
   readonly users: readonly string[];
 }
 
@@ -164,7 +164,7 @@ export const userListResponse: MessageType<UserListResponse> = new MessageType({
   users: repeated(text(2)),
 });
 
-export interface RoleGetResponse extends Answer {
+export interface RoleGetResponse extends WithHeader {
   readonly perm: readonly PermissionMessage[];
 }
 

@@ -2,7 +2,7 @@
 
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 
-const texts = {
+const messagesByCode = {
   invalidArgument: {
     keyNotProvided: 'etcdserver: key is not provided',
     keyNotFound: 'etcdserver: key not found',
@@ -69,12 +69,13 @@ const texts = {
   unauthenticated: { invalidToken: 'etcdserver: invalid auth token' },
 } as const;
 
-type Code = keyof typeof texts;
-export type ApiErrorName = { [code in Code]: keyof (typeof texts)[code] }[Code];
+type Code = keyof typeof messagesByCode;
+export type ApiErrorName = { [code in Code]: keyof (typeof messagesByCode)[code] }[Code];
 
 const errors = new Map<string, readonly [code: number, text: string]>();
-for (const code of Object.keys(texts) as Code[]) {
-  for (const [name, text] of Object.entries(texts[code])) errors.set(name, [codes[code], text]);
+for (const code of Object.keys(messagesByCode) as Code[]) {
+  for (const [name, text] of Object.entries(messagesByCode[code]))
+    errors.set(name, [codes[code], text]);
 }
 
 export function apiError(name: ApiErrorName): GrpcError {

@@ -16,9 +16,9 @@ import {
 } from './reader.ts';
 
 /** The limits of one batch of reads. The limit on bytes is approximate. */
-const part = { entries: 2048, bytes: 2 ** 20 } as const;
+const batchLimits = { entries: 2048, bytes: 2 ** 20 } as const;
 
-const mostAttempts = 1000;
+const maxAttempts = 1000;
 
 export class ChangingReader implements BoltContents {
   readonly #source: BoltSource;
@@ -53,7 +53,7 @@ export class ChangingReader implements BoltContents {
 
   /** @throws any error of `read`, unless the file changed during the read */
   #betweenCommits<Result>(read: (reader: BoltReader, attempt: number) => Result): Result {
-    for (let attempt = 0; attempt < mostAttempts; attempt++) {
+    for (let attempt = 0; attempt < maxAttempts; attempt++) {
       const before = this.transaction;
       try {
         const result = read(new BoltReader(this.#source), attempt);
@@ -76,7 +76,7 @@ function firstOf(entries: Iterable<PlacedEntry>, share: number): PlacedEntry[] {
   for (const entry of entries) {
     taken.push(entry);
     bytes += entry.value.length;
-    if (taken.length >= share * part.entries || bytes >= share * part.bytes) break;
+    if (taken.length >= share * batchLimits.entries || bytes >= share * batchLimits.bytes) break;
   }
   return taken;
 }

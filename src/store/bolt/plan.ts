@@ -46,7 +46,7 @@ export function branchBytes(children: readonly Child[]): number {
 }
 
 /** bbolt needs at least this many children in each branch. */
-const leastChildren = 2;
+const minChildren = 2;
 
 /** Call `bucket` for each bucket, and then `entry` for each of its entries, all in order. */
 export class Planner {
@@ -92,9 +92,9 @@ export class Planner {
     const children = this.#levels[level] ?? [];
     this.#levels[level] = children;
     children.push(child);
-    if (children.length < 2 * leastChildren || branchBytes(children) <= pageBytes) return;
+    if (children.length < 2 * minChildren || branchBytes(children) <= pageBytes) return;
     // Keep the minimum number of children for the next branch, in case no more are added.
-    this.#endBranch(level, children.splice(0, children.length - leastChildren));
+    this.#endBranch(level, children.splice(0, children.length - minChildren));
   }
 
   #endBranch(level: number, children: readonly Child[]): void {

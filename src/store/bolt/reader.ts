@@ -141,7 +141,7 @@ export class BoltReader {
     const rootPage = pageNumber(value, 0);
     if (rootPage !== 0) return this.#page(rootPage);
     const name = `the inline page of bucket ${bucket}`;
-    return parsed(value.subarray(bucketBytes), offset + bucketBytes, name);
+    return parsePage(value.subarray(bucketBytes), offset + bucketBytes, name);
   }
 
   *#walk(root: Page, after = ''): Iterable<Element> {
@@ -179,13 +179,13 @@ export class BoltReader {
     if (this.#seen[number] === 1) throw new BoltFault(`${name} is used twice`);
     this.#seen[number] = 1;
     const first = this.#source.read(number * pageSize, pageSize);
-    const further = first.readUInt32LE(12);
-    if (pageNumber(first, 0) !== number || number + further >= pagesInUse) {
+    const overflow = first.readUInt32LE(12);
+    if (pageNumber(first, 0) !== number || number + overflow >= pagesInUse) {
       throw new BoltFault(`${name} is damaged: invalid header`);
     }
     const offset = number * pageSize;
-    const data = further === 0 ? first : this.#source.read(offset, (1 + further) * pageSize);
-    return parsed(data, offset, name);
+    const data = overflow === 0 ? first : this.#source.read(offset, (1 + overflow) * pageSize);
+    return parsePage(data, offset, name);
   }
 }
 
@@ -228,7 +228,7 @@ function pageNumber(data: Buffer, offset: number): number {
   return Number(data.readBigUInt64LE(offset));
 }
 
-function parsed(data: Buffer, offset: number, name: string): Page {
+function parsePage(data: Buffer, offset: number, name: string): Page {
   const kind = data.length < pageHeaderBytes ? 0 : data.readUInt16LE(8);
   if (kind !== pageKinds.leaf && kind !== pageKinds.branch) {
     throw new BoltFault(`${name} is damaged: it is neither a branch nor a leaf`);

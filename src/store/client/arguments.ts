@@ -1,7 +1,7 @@
 /** Checks the arguments of calls, because plain JavaScript would ignore a wrong one. */
 
 import { isUint8Array } from 'node:util/types';
-import { isPromise, nearest, shown } from '../../common/options.ts';
+import { describeValue, isPromise, nearest } from '../../common/options.ts';
 import { isMap, isSet } from '../../common/realm.ts';
 
 /**
@@ -11,7 +11,7 @@ import { isMap, isSet } from '../../common/realm.ts';
 export type Hint = readonly [names: readonly string[], advice: string, unless?: string];
 
 /** The expected signature of a call, or the expected shape of one of its object arguments. */
-export interface Form {
+export interface Signature {
   /** Shown in error messages, such as `get(key, { revision })`. */
   readonly usage: string;
   /** The allowed option names. */
@@ -29,32 +29,42 @@ export type Fields = { readonly [name: string]: unknown };
 
 const none: Fields = {};
 
-export const misuse = ({ usage }: Pick<Form, 'usage'>, what: string): TypeError =>
+export const usageError = ({ usage }: Pick<Signature, 'usage'>, what: string): TypeError =>
   new TypeError(`${usage}: ${what}`);
 
 /** The error for a value of the wrong type. */
-export const notA = (form: Form, name: string, wanted: string, value: unknown): TypeError =>
-  misuse(form, `${name} must be ${wanted}, got ${described(value)}`);
+export const wrongTypeError = (
+  signature: Signature,
+  name: string,
+  expected: string,
+  value: unknown,
+): TypeError =>
+  usageError(signature, `${name} must be ${expected}, got ${describeArgument(value)}`);
 
 /** Describes a value for an error message. */
-export function described(value: unknown): string {
+export function describeArgument(value: unknown): string {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || isPromise(value))
-    return shown(value);
+    return describeValue(value);
   const name: unknown = value.constructor?.name;
-  return typeof name === 'string' && name !== 'Object' ? `an instance of ${name}` : shown(value);
+  return typeof name === 'string' && name !== 'Object'
+    ? `an instance of ${name}`
+    : describeValue(value);
 }
 
 /**
  * The argument at a position, which must be the last one. What `map` and `forEach` add to the first argument does not
  * count, so `keys.map(store.get, store)` works.
  */
-export function lastArgument(form: Form, given: ArrayLike<unknown>, at: number): unknown {
-  for (let extra = at + 1; extra < given.length; extra++) {
-    if (given[extra] === undefined || given[extra] === null) continue;
-    if (isFromLoop(given)) return at === 0 ? given[0] : undefined;
-    throw misuse(form, `unexpected argument ${extra + 1}: ${described(given[extra])}`);
+export function lastArgument(signature: Signature, args: ArrayLike<unknown>, at: number): unknown {
+  for (let extra = at + 1; extra < args.length; extra++) {
+    if (args[extra] === undefined || args[extra] === null) continue;
+    if (isFromLoop(args)) return at === 0 ? args[0] : undefined;
+    throw usageError(
+      signature,
+      `unexpected argument ${extra + 1}: ${describeArgument(args[extra])}`,
+    );
   }
-  return given[at];
+  return args[at];
 }
 
 function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boolean {
@@ -64,22 +74,22 @@ function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boo
 }
 
 /** The options at a position, which must be the last argument. */
-export function optionsAt(form: Form, given: ArrayLike<unknown>, at: number): Fields {
-  const options = lastArgument(form, given, at) ?? false;
+export function optionsAt(signature: Signature, args: ArrayLike<unknown>, at: number): Fields {
+  const options = lastArgument(signature, args, at) ?? false;
   if (options === false) return none;
-  if (isSignal(options)) throw misuse(form, 'pass the signal in the options: { signal }');
-  return fieldsOf(form, 'the options', options);
+  if (isSignal(options)) throw usageError(signature, 'pass the signal in the options: { signal }');
+  return fieldsOf(signature, 'the options', options);
 }
 
 /** Checks that a value is an object without unknown options. Options that are undefined or null count as missing. */
-export function fieldsOf(form: Form, what: string, value: unknown): Fields {
+export function fieldsOf(signature: Signature, what: string, value: unknown): Fields {
   const tag = Object.prototype.toString.call(value);
   if ((tag !== '[object Object]' && tag !== '[object Module]') || isPromise(value)) {
-    throw notA(form, what, 'an object', value);
+    throw wrongTypeError(signature, what, 'an object', value);
   }
   const fields = value as Fields;
   for (const name in fields) {
-    if (!form.names.includes(name) && has(fields, name)) checkUnknown(form, fields, name);
+    if (!signature.names.includes(name) && has(fields, name)) checkUnknown(signature, fields, name);
   }
   return fields;
 }
@@ -88,41 +98,43 @@ export const has = (fields: Fields, name: string): boolean =>
   fields[name] !== undefined && fields[name] !== null;
 
 /** Throws for option names that have a hint, unless they are meant for another call. Returns the latter. */
-export function checkHints(form: Form, value: object): readonly string[] {
+export function checkHints(signature: Signature, value: object): readonly string[] {
   const fields = value as Fields;
-  return (form.hints ?? []).flatMap(([names, advice, unless]) => {
+  return (signature.hints ?? []).flatMap(([names, advice, unless]) => {
     const found = names.filter((name) => has(fields, name));
     if (found.length === 0 || (unless !== undefined && has(fields, unless))) return found;
-    throw misuse(form, `unknown option ${found[0]}: ${advice}`);
+    throw usageError(signature, `unknown option ${found[0]}: ${advice}`);
   });
 }
 
-function checkUnknown(form: Form, fields: Fields, name: string): void {
-  const { names, shared } = form;
-  if (checkHints(form, fields).includes(name)) return;
+function checkUnknown(signature: Signature, fields: Fields, name: string): void {
+  const { names, shared } = signature;
+  if (checkHints(signature, fields).includes(name)) return;
   if (shared?.includes(name)) return;
   const open = names.filter((known) => !has(fields, known));
-  const meant = nearest(name, open);
-  if (meant !== null) throw misuse(form, `unknown option ${name}: did you mean ${meant}?`);
+  const suggestion = nearest(name, open);
+  if (suggestion !== null)
+    throw usageError(signature, `unknown option ${name}: did you mean ${suggestion}?`);
   if (shared && [...names, ...shared].some((known) => known in fields)) return;
-  throw misuse(form, `unknown option ${name}`);
+  throw usageError(signature, `unknown option ${name}`);
 }
 
 /** A key as a byte string. Bytes are taken as they are. */
-export function keyOf(form: Form, key: unknown, name = 'the key'): string {
-  const bytes = boundOf(form, key, name);
-  if (bytes === '') throw misuse(form, `${name} is empty`);
+export function keyOf(signature: Signature, key: unknown, name = 'the key'): string {
+  const bytes = boundOf(signature, key, name);
+  if (bytes === '') throw usageError(signature, `${name} is empty`);
   return bytes;
 }
 
 /** Like `keyOf`, for a prefix or a range bound, which may be empty. */
-export function boundOf(form: Form, key: unknown, name: string): string {
+export function boundOf(signature: Signature, key: unknown, name: string): string {
   if (typeof key !== 'string') {
     if (isUint8Array(key)) return Buffer.from(key).toString('latin1');
-    throw notA(form, name, 'a string', key);
+    throw wrongTypeError(signature, name, 'a string', key);
   }
   if (Buffer.byteLength(key) === key.length) return key;
-  if (hasLoneSurrogate(key)) throw misuse(form, `${name} ${shown(key)} contains a lone surrogate`);
+  if (hasLoneSurrogate(key))
+    throw usageError(signature, `${name} ${describeValue(key)} contains a lone surrogate`);
   return Buffer.from(key).toString('latin1');
 }
 
@@ -136,15 +148,15 @@ export function numberOf(value: unknown): number {
   return isDigits || typeof value === 'bigint' ? Number(value) : Number.NaN;
 }
 
-export function integerOf(form: Form, name: string, value: unknown, least: number): number {
+export function integerOf(signature: Signature, name: string, value: unknown, min: number): number {
   const number = numberOf(value);
-  if (Number.isSafeInteger(number) && number >= least) return number;
-  throw notA(form, name, `an integer of at least ${least}`, value);
+  if (Number.isSafeInteger(number) && number >= min) return number;
+  throw wrongTypeError(signature, name, `an integer of at least ${min}`, value);
 }
 
-export function booleanOf(form: Form, name: string, value: unknown): boolean {
+export function booleanOf(signature: Signature, name: string, value: unknown): boolean {
   if (typeof value === 'boolean') return value;
-  throw notA(form, name, 'true or false', value);
+  throw wrongTypeError(signature, name, 'true or false', value);
 }
 
 /** Not `instanceof`, because test runners replace the class. */
@@ -152,16 +164,16 @@ const isSignal = (value: unknown): value is AbortSignal =>
   typeof (value as Partial<AbortSignal>).aborted === 'boolean' &&
   typeof (value as Partial<AbortSignal>).addEventListener === 'function';
 
-export function signalOf(form: Form, { signal }: Fields): AbortSignal | undefined {
+export function signalOf(signature: Signature, { signal }: Fields): AbortSignal | undefined {
   if (signal === undefined || signal === null) return undefined;
   if (isSignal(signal)) return signal;
-  throw notA(form, 'signal', 'an AbortSignal, such as controller.signal', signal);
+  throw wrongTypeError(signature, 'signal', 'an AbortSignal, such as controller.signal', signal);
 }
 
 /** Makes synchronous iteration throw. `Array.from` would otherwise return an empty array. */
-export function onlyAsync<Items extends object>(form: Form, items: Items): Items {
+export function onlyAsync<Items extends object>(signature: Signature, items: Items): Items {
   const value = (): never => {
-    throw misuse(form, 'read the result with for await (const item of …)');
+    throw usageError(signature, 'read the result with for await (const item of …)');
   };
   return Object.defineProperty(items, Symbol.iterator, { value });
 }

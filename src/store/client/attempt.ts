@@ -35,12 +35,12 @@ export class Attempt<Value> {
   /** The promises that `get` has returned to the program. */
   readonly reads: Read<unknown>[] = [];
   /** The number of read requests in flight. */
-  #reading = 0;
+  #readsInFlight = 0;
   #store: AbortSignal | undefined;
   /** The first read, which determines the revision. Concurrent reads wait for it. */
-  #first: Promise<void> | null = null;
+  #firstRead: Promise<void> | null = null;
   /** The `modRevision` of each key that was read. */
-  readonly #seen = new Map<string, number>();
+  readonly #readSet = new Map<string, number>();
   readonly #values = new Map<string, Value | undefined>();
   /** The parts of ranges that were read. */
   readonly #scanned = new Set<Span>();
@@ -59,7 +59,7 @@ export class Attempt<Value> {
     const put = this.#puts.get(key);
     if (put !== undefined || this.#isDeleted(key)) return put?.value;
     if (this.#values.has(key)) return this.#values.get(key);
-    return this.#see(key, (await this.#read({ key })).kvs[0]);
+    return this.#recordRead(key, (await this.#read({ key })).kvs[0]);
   }
 
   /** Includes the puts buffered before the scan began. Only the part that the caller consumes joins the read set. */
@@ -67,18 +67,18 @@ export class Attempt<Value> {
     span: Span,
     expected: number,
   ): AsyncGenerator<readonly [key: string, value: Value], void> {
-    const own = [...this.#puts.keys()]
+    const bufferedKeys = [...this.#puts.keys()]
       .filter((key) => isWithin(key, span))
       .sort()
       .reverse();
     const scanned = { ...span };
     const pages = pagesOf(span, expected, this.#channel.timeoutMs, (page) => this.#read(page));
-    for await (const [key, kv] of merged(pages, own)) {
+    for await (const [key, kv] of merged(pages, bufferedKeys)) {
       const put = this.#puts.get(key);
       if (put === undefined && this.#isDeleted(key)) continue;
       scanned.rangeEnd = `${key}\0`;
       this.#scanned.add(scanned);
-      yield [key, put === undefined ? (this.#see(key, kv) as Value) : put.value];
+      yield [key, put === undefined ? (this.#recordRead(key, kv) as Value) : put.value];
     }
     scanned.rangeEnd = span.rangeEnd;
     this.#scanned.add(scanned);
@@ -100,7 +100,7 @@ export class Attempt<Value> {
   }
 
   get hasOpenRead(): boolean {
-    return this.#reading > 0 || this.reads.some(({ isTaken }) => !isTaken);
+    return this.#readsInFlight > 0 || this.reads.some(({ isTaken }) => !isTaken);
   }
 
   /** Commits the writes if the read set is unchanged. Returns false on a conflict. */
@@ -124,7 +124,9 @@ export class Attempt<Value> {
       ...[...this.#scanned].map((span) =>
         compare.create({ target, result: results.less, modRevision: this.revision + 1, ...span }),
       ),
-      ...[...this.#seen].map(([key, modRevision]) => compare.create({ key, target, modRevision })),
+      ...[...this.#readSet].map(([key, modRevision]) =>
+        compare.create({ key, target, modRevision }),
+      ),
     ];
     const answer = await expiry.send(guarded(unchanged, writes), this.#options(false));
     return txnResponse.decode(answer).succeeded;
@@ -134,27 +136,27 @@ export class Attempt<Value> {
     return this.#deletedKeys.has(key) || this.#deletedRanges.some((span) => isWithin(key, span));
   }
 
-  #see(key: string, kv: KeyValue | undefined): Value | undefined {
-    this.#seen.set(key, kv?.modRevision ?? 0);
+  #recordRead(key: string, kv: KeyValue | undefined): Value | undefined {
+    this.#readSet.set(key, kv?.modRevision ?? 0);
     if (!this.#values.has(key)) this.#values.set(key, kv && fromStored(this.#codec, kv));
     return this.#values.get(key);
   }
 
   async #read(request: Partial<RangeRequest>): Promise<RangeResponse> {
-    while (this.#first !== null) await this.#first;
-    const asking = this.#ask(request);
+    while (this.#firstRead !== null) await this.#firstRead;
+    const pending = this.#sendRead(request);
     const endFirst = (): void => {
-      this.#first = null;
+      this.#firstRead = null;
     };
-    if (this.revision === 0) this.#first = asking.then(endFirst, endFirst);
-    return asking;
+    if (this.revision === 0) this.#firstRead = pending.then(endFirst, endFirst);
+    return pending;
   }
 
-  async #ask(request: Partial<RangeRequest>): Promise<RangeResponse> {
+  async #sendRead(request: Partial<RangeRequest>): Promise<RangeResponse> {
     const encoded = rangeRequest.encode({ revision: this.revision, ...request });
-    this.#reading++;
+    this.#readsInFlight++;
     const answer = this.#channel.call('/etcdserverpb.KV/Range', encoded, this.#options(true));
-    const response = rangeResponse.decode(await answer.finally(() => this.#reading--));
+    const response = rangeResponse.decode(await answer.finally(() => this.#readsInFlight--));
     this.revision ||= response.header?.revision ?? 0;
     this.#store ??= this.#channel.sameStore.signal;
     return response;

@@ -12,18 +12,18 @@ import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import {
-  isFaultOfServer,
-  isLasting,
+  isDefiniteRejection,
   isNotBegun,
-  isPassing,
-  isRefusal,
+  isPermanent,
+  isTransient,
   type StoreError,
+  shouldFailOver,
   storeErrorOf,
 } from './errors.ts';
-import type { Lane } from './lane.ts';
+import type { FailoverConnection } from './lane.ts';
 import type { Login } from './login.ts';
 import { pause } from './pause.ts';
-import type { SameStore } from './same-store.ts';
+import type { ClusterIdentity } from './same-store.ts';
 
 export interface CallOptions {
   /** Whether the request is safe to execute twice. If not, it is retried only if no server started processing it. */
@@ -51,11 +51,11 @@ export interface CallOptions {
 }
 
 /** The connection, login and timeout that a channel provides to a call. */
-export interface Route {
-  readonly lane: Lane;
+export interface CallContext {
+  readonly connection: FailoverConnection;
   readonly login: Login | null;
   readonly channel: {
-    readonly sameStore: SameStore;
+    readonly sameStore: ClusterIdentity;
     readonly closed: AbortSignal;
     readonly distanceMs: number;
   };
@@ -64,14 +64,14 @@ export interface Route {
   readonly isStrict: boolean;
 }
 
-export interface Answer {
+export interface TimedResponse {
   readonly bytes: Buffer;
   /** When the successful attempt was sent. */
   readonly sentMs: number;
 }
 
 /** One attempt to send the request. */
-interface Sending {
+interface CallAttempt {
   client: GrpcClient | null;
   metadata: Headers;
   /** Null until the request is sent. */
@@ -82,198 +82,198 @@ interface Sending {
 const firstAttemptMs = 3000;
 
 /** The retry backoff, which doubles from `first` up to `longest`. */
-const waitsMs = { first: 20, longest: 1000 };
+const backoffRangeMs = { first: 20, longest: 1000 };
 
 /** A cheap RPC that needs no permission, used to learn the cluster ID. Its request has no fields. */
 const memberListPath = '/etcdserverpb.Cluster/MemberList';
 
-const nothing = (): void => {};
+const noop = (): void => {};
 
 export class Call {
   readonly #path: string;
   readonly #request: Uint8Array;
   readonly #options: CallOptions;
-  readonly #route: Route;
+  readonly #context: CallContext;
   readonly #isChange: boolean;
-  readonly #open = new Set<Sending>();
+  readonly #open = new Set<CallAttempt>();
   /** The attempt whose failure or delay leads to the next one. Null when no other will follow. */
-  #newest: Sending | null = null;
-  #untilMs: number;
-  #patienceMs: number;
-  #waitMs = waitsMs.first;
+  #newest: CallAttempt | null = null;
+  #deadlineMs: number;
+  #hedgeDelayMs: number;
+  #backoffMs = backoffRangeMs.first;
   #lastFailure: GrpcError | null = null;
   /** Whether an attempt that has ended may have changed something. */
-  #isUnclear = false;
-  #cancelRepetition = nothing;
-  #cancelDeadline = nothing;
-  #forgetSignal = nothing;
-  #resolve: (answer: Answer) => void = nothing;
-  #reject: (error: StoreError) => void = nothing;
+  #mayHaveHappened = false;
+  #cancelHedge = noop;
+  #cancelDeadline = noop;
+  #removeAbortListener = noop;
+  #resolve: (answer: TimedResponse) => void = noop;
+  #reject: (error: StoreError) => void = noop;
 
-  constructor(path: string, request: Uint8Array, options: CallOptions, route: Route) {
+  constructor(path: string, request: Uint8Array, options: CallOptions, route: CallContext) {
     this.#path = path;
     this.#request = request;
     this.#options = options;
-    this.#route = route;
+    this.#context = route;
     this.#isChange = options.isChange ?? !options.isRepeatable;
-    this.#untilMs = monotonicMs() + route.timeoutMs;
-    this.#patienceMs = options.firstAttemptMs ?? firstAttemptMs;
+    this.#deadlineMs = monotonicMs() + route.timeoutMs;
+    this.#hedgeDelayMs = options.firstAttemptMs ?? firstAttemptMs;
   }
 
   /** @throws StoreError */
-  run(): Promise<Answer> {
+  run(): Promise<TimedResponse> {
     return new Promise((resolve, reject) => {
       const { signal } = this.#options;
       this.#resolve = resolve;
       this.#reject = reject;
-      if (signal) this.#forgetSignal = onAbort(signal, () => this.#fail(signal.reason));
-      this.#failIfLate(this.#route.timeoutMs);
+      if (signal) this.#removeAbortListener = onAbort(signal, () => this.#fail(signal.reason));
+      this.#scheduleDeadline(this.#context.timeoutMs);
       void this.#attempt();
     });
   }
 
   async #attempt(): Promise<void> {
-    const { lane, login, channel } = this.#route;
+    const { connection, login, channel } = this.#context;
     const { sameStore } = channel;
     const { isRepeatable, store } = this.#options;
-    const open = lane.take();
-    const doubted = [...this.#open].some(({ client }) => client === open) ? open : null;
-    const sending: Sending = {
-      client: doubted ? null : open,
+    const open = connection.take();
+    const suspect = [...this.#open].some(({ client }) => client === open) ? open : null;
+    const attempt: CallAttempt = {
+      client: suspect ? null : open,
       metadata: [],
       stream: null,
       sentMs: 0,
     };
-    this.#open.add(sending);
-    this.#newest = sending;
+    this.#open.add(attempt);
+    this.#newest = attempt;
     try {
       // Loop, because other calls may have used up the new connection's stream limit.
-      while (!sending.client?.isOpen) {
-        sending.client = await lane.connected(doubted);
-        if (!this.#open.has(sending)) return;
+      while (!attempt.client?.isOpen) {
+        attempt.client = await connection.connected(suspect);
+        if (!this.#open.has(attempt)) return;
       }
-      const { client } = sending;
-      if (login !== null) sending.metadata = await login.metadata();
+      const { client } = attempt;
+      if (login !== null) attempt.metadata = await login.metadata();
       if (store !== undefined && !isRepeatable && !sameStore.hasAnsweredOn(client)) {
-        const asking = { timeoutMs: this.#leftMs, metadata: sending.metadata };
-        sameStore.note(await client.unary(memberListPath, new Uint8Array(0), asking), client);
+        const probeOptions = { timeoutMs: this.#leftMs, metadata: attempt.metadata };
+        sameStore.note(await client.unary(memberListPath, new Uint8Array(0), probeOptions), client);
       }
       store?.throwIfAborted();
-      if (this.#open.has(sending)) this.#send(sending, client);
+      if (this.#open.has(attempt)) this.#send(attempt, client);
     } catch (error) {
-      this.#failed(sending, error);
+      this.#onFailure(attempt, error);
     }
   }
 
-  #send(sending: Sending, client: GrpcClient): void {
-    const timeoutMs = this.#route.isStrict ? this.#leftMs : Number.POSITIVE_INFINITY;
+  #send(attempt: CallAttempt, client: GrpcClient): void {
+    const timeoutMs = this.#context.isStrict ? this.#leftMs : Number.POSITIVE_INFINITY;
     let bytes: Buffer | null = null;
-    sending.sentMs = monotonicMs();
-    sending.stream = client.stream(
+    attempt.sentMs = monotonicMs();
+    attempt.stream = client.stream(
       this.#path,
-      { timeoutMs, metadata: sending.metadata },
+      { timeoutMs, metadata: attempt.metadata },
       {
-        onPart: () => this.#prefer(sending),
+        onPart: () => this.#prefer(attempt),
         onMessage: (message) => {
           bytes = Buffer.from(message);
         },
         onEnd: (error) => {
-          if (error === null && bytes !== null) this.#answered(sending, client, bytes);
+          if (error === null && bytes !== null) this.#onResponse(attempt, client, bytes);
           else
-            this.#failed(
-              sending,
+            this.#onFailure(
+              attempt,
               error ?? new GrpcError(codes.internal, 'the call ended without a response'),
             );
         },
       },
     );
-    sending.stream.send(this.#request);
-    sending.stream.end();
-    if (this.#options.isRepeatable) this.#repeatIfLate(sending, this.#patienceMs);
+    attempt.stream.send(this.#request);
+    attempt.stream.end();
+    if (this.#options.isRepeatable) this.#scheduleHedge(attempt, this.#hedgeDelayMs);
   }
 
-  #repeatIfLate(sending: Sending, afterMs: number): void {
-    this.#cancelRepetition = after(afterMs, () => {
-      const leftMs = sending.sentMs + movingMsOf(sending) + this.#patienceMs - monotonicMs();
-      if (leftMs > 0) return this.#repeatIfLate(sending, leftMs);
-      this.#patienceMs *= 2;
+  #scheduleHedge(attempt: CallAttempt, afterMs: number): void {
+    this.#cancelHedge = after(afterMs, () => {
+      const leftMs = attempt.sentMs + transferMsOf(attempt) + this.#hedgeDelayMs - monotonicMs();
+      if (leftMs > 0) return this.#scheduleHedge(attempt, leftMs);
+      this.#hedgeDelayMs *= 2;
       void this.#attempt();
     });
   }
 
   /** Cancels the other attempts, because the response to this one has begun to arrive. */
-  #prefer(sending: Sending): void {
-    if (this.#newest === sending && this.#open.size === 1) return;
-    if (!this.#open.delete(sending)) return;
+  #prefer(attempt: CallAttempt): void {
+    if (this.#newest === attempt && this.#open.size === 1) return;
+    if (!this.#open.delete(attempt)) return;
     this.#cancelAttempts();
-    this.#open.add(sending);
-    this.#newest = sending;
-    this.#repeatIfLate(sending, this.#patienceMs);
+    this.#open.add(attempt);
+    this.#newest = attempt;
+    this.#scheduleHedge(attempt, this.#hedgeDelayMs);
   }
 
-  #answered(sending: Sending, client: GrpcClient, bytes: Buffer): void {
+  #onResponse(attempt: CallAttempt, client: GrpcClient, bytes: Buffer): void {
     const { isRepeatable, store } = this.#options;
     try {
-      this.#route.channel.sameStore.note(bytes, client);
+      this.#context.channel.sameStore.note(bytes, client);
       if (isRepeatable) store?.throwIfAborted();
     } catch (error) {
       return this.#fail(error);
     }
     this.#end();
-    this.#resolve({ bytes, sentMs: sending.sentMs });
+    this.#resolve({ bytes, sentMs: attempt.sentMs });
   }
 
-  #failed(sending: Sending, cause: unknown): void {
-    if (!this.#open.delete(sending)) return;
+  #onFailure(attempt: CallAttempt, cause: unknown): void {
+    if (!this.#open.delete(attempt)) return;
     if (!(cause instanceof GrpcError)) return this.#fail(cause);
-    const { timeoutMs, login, lane } = this.#route;
+    const { timeoutMs, login, connection } = this.#context;
     const { isRepeatable, isInsistent } = this.#options;
-    const error = lane.interpret(cause);
-    const isPatient = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
+    const error = connection.interpret(cause);
+    const hasLongTimeout = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
     // Switch to another server, which may have a leader or be more responsive.
-    if (error.code === codes.deadlineExceeded ? isPatient : isFaultOfServer(error))
-      sending.client?.retire();
-    const isRefused = isNotBegun(error) || login?.isOutdated(sending.metadata, error);
-    const hasBegun = sending.stream !== null && !isRefused;
-    this.#isUnclear ||= this.#isChange && hasBegun && !isRefusal(error);
-    const mayPass = isInsistent ? !isLasting(error) : isPassing(error);
-    const mayRepeat = isRefused || (mayPass && (isRepeatable || !hasBegun));
-    if (!mayRepeat) return this.#fail(error);
+    if (error.code === codes.deadlineExceeded ? hasLongTimeout : shouldFailOver(error))
+      attempt.client?.retire();
+    const isRefused = isNotBegun(error) || login?.isOutdated(attempt.metadata, error);
+    const hasBegun = attempt.stream !== null && !isRefused;
+    this.#mayHaveHappened ||= this.#isChange && hasBegun && !isDefiniteRejection(error);
+    const mayBeTransient = isInsistent ? !isPermanent(error) : isTransient(error);
+    const mayRetry = isRefused || (mayBeTransient && (isRepeatable || !hasBegun));
+    if (!mayRetry) return this.#fail(error);
     this.#lastFailure = error;
-    if (this.#newest === sending) void this.#repeatSoon(sending);
+    if (this.#newest === attempt) void this.#retryAfterBackoff(attempt);
     if (this.#newest === null && this.#open.size === 0) this.#fail(error);
   }
 
-  async #repeatSoon(failed: Sending): Promise<void> {
-    const waitMs = this.#waitMs;
-    this.#waitMs = Math.min(2 * waitMs, waitsMs.longest);
-    this.#untilMs += this.#freeMsOf(failed);
-    this.#cancelRepetition();
+  async #retryAfterBackoff(failed: CallAttempt): Promise<void> {
+    const waitMs = this.#backoffMs;
+    this.#backoffMs = Math.min(2 * waitMs, backoffRangeMs.longest);
+    this.#deadlineMs += this.#exemptMsOf(failed);
+    this.#cancelHedge();
     if (this.#leftMs <= waitMs) this.#newest = null;
-    else await pause(waitMs, this.#route.channel.closed);
+    else await pause(waitMs, this.#context.channel.closed);
     if (this.#newest === failed) await this.#attempt();
   }
 
   get #leftMs(): number {
-    const { isStrict, channel } = this.#route;
-    return this.#untilMs + (isStrict ? 0 : channel.distanceMs) - monotonicMs();
+    const { isStrict, channel } = this.#context;
+    return this.#deadlineMs + (isStrict ? 0 : channel.distanceMs) - monotonicMs();
   }
 
   /** The part of an attempt's time that does not count towards the time limit. */
-  #freeMsOf(sending: Sending): number {
-    return this.#route.isStrict ? 0 : movingMsOf(sending);
+  #exemptMsOf(attempt: CallAttempt): number {
+    return this.#context.isStrict ? 0 : transferMsOf(attempt);
   }
 
-  #failIfLate(afterMs: number): void {
+  #scheduleDeadline(afterMs: number): void {
     this.#cancelDeadline = after(afterMs, () => {
       const sent = [...this.#open].filter(({ stream }) => stream !== null);
-      const leftMs = this.#leftMs + Math.max(0, ...sent.map((one) => this.#freeMsOf(one)));
-      if (leftMs > 0) return this.#failIfLate(leftMs);
+      const leftMs = this.#leftMs + Math.max(0, ...sent.map((one) => this.#exemptMsOf(one)));
+      if (leftMs > 0) return this.#scheduleDeadline(leftMs);
       this.#newest = null;
       const late = new GrpcError(codes.deadlineExceeded, 'no response in time');
-      for (const sending of sent) {
-        this.#failed(sending, late);
-        sending.stream?.cancel();
+      for (const attempt of sent) {
+        this.#onFailure(attempt, late);
+        attempt.stream?.cancel();
       }
       // Prefer the last connection error, which is more informative than a timeout.
       const unreached = new GrpcError(codes.deadlineExceeded, 'no server could be reached in time');
@@ -283,26 +283,26 @@ export class Call {
 
   #fail(error: unknown): void {
     this.#end();
-    this.#reject(storeErrorOf(error, this.#isUnclear));
+    this.#reject(storeErrorOf(error, this.#mayHaveHappened));
   }
 
   #end(): void {
     this.#cancelAttempts();
     this.#cancelDeadline();
-    this.#forgetSignal();
+    this.#removeAbortListener();
   }
 
   #cancelAttempts(): void {
-    this.#cancelRepetition();
+    this.#cancelHedge();
     this.#newest = null;
-    for (const sending of this.#open) {
-      this.#open.delete(sending);
-      this.#isUnclear ||= this.#isChange && sending.stream !== null;
-      sending.stream?.cancel();
+    for (const attempt of this.#open) {
+      this.#open.delete(attempt);
+      this.#mayHaveHappened ||= this.#isChange && attempt.stream !== null;
+      attempt.stream?.cancel();
     }
   }
 }
 
 /** The time from sending an attempt until the transfer of a large message last made progress. */
-const movingMsOf = ({ stream, sentMs }: Sending): number =>
+const transferMsOf = ({ stream, sentMs }: CallAttempt): number =>
   Math.max(0, (stream?.movedMs() ?? 0) - sentMs);

@@ -7,12 +7,12 @@ import { randomInt } from 'node:crypto';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
-import { type Answer, Call, type CallOptions } from './call.ts';
+import { Call, type CallOptions, type TimedResponse } from './call.ts';
 import type { Endpoint } from './endpoint.ts';
 import { StoreError } from './errors.ts';
-import { Lane } from './lane.ts';
+import { FailoverConnection } from './lane.ts';
 import { type Credentials, Login } from './login.ts';
-import { SameStore } from './same-store.ts';
+import { ClusterIdentity } from './same-store.ts';
 
 const defaultTimeoutMs = 10_000;
 
@@ -23,15 +23,15 @@ const firstCallRoundTrips = 9;
 const loginMs = 30_000;
 
 export class Channel {
-  readonly sameStore: SameStore = new SameStore();
+  readonly sameStore: ClusterIdentity = new ClusterIdentity();
   /** The timeout of a call, including all retries. */
   readonly timeoutMs: number;
   /** Whether the timeout is fixed. If not, `distanceMs` and the transfer time of large messages are added. */
   readonly isStrict: boolean;
   /** The oldest pending lease release. Later releases share its deadline. */
   oldestRelease: { readonly askedMs: number } | null = null;
-  readonly #main: Lane;
-  readonly #urgent: Lane;
+  readonly #main: FailoverConnection;
+  readonly #urgent: FailoverConnection;
   readonly #login: Login | null;
   readonly #closing = new AbortController();
 
@@ -45,8 +45,8 @@ export class Channel {
     this.isStrict = isStrict;
     // Clients spread over the servers.
     const options = { endpoints, first: randomInt(endpoints.length), closed: this.closed };
-    this.#main = new Lane(options);
-    this.#urgent = new Lane({ ...options, spare: this.#main });
+    this.#main = new FailoverConnection(options);
+    this.#urgent = new FailoverConnection({ ...options, fallback: this.#main });
     const logIn = (request: Buffer): Promise<Buffer> => this.#logIn(request);
     this.#login = credentials === undefined ? null : new Login(credentials, logIn);
   }
@@ -102,12 +102,12 @@ export class Channel {
 
   /** @throws StoreError */
   async call(path: string, request: Uint8Array, options: CallOptions): Promise<Buffer> {
-    return (await this.ask(path, request, options)).bytes;
+    return (await this.timedCall(path, request, options)).bytes;
   }
 
   /** Like `call`, but also returns the time at which the request was sent. */
-  ask(path: string, request: Uint8Array, options: CallOptions): Promise<Answer> {
-    return this.#ask(path, request, options, this.#login);
+  timedCall(path: string, request: Uint8Array, options: CallOptions): Promise<TimedResponse> {
+    return this.#run(path, request, options, this.#login);
   }
 
   async #logIn(request: Buffer): Promise<Buffer> {
@@ -115,17 +115,17 @@ export class Channel {
     // Log in over the connection for leases if it is open, because renewals may be waiting for the token.
     const isUrgent = this.#urgent.open !== null;
     const options = { isRepeatable: true, isUrgent, timeoutMs: loginMs, firstAttemptMs: loginMs };
-    return (await this.#ask(path, request, options, null)).bytes;
+    return (await this.#run(path, request, options, null)).bytes;
   }
 
-  #ask(
+  #run(
     path: string,
     request: Uint8Array,
     options: CallOptions,
     login: Login | null,
-  ): Promise<Answer> {
+  ): Promise<TimedResponse> {
     return new Call(path, request, options, {
-      lane: options.isUrgent ? this.#urgent : this.#main,
+      connection: options.isUrgent ? this.#urgent : this.#main,
       login,
       channel: this,
       timeoutMs: options.timeoutMs ?? this.timeoutMs,

@@ -2,8 +2,14 @@
 
 import { isMap, isSet, isUint8Array } from 'node:util/types';
 import { isPromise } from '../../common/options.ts';
-import { described, type Form, hasLoneSurrogate, misuse, notA } from './arguments.ts';
-import { forms } from './forms.ts';
+import {
+  describeArgument,
+  hasLoneSurrogate,
+  type Signature,
+  usageError,
+  wrongTypeError,
+} from './arguments.ts';
+import { signatures } from './forms.ts';
 
 /** Converts values to bytes and back. */
 export interface Codec<Value> {
@@ -19,7 +25,9 @@ export const text: Codec<string> = {
     if (typeof value !== 'string') {
       if (isUint8Array(value)) return value;
       const advice = isPromise(value) ? '' : '. For other values, use the codec json()';
-      throw new TypeError(`the text codec expects a string, got ${described(value)}${advice}`);
+      throw new TypeError(
+        `the text codec expects a string, got ${describeArgument(value)}${advice}`,
+      );
     }
     const encoded = Buffer.from(value);
     if (encoded.length !== value.length && hasLoneSurrogate(value)) {
@@ -43,7 +51,7 @@ export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (val
 export function json<Value>(): Codec<Value> {
   // biome-ignore lint/complexity/noArguments: detects an extra argument, which the type does not allow
   if (arguments[0] !== undefined) {
-    throw misuse(forms.json, 'it takes no argument. A custom codec is { encode, decode }');
+    throw usageError(signatures.json, 'it takes no argument. A custom codec is { encode, decode }');
   }
   return {
     encode: (value) => Buffer.from(toJson(value)),
@@ -55,10 +63,10 @@ export function json<Value>(): Codec<Value> {
 function toJson(value: unknown): string {
   const written: string | undefined = JSON.stringify(value);
   if (written === undefined || (written === 'null' && typeof value === 'number'))
-    throw noJson(value);
+    throw notJsonError(value);
   if (!written.includes('{}')) return written;
   return JSON.stringify(value, (_, part: unknown) => {
-    if (isPromise(part) || isMap(part) || isSet(part) || isOpaque(part)) throw noJson(part);
+    if (isPromise(part) || isMap(part) || isSet(part) || isOpaque(part)) throw notJsonError(part);
     return part;
   });
 }
@@ -68,13 +76,13 @@ const isOpaque = (part: unknown): boolean =>
   /Error|RegExp|ArrayBuffer|Generator|Iterator/.test(Object.prototype.toString.call(part)) &&
   Object.keys(part as object).length === 0;
 
-const noJson = (value: unknown): TypeError =>
-  new TypeError(`JSON cannot represent ${described(value)}`);
+const notJsonError = (value: unknown): TypeError =>
+  new TypeError(`JSON cannot represent ${describeArgument(value)}`);
 
 /** @throws TypeError if `codec` lacks `encode` or `decode` */
-export function checkCodec<Value>(form: Form, codec: Codec<Value>): void {
+export function checkCodec<Value>(signature: Signature, codec: Codec<Value>): void {
   if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return;
-  throw notA(form, 'the codec', 'text, json(), bytes or { encode, decode }', codec);
+  throw wrongTypeError(signature, 'the codec', 'text, json(), bytes or { encode, decode }', codec);
 }
 
 /** Converts a string to its UTF-8 byte string, which has one character per byte. */

@@ -18,13 +18,13 @@ import {
   has,
   integerOf,
   keyOf,
-  misuse,
-  notA,
+  usageError,
+  wrongTypeError,
 } from './arguments.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { type Entry, toEntry, toStored, withContext } from './entries.ts';
-import type { Plan, Planned } from './expiry.ts';
-import { forms } from './forms.ts';
+import type { Plan, PlannedOperation } from './expiry.ts';
+import { signatures } from './forms.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';
 
@@ -109,11 +109,11 @@ export const isRead = <Value>(commit: AnyCommit<Value>): boolean =>
 
 /** @throws TypeError when a part has the wrong form */
 export function planOf<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Plan {
-  const fields = fieldsOf(forms.commit, 'the argument', commit);
+  const fields = fieldsOf(signatures.commit, 'the argument', commit);
   const listOf = (name: string): readonly unknown[] => {
     const list = fields[name] ?? [];
     if (Array.isArray(list)) return list;
-    throw notA(forms.commit, name, 'an array', list);
+    throw wrongTypeError(signatures.commit, name, 'an array', list);
   };
   return {
     compare: listOf('if').flatMap((condition) => comparisonsOf(codec, condition)),
@@ -157,33 +157,33 @@ const numbers = ['version', 'createRevision', 'modRevision'] as const;
 function conditionOf(condition: unknown): Fields {
   const given = (condition ?? {}) as Fields;
   if (!numbers.every((name) => typeof given[name] === 'number')) {
-    return fieldsOf(forms.condition, 'a condition', condition);
+    return fieldsOf(signatures.condition, 'a condition', condition);
   }
   const { key, exists, modRevision, lease } = given;
   return { key, exists, modRevision, lease };
 }
 
 function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[] {
-  const form = forms.condition;
+  const signature = signatures.condition;
   const fields = conditionOf(condition);
   const { exists, value, lease } = fields;
-  const key = keyOf(form, fields['key']);
+  const key = keyOf(signature, fields['key']);
   const all: Compare[] = [];
   const compareNumber = (name: (typeof numbers)[number], test: unknown): void => {
-    const add = (result: number, number: unknown, least: number): void => {
-      const operand = integerOf(form, name, number, least);
+    const add = (result: number, number: unknown, min: number): void => {
+      const operand = integerOf(signature, name, number, min);
       all.push(compare.create({ key, target: targets[name], result, [name]: operand }));
     };
     if (test === undefined) return;
     if (typeof test !== 'object') return add(results.equal, test, 0);
-    const { above, below } = fieldsOf(forms.bounds, name, test);
+    const { above, below } = fieldsOf(signatures.bounds, name, test);
     if (above === undefined && below === undefined)
-      throw notA(form, name, forms.bounds.usage, test);
+      throw wrongTypeError(signature, name, signatures.bounds.usage, test);
     if (above !== undefined) add(results.greater, above, -1);
     if (below !== undefined) add(results.less, below, 0);
   };
   if (exists !== undefined) {
-    compareNumber('version', booleanOf(form, 'exists', exists) ? { above: 0 } : 0);
+    compareNumber('version', booleanOf(signature, 'exists', exists) ? { above: 0 } : 0);
   }
   for (const name of numbers) compareNumber(name, fields[name]);
   if (value !== undefined) {
@@ -191,30 +191,40 @@ function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[
     all.push(compare.create({ key, target: targets.value, value: stored }));
   }
   if (lease !== undefined) {
-    all.push(compare.create({ key, target: targets.lease, lease: leaseIdOf(form, lease) }));
+    all.push(compare.create({ key, target: targets.lease, lease: leaseIdOf(signature, lease) }));
   }
   if (all.length > 0) return all;
   throw new TypeError(
-    `if: the condition on ${fromByteString(key)} has nothing to compare: write ${form.usage}`,
+    `if: the condition on ${fromByteString(key)} has nothing to compare: write ${signature.usage}`,
   );
 }
 
 const kinds = ['get', 'range', 'put', 'delete'] as const;
 
-function toRequest<Value>(codec: Codec<Value>, operation: unknown): Planned {
-  const form = forms.operation;
-  const fields = fieldsOf(form, 'an operation', operation);
+function toRequest<Value>(codec: Codec<Value>, operation: unknown): PlannedOperation {
+  const signature = signatures.operation;
+  const fields = fieldsOf(signature, 'an operation', operation);
   const [kind, second] = kinds.filter((name) => has(fields, name));
-  if (kind === undefined) throw notA(form, 'an operation', 'one of these, with its key', operation);
-  if (second !== undefined) throw misuse(form, `${kind} and ${second} must be two operations`);
+  if (kind === undefined)
+    throw wrongTypeError(signature, 'an operation', 'one of these, with its key', operation);
+  if (second !== undefined)
+    throw usageError(signature, `${kind} and ${second} must be two operations`);
   const { [kind]: keys, value } = fields;
   if (kind === 'put') {
-    return putOperation(codec, keyOf(form, keys), value as Value, lifetimeOf(form, fields));
+    return putOperation(
+      codec,
+      keyOf(signature, keys),
+      value as Value,
+      lifetimeOf(signature, fields),
+    );
   }
   if (['value', 'lease', 'ttlSeconds'].some((name) => has(fields, name))) {
-    throw misuse(form, `${kind} takes no value, lease or ttlSeconds. Conditions belong in "if"`);
+    throw usageError(
+      signature,
+      `${kind} takes no value, lease or ttlSeconds. Conditions belong in "if"`,
+    );
   }
-  const span = kind === 'get' ? { key: keyOf(form, keys) } : keysOf(form, keys);
+  const span = kind === 'get' ? { key: keyOf(signature, keys) } : keysOf(signature, keys);
   return kind === 'delete'
     ? requestOp.create({ requestDeleteRange: deleteRangeRequest.create(span) })
     : requestOp.create({ requestRange: rangeRequest.create(span) });
@@ -226,7 +236,7 @@ export function putOperation<Value>(
   key: string,
   value: Value,
   { lease, ttlSeconds }: Lifetime,
-): Planned {
+): PlannedOperation {
   const request = { key, value: toStored(codec, key, value), lease };
   return { ...requestOp.create({ requestPut: putRequest.create(request) }), ttlSeconds };
 }

@@ -12,13 +12,13 @@ import { frames } from '../../rpc/http2/protocol.ts';
 import type { Endpoint, TlsDialer } from './endpoint.ts';
 import { keepAlive } from './keepalive.ts';
 import type { Tls } from './tls-options.ts';
-import { connectSecurely, Distrust, unknownIssuer } from './trusting.ts';
+import { connectSecurely, UntrustedServerError, unknownIssuer } from './trusting.ts';
 
 /** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
-const answerMs = 5000;
+const stepTimeoutMs = 5000;
 
 /** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
-const leastHeadStartMs = 300;
+const minHeadStartMs = 300;
 
 /**
  * How long the last connection to each server took to open. It sets the server's head start, without which a nearby but
@@ -27,7 +27,7 @@ const leastHeadStartMs = 300;
 const connectedAfterMs = new WeakMap<Endpoint, number>();
 
 const headStartMsOf = (endpoint: Endpoint): number =>
-  Math.max(leastHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
+  Math.max(minHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
 
 /** A server has accepted a connection and closed it. Usually it requires TLS, or another certificate. */
 export class ClosedByServer extends GrpcError {}
@@ -44,7 +44,7 @@ export function connectToAny(
 ): Promise<GrpcClient> {
   return new Promise((resolve, reject) => {
     const waiting = [...endpoints];
-    const faults: GrpcError[] = [];
+    const failures: GrpcError[] = [];
     let isDone = false;
     let cancelTimer = (): void => {};
     const tryNext = (): void => {
@@ -61,17 +61,17 @@ export function connectToAny(
           cancelTimer();
           resolve(client);
         },
-        (fault: GrpcError) => {
+        (failure: GrpcError) => {
           connectedAfterMs.delete(endpoint);
-          faults.push(fault);
-          if (faults.length < endpoints.length) return tryNext();
+          failures.push(failure);
+          if (failures.length < endpoints.length) return tryNext();
           cancelTimer();
-          const isPassing = faults.some(({ code }) => code === codes.unavailable);
-          const text = faults.map(({ message }) => message).join('; ');
-          const Joined = faults.some((it) => it instanceof ClosedByServer)
+          const isTransient = failures.some(({ code }) => code === codes.unavailable);
+          const text = failures.map(({ message }) => message).join('; ');
+          const Joined = failures.some((it) => it instanceof ClosedByServer)
             ? ClosedByServer
             : GrpcError;
-          reject(new Joined(isPassing ? codes.unavailable : fault.code, text));
+          reject(new Joined(isTransient ? codes.unavailable : failure.code, text));
         },
       );
     };
@@ -87,20 +87,20 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
   return new Promise((resolve, reject) => {
     const socket = tls ? tls.connect(address) : connectTcp({ lookup, ...address });
     addAbortSignal(closed, socket);
-    const fail = (code: number, text: string, Fault = GrpcError): void => {
+    const fail = (code: number, text: string, ErrorClass = GrpcError): void => {
       cancelTimer();
-      reject(new Fault(code, `${name}: ${text}`));
+      reject(new ErrorClass(code, `${name}: ${text}`));
       socket.destroy();
     };
-    const late = () => fail(codes.unavailable, `no answer within ${answerMs / 1000} s`);
-    let cancelTimer = after(answerMs, late);
+    const onTimeout = () => fail(codes.unavailable, `no answer within ${stepTimeoutMs / 1000} s`);
+    let cancelTimer = after(stepTimeoutMs, onTimeout);
     const nextStep = (): void => {
       cancelTimer();
-      cancelTimer = after(answerMs, late);
+      cancelTimer = after(stepTimeoutMs, onTimeout);
     };
     socket.once('connect', nextStep).once('secureConnect', nextStep);
     socket.on('error', (error: Error & { readonly code?: string }) => {
-      const cause = tls?.lastingCauseOf(error) ?? null;
+      const cause = tls?.permanentCauseOf(error) ?? null;
       if (cause !== null) fail(codes.failedPrecondition, cause);
       else if (error.code !== 'ECONNRESET') fail(codes.unavailable, messageOf(error));
     });
@@ -129,9 +129,9 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
 const isUnknownIssuer = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
 
 /** Explains a permanent TLS error. Returns null for any other error. */
-function lastingCauseOf(error: Error & { readonly code?: string }, tls: Tls): string | null {
+function permanentCauseOf(error: Error & { readonly code?: string }, tls: Tls): string | null {
   const { code = '', message } = error;
-  if (error instanceof Distrust) return message;
+  if (error instanceof UntrustedServerError) return message;
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'the server does not use TLS. Write http://';
   if (code === 'CERT_HAS_EXPIRED') return 'the certificate of the server has expired';
   if (isUnknownIssuer.test(code)) return unknownIssuer(tls);
@@ -144,5 +144,5 @@ function lastingCauseOf(error: Error & { readonly code?: string }, tls: Tls): st
 
 export const dialerOf = (tls: Tls): TlsDialer => ({
   connect: (address) => connectSecurely(address, tls),
-  lastingCauseOf: (error) => lastingCauseOf(error, tls),
+  permanentCauseOf: (error) => permanentCauseOf(error, tls),
 });

@@ -3,7 +3,7 @@
  * one such write is in flight for each key. All callers that wait meanwhile share the next one.
  */
 
-import { shown } from '../../common/options.ts';
+import { describeValue } from '../../common/options.ts';
 import { after } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import {
@@ -31,7 +31,7 @@ interface Caller {
 }
 
 /** A counter as it was read. */
-interface Seen {
+interface CounterState {
   readonly kv: KeyValue | undefined;
   /** The `ClusterIdentity.signal` of the store that served the read. */
   readonly store: AbortSignal;
@@ -84,7 +84,7 @@ export class Counters {
       let batch = [...callers];
       try {
         // Read again after a successful write. The delay lets the clients that lost the race go first.
-        let seen: Seen | null = await this.#read(key);
+        let seen: CounterState | null = await this.#read(key);
         while (seen !== null && callers.size > 0) {
           batch = [...callers];
           seen = await this.#write(key, seen, batch);
@@ -96,7 +96,7 @@ export class Counters {
     this.#callers.delete(key);
   }
 
-  async #read(key: string): Promise<Seen> {
+  async #read(key: string): Promise<CounterState> {
     const request = rangeRequest.encode({ key });
     const answer = await this.#channel.call('/etcdserverpb.KV/Range', request, {
       isRepeatable: true,
@@ -107,7 +107,11 @@ export class Counters {
   /**
    * Writes the sum, answers the callers and returns null. After a conflict, returns the counter's new state instead.
    */
-  async #write(key: string, { kv, store }: Seen, batch: readonly Caller[]): Promise<Seen | null> {
+  async #write(
+    key: string,
+    { kv, store }: CounterState,
+    batch: readonly Caller[],
+  ): Promise<CounterState | null> {
     const values = new Map<Caller, number>();
     let sum = integerIn(kv);
     for (const caller of batch) {
@@ -143,6 +147,6 @@ export class Counters {
 function integerIn(kv: KeyValue | undefined): number {
   if (kv === undefined) return 0;
   if (/^-?\d+$/.test(kv.value) && Number.isSafeInteger(Number(kv.value))) return Number(kv.value);
-  const [key, value] = [kv.key, kv.value].map((text) => shown(fromByteString(text)));
+  const [key, value] = [kv.key, kv.value].map((text) => describeValue(fromByteString(text)));
   throw new TypeError(`increment: the value of ${key} must be a safe integer, got ${value}`);
 }

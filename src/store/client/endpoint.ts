@@ -6,7 +6,7 @@ import type { SocketAddress } from '../../common/socket-address.ts';
 export interface TlsDialer {
   connect(address: SocketAddress): TLSSocket;
   /** Explains an error that a retry would not cure. Null for others. */
-  lastingCauseOf(error: Error): string | null;
+  permanentCauseOf(error: Error): string | null;
 }
 
 export interface Endpoint extends SocketAddress {

@@ -2,10 +2,10 @@
 
 import type { ConnectionOptions } from 'node:tls';
 import { systemHost, unixAddress, urlAddress, zoneHint } from '../../common/socket-address.ts';
-import { notA } from './arguments.ts';
+import { wrongTypeError } from './arguments.ts';
 import { dialerOf } from './connecting.ts';
 import type { Endpoint, TlsDialer } from './endpoint.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 import { readTls, type TlsNames } from './tls-options.ts';
 
 /** @throws TypeError when an address cannot be used */
@@ -21,7 +21,7 @@ export function parseEndpoints(
 
 function parse(endpoint: string, tls: TlsDialer | undefined, names?: TlsNames): Endpoint {
   if (typeof endpoint !== 'string')
-    throw notA(forms.connect, 'each endpoint', 'a string', endpoint);
+    throw wrongTypeError(signatures.connect, 'each endpoint', 'a string', endpoint);
   // `unix:2379` is a host and its port.
   const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
   // As in etcd's clients, the option tls also applies to unix://.

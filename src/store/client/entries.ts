@@ -3,7 +3,7 @@
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { messageOf } from '../../common/message-of.ts';
 import type { KeyValue } from '../api/kv.ts';
-import { described } from './arguments.ts';
+import { describeArgument } from './arguments.ts';
 import { type Codec, fromByteString, text } from './codecs.ts';
 
 /** A key with its value and revisions (etcd's `KeyValue`). */
@@ -54,7 +54,7 @@ function bytesOf(encoded: unknown): Uint8Array {
   if (isAnyArrayBuffer(encoded)) return new Uint8Array(encoded);
   const isByte = (item: number): boolean => item === (item & 0xff);
   if (Array.isArray(encoded) && encoded.every(isByte)) return Uint8Array.from(encoded);
-  throw new TypeError(`the codec must return a Uint8Array, got ${described(encoded)}`);
+  throw new TypeError(`the codec must return a Uint8Array, got ${describeArgument(encoded)}`);
 }
 
 const quoted = (key: string): string => JSON.stringify(fromByteString(key));

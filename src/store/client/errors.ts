@@ -1,6 +1,6 @@
 /** The client's errors, and their classification for retries. */
 
-import { CallNotBegun } from '../../rpc/grpc/client.ts';
+import { CallNotStarted } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { apiError, isApiError } from '../api/errors.ts';
 
@@ -34,7 +34,7 @@ export class UserMissing extends StoreError {
 }
 
 /** The status codes of permanent rejections. */
-const refusals: readonly number[] = [
+const rejectionCodes: readonly number[] = [
   codes.invalidArgument,
   codes.notFound,
   codes.alreadyExists,
@@ -48,23 +48,23 @@ const refusals: readonly number[] = [
 
 /** Whether the server did not start processing the request, so that it is safe to retry on any server. */
 export const isNotBegun = (error: Error): boolean =>
-  error instanceof CallNotBegun ||
+  error instanceof CallNotStarted ||
   isApiError(error, 'noLeader', 'tooManyRequests', 'unhealthy', 'proposalDropped');
 
 /** Whether an error is permanent, so that a retry would fail too. */
-export const isLasting = (error: GrpcError | StoreError): boolean =>
-  refusals.includes(error.code) && !isNotBegun(error);
+export const isPermanent = (error: GrpcError | StoreError): boolean =>
+  rejectionCodes.includes(error.code) && !isNotBegun(error);
 
 /** Whether an error is transient. Cancellation counts, because a server cancels its open calls when it stops. */
-export const isPassing = ({ code }: GrpcError): boolean =>
+export const isTransient = ({ code }: GrpcError): boolean =>
   code === codes.unavailable || code === codes.deadlineExceeded || code === codes.cancelled;
 
 /**
  * Whether the next request should go to another server, as it always does with etcd's round-robin client. False under
  * overload, where new connections would only add load.
  */
-export const isFaultOfServer = (error: GrpcError): boolean =>
-  !isLasting(error) && !isApiError(error, 'tooManyRequests');
+export const shouldFailOver = (error: GrpcError): boolean =>
+  !isPermanent(error) && !isApiError(error, 'tooManyRequests');
 
 /** Whether the requested revision was compacted, or the store was restored or replaced. */
 export const isCompacted = (error: unknown): boolean =>
@@ -83,12 +83,12 @@ export const isUnanswered = (error: unknown): boolean =>
 const earlyLimits = /^grpc: received message |^too many leases|^the answer needs more than/;
 
 /** Whether a server has refused a request before it changed anything. */
-export const isRefusal = (error: GrpcError): boolean =>
+export const isDefiniteRejection = (error: GrpcError): boolean =>
   isNotBegun(error) ||
   isApiError(error, 'atLearner') ||
   (error.code === codes.resourceExhausted
     ? earlyLimits.test(error.message)
-    : refusals.includes(error.code));
+    : rejectionCodes.includes(error.code));
 
 /** Converts any error to the `StoreError` that the caller sees. */
 export function storeErrorOf(error: unknown, mayHaveHappened: boolean): StoreError {

@@ -7,7 +7,7 @@ import { type Event, eventTypes } from '../api/watch.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { fromStored } from './entries.ts';
 import { StoreError } from './errors.ts';
-import type { Subscription, Watching } from './watching.ts';
+import type { Subscription, WatchMultiplexer } from './watching.ts';
 
 /** A change of a key. `value` is the new value. */
 export type WatchEvent<Value> = {
@@ -41,7 +41,7 @@ const bytesOf = ({ kv, prevKv }: Event): number =>
 
 /** The changes of some keys, each once and in order, whatever happens to servers and connections. */
 export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
-  readonly #watching: Watching;
+  readonly #watching: WatchMultiplexer;
   readonly #toEvent: (event: Event) => WatchEvent<Value>;
   readonly #subscription: Subscription;
   #id: number | null;
@@ -52,8 +52,8 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   #wake: () => void = () => {};
   #failure: StoreError | null = null;
   #hasEnded = false;
-  #isRefused: (error: StoreError) => void = () => {};
-  readonly #forget: () => void;
+  #rejectReady: (error: StoreError) => void = () => {};
+  readonly #removeAbortListener: () => void;
   /**
    * Resolves to the watch's start revision once the server has created it. Rejects if the watch ends before that.
    */
@@ -61,7 +61,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
 
   /** @internal */
   constructor(
-    watching: Watching,
+    watching: WatchMultiplexer,
     keys: { readonly key: string; readonly rangeEnd: string },
     from: number,
     toEvent: (event: Event) => WatchEvent<Value>,
@@ -69,28 +69,28 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   ) {
     this.#watching = watching;
     this.#toEvent = toEvent;
-    let isReady: (revision: number) => void = () => {};
+    let resolveReady: (revision: number) => void = () => {};
     this.ready = new Promise((resolve, reject) => {
-      isReady = resolve;
-      this.#isRefused = reject;
+      resolveReady = resolve;
+      this.#rejectReady = reject;
     });
     // A caller that does not await `ready` gets the error in its loop.
     this.ready.catch(() => {});
     this.#subscription = {
       ...keys,
       next: from,
-      ready: isReady,
-      deliver: (events) => this.#take(events),
+      ready: resolveReady,
+      deliver: (events) => this.#enqueue(events),
       fail: (error) => {
-        this.#forget();
+        this.#removeAbortListener();
         this.#failure = error;
-        this.#isRefused(error);
+        this.#rejectReady(error);
         this.#wake();
       },
     };
     this.#id = watching.add(this.#subscription);
     const end = (): void => void this.return();
-    this.#forget = signal === undefined ? () => {} : onAbort(signal, end);
+    this.#removeAbortListener = signal === undefined ? () => {} : onAbort(signal, end);
     if (signal?.aborted) end();
   }
 
@@ -99,7 +99,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
     return this.#waiting.length - this.#at;
   }
 
-  #take(events: readonly Event[]): void {
+  #enqueue(events: readonly Event[]): void {
     for (const event of events) {
       this.#waiting.push(event);
       this.#waitingBytes += bytesOf(event);
@@ -155,10 +155,10 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   /** Ends the watch. */
   async return(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {
     this.#hasEnded = true;
-    this.#forget();
+    this.#removeAbortListener();
     if (this.#id !== null) this.#watching.delete(this.#id);
     this.#id = null;
-    this.#isRefused(new StoreError(codes.cancelled, 'the watch has ended', false));
+    this.#rejectReady(new StoreError(codes.cancelled, 'the watch has ended', false));
     this.#wake();
     return { done: true, value: undefined };
   }

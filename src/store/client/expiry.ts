@@ -16,18 +16,18 @@ import { monotonicMs } from '../../common/timers.ts';
 import { isApiError } from '../api/errors.ts';
 import { type Compare, type RequestOp, txnRequest } from '../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse } from '../api/lease.ts';
-import { type Fields, type Form, has, notA, numberOf } from './arguments.ts';
+import { type Fields, has, numberOf, type Signature, wrongTypeError } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
 
 /** An operation of a transaction. A put with `ttlSeconds` gets its lease when it is sent. */
-export type Planned = RequestOp & { readonly ttlSeconds?: number | undefined };
+export type PlannedOperation = RequestOp & { readonly ttlSeconds?: number | undefined };
 
 export interface Plan {
   readonly compare?: readonly Compare[];
-  readonly success?: readonly Planned[];
-  readonly failure?: readonly Planned[];
+  readonly success?: readonly PlannedOperation[];
+  readonly failure?: readonly PlannedOperation[];
 }
 
 /** A server deletes all keys of a lease in one step. With authentication, etcd also checks them all at each put. */
@@ -37,11 +37,16 @@ const maxKeysPerLease = 2000;
 const maxTtlSeconds = 1e9;
 
 /** The option `ttlSeconds` of a key; undefined without one. */
-export function ttlOf(form: Form, options: Fields): number | undefined {
+export function ttlOf(signature: Signature, options: Fields): number | undefined {
   if (!has(options, 'ttlSeconds')) return undefined;
   const seconds = numberOf(options['ttlSeconds']);
   if (seconds > 0 && seconds <= maxTtlSeconds) return seconds;
-  throw notA(form, 'ttlSeconds', 'a duration above 0 and up to 1e9', options['ttlSeconds']);
+  throw wrongTypeError(
+    signature,
+    'ttlSeconds',
+    'a duration above 0 and up to 1e9',
+    options['ttlSeconds'],
+  );
 }
 
 interface SharedLease {
@@ -81,7 +86,7 @@ export class Expiry {
     }
   }
 
-  async #withLease(operation: Planned): Promise<RequestOp> {
+  async #withLease(operation: PlannedOperation): Promise<RequestOp> {
     const { ttlSeconds, requestPut } = operation;
     if (ttlSeconds === undefined || requestPut === undefined) return operation;
     return { ...operation, requestPut: { ...requestPut, lease: await this.#leaseFor(ttlSeconds) } };

@@ -1,8 +1,8 @@
 /** The signature of each call, with hints for option names from other client libraries. */
 
-import type { Form, Hint } from './arguments.ts';
+import type { Hint, Signature } from './arguments.ts';
 
-const call = (usage: string): Form => ({ usage, names: [] });
+const call = (usage: string): Signature => ({ usage, names: [] });
 
 const keys: Hint = [
   ['prefix', 'isPrefix', 'withPrefix', 'recursive', 'to', 'end', 'rangeEnd', 'range_end'],
@@ -41,7 +41,7 @@ const expiry: Hint = [
 ];
 const absent = ['NX', 'nx', 'ifNotExists', 'onlyIfAbsent'];
 
-const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]): Form => ({
+const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]): Signature => ({
   usage,
   names: ['revision', 'mayBeOld', 'signal', ...names],
   shared: ['ttlSeconds', 'limit'],
@@ -57,7 +57,7 @@ const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]
   ],
 });
 
-const hold = (usage: string, ...names: readonly string[]): Form => ({
+const hold = (usage: string, ...names: readonly string[]): Signature => ({
   usage,
   names: ['ttlSeconds', 'signal', ...names],
   shared: ['revision', 'mayBeOld', 'from'],
@@ -75,7 +75,7 @@ type Name =
   | ('increment' | 'shouldRun')
   | ('lease' | 'lock' | 'tryLock' | 'campaign' | 'whileLeading' | 'leader');
 
-export const forms: { readonly [name in Name]: Form } = {
+export const signatures: { readonly [name in Name]: Signature } = {
   connect: {
     usage: 'connect({ endpoints, codec, timeoutMs, tls, auth })',
     names: ['endpoints', 'codec', 'timeoutMs', 'tls', 'auth'],

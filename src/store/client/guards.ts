@@ -24,18 +24,22 @@ export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnReq
   const width = widthFor(compare.length, maxOperations - writes.length - 1);
   if (compare.length <= maxOperations || width === null) return { compare, success: writes };
   let guards = inGroups(compare, width).map((group) => {
-    const never = { key: group[0]?.key ?? '', revision: Number.MAX_SAFE_INTEGER, countOnly: true };
-    const refusal = requestOp.create({ requestRange: rangeRequest.create(never) });
-    return nested({ compare: group, failure: [refusal] });
+    const futureRead = {
+      key: group[0]?.key ?? '',
+      revision: Number.MAX_SAFE_INTEGER,
+      countOnly: true,
+    };
+    const abort = requestOp.create({ requestRange: rangeRequest.create(futureRead) });
+    return nested({ compare: group, failure: [abort] });
   });
   while (guards.length > 1) guards = inGroups(guards, width).map((success) => nested({ success }));
   return { success: [...guards, ...writes] };
 }
 
 /** The width of the flattest tree with `count` leaves whose levels add up to at most `budget`. Null if none fits. */
-function widthFor(count: number, room: number): number | null {
-  for (let levels = 2; 2 * levels <= room; levels++) {
-    const width = Math.floor(room / levels);
+function widthFor(count: number, budget: number): number | null {
+  for (let levels = 2; 2 * levels <= budget; levels++) {
+    const width = Math.floor(budget / levels);
     if (width ** levels >= count) return width;
   }
   return null;

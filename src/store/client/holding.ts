@@ -2,7 +2,7 @@
 
 import { onAbort, withAnySignal } from '../../common/on-abort.ts';
 import { after } from '../../common/timers.ts';
-import { type Fields, type Form, keyOf, signalOf } from './arguments.ts';
+import { type Fields, keyOf, type Signature, signalOf } from './arguments.ts';
 import { grantHold, type Hold, releaseMs, secondsOf } from './lease.ts';
 import type { OwnershipOptions } from './ownership.ts';
 
@@ -15,57 +15,69 @@ export interface HoldOptions {
 }
 
 /** `HoldOptions` after validation, with defaults applied. */
-export interface Holding {
+export interface ResolvedHoldOptions {
   readonly ttlSeconds: number;
   readonly signal: AbortSignal | undefined;
 }
 
-export const holdingOf = (form: Form, options: Fields): Holding => ({
-  ttlSeconds: secondsOf(form, options['ttlSeconds'] ?? 15),
-  signal: signalOf(form, options),
+export const resolveHoldOptions = (signature: Signature, options: Fields): ResolvedHoldOptions => ({
+  ttlSeconds: secondsOf(signature, options['ttlSeconds'] ?? 15),
+  signal: signalOf(signature, options),
 });
 
 /** Converts a lock or election name to a byte string. Numbers are accepted, such as an order ID. */
-export const nameOf = (form: Form, name: unknown): string =>
-  keyOf(form, Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name, 'the name');
+export const nameOf = (signature: Signature, name: unknown): string =>
+  keyOf(
+    signature,
+    Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name,
+    'the name',
+  );
 
-type Wish = Holding & Omit<OwnershipOptions, 'hold' | 'signal'>;
+type LockRequest = ResolvedHoldOptions & Omit<OwnershipOptions, 'hold' | 'signal'>;
 
 /** Takes ownership of the lock or election, either waiting or failing if it is taken. Returns the fencing token. */
-export type Own = (options: OwnershipOptions) => Promise<number>;
+export type OwnershipStrategy = (options: OwnershipOptions) => Promise<number>;
 
 /**
  * Acquires a lock or leadership. If the signal is aborted, the lease is revoked before the promise rejects. If that
  * takes longer than `releaseMs`, the promise rejects anyway, and the cleanup continues in the background.
  */
-export async function acquire(wish: Wish, own: Own): Promise<Hold> {
-  const { signal } = wish;
+export async function acquire(
+  request: LockRequest,
+  takeOwnership: OwnershipStrategy,
+): Promise<Hold> {
+  const { signal } = request;
   signal?.throwIfAborted();
-  const taking = take(wish, own);
-  if (signal === undefined) return taking;
+  const acquisition = acquireWithLease(request, takeOwnership);
+  if (signal === undefined) return acquisition;
   return new Promise((resolve, reject) => {
-    let cancel = (): void => {};
-    const forget = onAbort(signal, () => {
-      cancel = after(releaseMs, () => reject(signal.reason));
+    let cancelTimer = (): void => {};
+    const removeAbortListener = onAbort(signal, () => {
+      cancelTimer = after(releaseMs, () => reject(signal.reason));
     });
-    const taken = async (hold: Hold): Promise<void> => {
+    const onAcquired = async (hold: Hold): Promise<void> => {
       if (!signal.aborted) return resolve(hold);
       await hold.release();
       reject(signal.reason);
     };
-    void taking.then(taken, reject).finally(() => {
-      forget();
-      cancel();
+    void acquisition.then(onAcquired, reject).finally(() => {
+      removeAbortListener();
+      cancelTimer();
     });
   });
 }
 
-async function take(wish: Wish, own: Own): Promise<Hold> {
-  const { channel, name, ttlSeconds } = wish;
+async function acquireWithLease(
+  request: LockRequest,
+  takeOwnership: OwnershipStrategy,
+): Promise<Hold> {
+  const { channel, name, ttlSeconds } = request;
   const hold = await grantHold(channel, ttlSeconds, name);
   try {
-    const signals = wish.signal ? [hold.signal, wish.signal] : [hold.signal];
-    const fencingToken = await withAnySignal(signals, (signal) => own({ ...wish, hold, signal }));
+    const signals = request.signal ? [hold.signal, request.signal] : [hold.signal];
+    const fencingToken = await withAnySignal(signals, (signal) =>
+      takeOwnership({ ...request, hold, signal }),
+    );
     hold.signal.throwIfAborted();
     return Object.assign(hold, { fencingToken });
   } catch (error) {

@@ -23,7 +23,7 @@ import { checkHints, lastArgument } from './arguments.ts';
 import { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
 import { parseEndpoints } from './endpoints.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 import type { Credentials } from './login.ts';
 import { settingsOf } from './settings.ts';
 import { StoreClient } from './store.ts';
@@ -102,9 +102,9 @@ export function connect<Value>(
   ...extra: unknown[]
 ): StoreClient<Value> {
   checkOptionsOf('connect', options, optionKinds);
-  lastArgument(forms.connect, [options, ...extra], 0);
+  lastArgument(signatures.connect, [options, ...extra], 0);
   const endpoints = parseEndpoints(options.endpoints, options.tls ?? undefined);
-  checkHints(forms.connect, options);
-  const { auth, codec, timeoutMs } = settingsOf(forms.connect, options);
+  checkHints(signatures.connect, options);
+  const { auth, codec, timeoutMs } = settingsOf(signatures.connect, options);
   return new StoreClient(new Channel(endpoints, timeoutMs, auth), codec);
 }

@@ -14,10 +14,10 @@ const tickMs = 1000;
 const silentTicks = 2;
 
 /** The ping timeout. */
-const answerTicks = 5;
+const pingTimeoutTicks = 5;
 
 /** etcd disconnects a client that pings more often than every 5 s. */
-const pauseTicks = 6;
+const minPingIntervalTicks = 6;
 
 /**
  * Closes the connection if the server stops responding. Any received bytes count as a response, because on a slow link
@@ -26,8 +26,8 @@ const pauseTicks = 6;
 export function keepAlive(socket: Socket, client: GrpcClient): void {
   let bytes = 0;
   let silence = 0;
-  let sincePing = pauseTicks;
-  let isAsked = false;
+  let sincePing = minPingIntervalTicks;
+  let isPingPending = false;
   const tick = (): void => {
     cancelTimer = after(tickMs, tick);
     silence++;
@@ -36,11 +36,11 @@ export function keepAlive(socket: Socket, client: GrpcClient): void {
     if (socket.bytesRead !== bytes || client.openCalls === 0) {
       bytes = socket.bytesRead;
       silence = 0;
-      isAsked = false;
-    } else if (isAsked && sincePing >= answerTicks) {
+      isPingPending = false;
+    } else if (isPingPending && sincePing >= pingTimeoutTicks) {
       socket.destroy(new Error('the server does not answer'));
-    } else if (!isAsked && silence >= silentTicks && sincePing >= pauseTicks) {
-      isAsked = true;
+    } else if (!isPingPending && silence >= silentTicks && sincePing >= minPingIntervalTicks) {
+      isPingPending = true;
       sincePing = 0;
       client.ping();
     }

@@ -3,7 +3,15 @@
 import { isUint8Array } from 'node:util/types';
 import { isPromise } from '../../common/options.ts';
 import { afterPrefix } from '../api/prefix.ts';
-import { boundOf, type Fields, type Form, has, keyOf, misuse, notA } from './arguments.ts';
+import {
+  boundOf,
+  type Fields,
+  has,
+  keyOf,
+  type Signature,
+  usageError,
+  wrongTypeError,
+} from './arguments.ts';
 
 /** A single key, all keys with a prefix, or the range from `from` (inclusive) to `to` (exclusive). */
 export type Keys =
@@ -18,51 +26,51 @@ export interface Span {
   readonly rangeEnd: string;
 }
 
-export const endless = '\0';
+export const unboundedEnd = '\0';
 
-const wanted = 'a string, { prefix } or { from, to }';
+const expected = 'a string, { prefix } or { from, to }';
 
 /** @throws TypeError when it is not clear which keys are meant */
-export function keysOf(form: Form, keys: unknown): Span {
+export function keysOf(signature: Signature, keys: unknown): Span {
   if (typeof keys === 'string' || isUint8Array(keys)) {
-    return { key: keyOf(form, keys), rangeEnd: '' };
+    return { key: keyOf(signature, keys), rangeEnd: '' };
   }
   const fields = (keys ?? {}) as Fields;
   const { prefix, from, to } = fields;
   if (isPromise(keys) || (prefix ?? from) === undefined) {
     const name = ['prefix', 'from', 'to'].find((known) => Object.hasOwn(fields, known));
-    if (name === undefined) throw notA(form, 'keys', wanted, keys);
+    if (name === undefined) throw wrongTypeError(signature, 'keys', expected, keys);
     throw name === 'prefix'
-      ? notA(form, name, 'a string', prefix)
-      : notA(form, 'from', 'a string', from);
+      ? wrongTypeError(signature, name, 'a string', prefix)
+      : wrongTypeError(signature, 'from', 'a string', from);
   }
   const isPrefix = prefix !== undefined;
   for (const name in fields) {
     const isKnown = isPrefix ? name === 'prefix' : name === 'from' || name === 'to';
-    if (isKnown || !has(fields, name) || (isPrefix && isUnrelated(form, name))) continue;
-    throw misuse(
-      form,
-      `keys must be ${wanted}, without ${name} beside ${isPrefix ? 'prefix' : 'from'}`,
+    if (isKnown || !has(fields, name) || (isPrefix && isUnrelated(signature, name))) continue;
+    throw usageError(
+      signature,
+      `keys must be ${expected}, without ${name} beside ${isPrefix ? 'prefix' : 'from'}`,
     );
   }
-  if (isPrefix) return spanBelow(boundOf(form, prefix, 'prefix'));
-  const key = boundOf(form, from, 'from');
+  if (isPrefix) return prefixSpan(boundOf(signature, prefix, 'prefix'));
+  const key = boundOf(signature, from, 'from');
   // An empty end would mean the first key alone.
-  const rangeEnd = to === undefined ? endless : boundOf(form, to, 'to') || key;
+  const rangeEnd = to === undefined ? unboundedEnd : boundOf(signature, to, 'to') || key;
   return { key: key || '\0', rangeEnd };
 }
 
 /** Whether a property next to `prefix` can be ignored. Reads allow extra properties, but not misplaced options. */
-const isUnrelated = ({ names, hints = [], shared }: Form, name: string): boolean =>
+const isUnrelated = ({ names, hints = [], shared }: Signature, name: string): boolean =>
   shared !== undefined && ![names, shared, ...hints.map(([known]) => known)].flat().includes(name);
 
 /** All keys that begin with a byte string. */
-export const spanBelow = (prefix: string): Span => ({
+export const prefixSpan = (prefix: string): Span => ({
   key: prefix || '\0',
-  rangeEnd: afterPrefix(prefix) ?? endless,
+  rangeEnd: afterPrefix(prefix) ?? unboundedEnd,
 });
 
 export const isWithin = (key: string, span: Span): boolean =>
   span.rangeEnd === ''
     ? key === span.key
-    : key >= span.key && (span.rangeEnd === endless || key < span.rangeEnd);
+    : key >= span.key && (span.rangeEnd === unboundedEnd || key < span.rangeEnd);

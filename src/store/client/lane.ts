@@ -1,29 +1,29 @@
 /** A connection to one of several servers. If it fails or seems dead, a connection to the next server replaces it. */
 
-import { CallNotBegun, type GrpcClient } from '../../rpc/grpc/client.ts';
+import { CallNotStarted, type GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
 import { connectToAny } from './connecting.ts';
 import type { Endpoint } from './endpoint.ts';
 
-export interface LaneOptions {
+export interface FailoverOptions {
   readonly endpoints: readonly Endpoint[];
   /** The index of the endpoint to try first. */
   readonly first: number;
   /** Closes the connections. */
   readonly closed: AbortSignal;
   /** Carries the calls while this connection reconnects. A server at its limit may allow only one connection. */
-  readonly spare?: Lane;
+  readonly fallback?: FailoverConnection;
 }
 
-export class Lane {
-  readonly #options: LaneOptions;
+export class FailoverConnection {
+  readonly #options: FailoverOptions;
   #next: number;
   #current: GrpcClient | null = null;
   #opening: Promise<GrpcClient> | null = null;
   #hasTried = false;
 
-  constructor(options: LaneOptions) {
+  constructor(options: FailoverOptions) {
     this.#options = options;
     this.#next = options.first;
   }
@@ -40,20 +40,20 @@ export class Lane {
   /** The connection for a new call, if there is one. */
   take(): GrpcClient | null {
     const { open } = this;
-    const spare = this.#options.spare?.open;
-    if (open !== null || !spare || !this.#hasTried) return open;
+    const fallback = this.#options.fallback?.open;
+    if (open !== null || !fallback || !this.#hasTried) return open;
     this.connected().catch(() => {});
-    return spare;
+    return fallback;
   }
 
   /**
    * @param suspect a connection to replace. It accepts calls until the new one is open, and then drains
    * @throws GrpcError when no server can be reached
    */
-  async connected(doubted: GrpcClient | null = null): Promise<GrpcClient> {
+  async connected(suspect: GrpcClient | null = null): Promise<GrpcClient> {
     this.#options.closed.throwIfAborted();
     const { open } = this;
-    if (open !== null && open !== doubted) return open;
+    if (open !== null && open !== suspect) return open;
     this.#opening ??= this.#connect().finally(() => {
       this.#opening = null;
       this.#hasTried = true;
@@ -68,17 +68,17 @@ export class Lane {
   interpret(error: GrpcError): GrpcError {
     const hasChoice = this.#options.endpoints.length > 1;
     return hasChoice && isApiError(error, 'atLearner')
-      ? new CallNotBegun(codes.unavailable, error.message)
+      ? new CallNotStarted(codes.unavailable, error.message)
       : error;
   }
 
   async #connect(): Promise<GrpcClient> {
-    const { endpoints, closed, spare } = this.#options;
+    const { endpoints, closed, fallback } = this.#options;
     const first = this.#next++ % endpoints.length;
     const inOrder = [...endpoints.slice(first), ...endpoints.slice(0, first)];
     const client = await connectToAny(inOrder, closed);
     // The suspect server may be dead. Close an idle connection to it now, before a write is lost on it.
-    if (this.open !== null && spare?.open?.openCalls === 0) spare.open.retire();
+    if (this.open !== null && fallback?.open?.openCalls === 0) fallback.open.retire();
     this.#current?.retire();
     this.#current = client;
     return client;

@@ -19,7 +19,7 @@ export interface LeadingOptions<Value> extends HoldOptions {
   readonly onError?: (error: unknown) => unknown;
 }
 
-export interface Leading {
+export interface ElectionLoop {
   campaign(stopped: AbortSignal): Promise<Hold>;
   work(signal: AbortSignal, leadership: Hold): unknown;
   onError(error: unknown): unknown;
@@ -31,7 +31,7 @@ export interface Leading {
 const backoffMs = 1000;
 
 /** A campaign with one of these codes fails until the program or its settings change. */
-const lastingCodes: readonly number[] = [
+const permanentCodes: readonly number[] = [
   codes.invalidArgument,
   codes.permissionDenied,
   codes.unauthenticated,
@@ -40,8 +40,8 @@ const lastingCodes: readonly number[] = [
 ];
 
 /** Whether a retry may succeed. A learner's refusal counts, because it will be promoted. */
-const mayPass = (error: StoreError): boolean =>
-  !lastingCodes.includes(error.code) || isApiError(error, 'atLearner');
+const isRetryable = (error: StoreError): boolean =>
+  !permanentCodes.includes(error.code) || isApiError(error, 'atLearner');
 
 /** The default `onError`. It omits the stack of a `StoreError`, which is not informative. */
 export const printerFor =
@@ -53,7 +53,7 @@ export const printerFor =
       error instanceof StoreError ? error.message : error,
     );
 
-export function whileLeading(leading: Leading): Promise<void> {
+export function whileLeading(leading: ElectionLoop): Promise<void> {
   return withAnySignal(leading.stops, async (stopped) => {
     while (!stopped.aborted) {
       const failure = await leadOnce(leading, stopped);
@@ -66,7 +66,7 @@ export function whileLeading(leading: Leading): Promise<void> {
 
 /** Returns null if the leadership was lost, or the loop was stopped. */
 async function leadOnce(
-  { campaign, work }: Leading,
+  { campaign, work }: ElectionLoop,
   stopped: AbortSignal,
 ): Promise<{ readonly error: unknown } | null> {
   let leadership: Hold;
@@ -74,7 +74,7 @@ async function leadOnce(
     leadership = await campaign(stopped);
   } catch (error) {
     if (stopped.aborted) return null;
-    if (error instanceof StoreError && mayPass(error)) return { error };
+    if (error instanceof StoreError && isRetryable(error)) return { error };
     throw error;
   }
   return withAnySignal([stopped, leadership.signal], async (signal) => {
@@ -84,7 +84,7 @@ async function leadOnce(
       if (!signal.aborted) await once(signal, 'abort');
       return null;
     } catch (error) {
-      return signal.aborted && followsFrom(signal, error) ? null : { error };
+      return signal.aborted && isCausedByAbort(signal, error) ? null : { error };
     } finally {
       await leadership.release();
     }
@@ -92,7 +92,7 @@ async function leadOnce(
 }
 
 /** Whether an error only says that the work was interrupted. */
-const followsFrom = (signal: AbortSignal, error: unknown): boolean =>
+const isCausedByAbort = (signal: AbortSignal, error: unknown): boolean =>
   error === signal.reason ||
   error instanceof StoreError ||
   (error as Partial<Error> | undefined)?.name === 'AbortError';

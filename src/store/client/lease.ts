@@ -10,7 +10,7 @@ import {
   leaseKeepAliveResponse,
   leaseRequest,
 } from '../api/lease.ts';
-import { type Fields, type Form, fieldsOf, notA, numberOf } from './arguments.ts';
+import { type Fields, fieldsOf, numberOf, type Signature, wrongTypeError } from './arguments.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
 import { ttlOf } from './expiry.ts';
@@ -26,12 +26,12 @@ const notRenewed = 'the lease was not renewed in time';
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
 
 /** `channel.timedCall`, with `sentMs` on the clock of leases. A suspend during the call counts against the lease. */
-async function ask(
+async function timedCall(
   channel: Channel,
-  ...request: Parameters<Channel['ask']>
-): ReturnType<Channel['ask']> {
+  ...request: Parameters<Channel['timedCall']>
+): ReturnType<Channel['timedCall']> {
   const suspendedBeforeMs = suspendedMs();
-  const response = await channel.ask(...request);
+  const response = await channel.timedCall(...request);
   return { ...response, sentMs: response.sentMs + suspendedBeforeMs };
 }
 
@@ -47,21 +47,21 @@ export class Lease {
   readonly id: bigint;
   /** How long the lease lasts without a renewal, in seconds. */
   readonly ttlSeconds: number;
-  #lostAtMs = Number.NEGATIVE_INFINITY;
+  #expiresAtMs = Number.NEGATIVE_INFINITY;
   /** When the grant or the latest renewal was sent. */
   #lastSentMs = 0;
   /** The lowest response time so far. */
-  #quickestMs = Number.POSITIVE_INFINITY;
-  #cancelLoss: () => void = () => {};
+  #minLatencyMs = Number.POSITIVE_INFINITY;
+  #cancelExpiry: () => void = () => {};
   #cancelRenewal: () => void = () => {};
-  readonly #forget: readonly (() => void)[];
+  readonly #unsubscribers: readonly (() => void)[];
 
   /** @internal */
   constructor(channel: Channel, id: bigint, ttlSeconds: number, sentMs: number) {
     this.#channel = channel;
     this.id = id;
     this.ttlSeconds = ttlSeconds;
-    this.#forget = [
+    this.#unsubscribers = [
       onAbort(channel.closed, () => this.#end('the client is closed')),
       // A backup may have the lease without its keys, such as that of a lock.
       onAbort(channel.sameStore.signal, () => this.#end('the store was restored or replaced')),
@@ -74,27 +74,27 @@ export class Lease {
   /** Aborted when the lease is lost or released. Its reason says which. */
   get signal(): AbortSignal {
     // After a pause, the program may read the signal before the timer has fired.
-    if (leaseTimeMs() >= this.#lostAtMs) this.#end(notRenewed);
+    if (leaseTimeMs() >= this.#expiresAtMs) this.#end(notRenewed);
     return this.#controller.signal;
   }
 
   /** Extends the local deadline. The TTL is counted from when the request was sent. */
   #extend(sentMs: number, ttlSeconds: number): void {
     const nowMs = leaseTimeMs();
-    this.#quickestMs = Math.min(this.#quickestMs, nowMs - sentMs);
-    this.#lostAtMs = Math.max(this.#lostAtMs, sentMs + 1000 * ttlSeconds);
-    this.#scheduleLoss();
+    this.#minLatencyMs = Math.min(this.#minLatencyMs, nowMs - sentMs);
+    this.#expiresAtMs = Math.max(this.#expiresAtMs, sentMs + 1000 * ttlSeconds);
+    this.#scheduleExpiry();
   }
 
-  #scheduleLoss(): void {
-    this.#cancelLoss();
-    this.#cancelLoss = after(this.#lostAtMs - leaseTimeMs(), () => this.#end(notRenewed));
+  #scheduleExpiry(): void {
+    this.#cancelExpiry();
+    this.#cancelExpiry = after(this.#expiresAtMs - leaseTimeMs(), () => this.#end(notRenewed));
   }
 
   /** After a suspend, both timers would fire too late. */
   #resume(): void {
     if (this.signal.aborted) return;
-    this.#scheduleLoss();
+    this.#scheduleExpiry();
     this.#cancelRenewal();
     this.#renewAfter(this.#lastSentMs);
   }
@@ -108,13 +108,13 @@ export class Lease {
 
   async #renew(): Promise<void> {
     const nowMs = leaseTimeMs();
-    if (nowMs >= this.#lostAtMs) return this.#end(notRenewed);
+    if (nowMs >= this.#expiresAtMs) return this.#end(notRenewed);
     this.#renewAfter(nowMs);
     const path = '/etcdserverpb.Lease/LeaseKeepAlive';
     // Leave time to try another server before the lease expires.
-    const dueMs = Math.min(3000, (this.#lostAtMs - nowMs) / 2);
+    const dueMs = Math.min(3000, (this.#expiresAtMs - nowMs) / 2);
     try {
-      const { bytes, sentMs } = await ask(
+      const { bytes, sentMs } = await timedCall(
         this.#channel,
         path,
         leaseRequest.encode({ ID: this.id }),
@@ -122,7 +122,7 @@ export class Lease {
           ...urgent,
           isInsistent: true,
           timeoutMs: 1000 * this.ttlSeconds,
-          firstAttemptMs: Math.max(dueMs, 2 * this.#quickestMs),
+          firstAttemptMs: Math.max(dueMs, 2 * this.#minLatencyMs),
           signal: this.signal,
         },
       );
@@ -136,9 +136,9 @@ export class Lease {
   }
 
   #end(reason: string): void {
-    this.#cancelLoss();
+    this.#cancelExpiry();
     this.#cancelRenewal();
-    for (const forget of this.#forget) forget();
+    for (const unsubscribe of this.#unsubscribers) unsubscribe();
     this.#controller.abort(new StoreError(codes.notFound, reason, false));
   }
 
@@ -196,14 +196,22 @@ export class Hold extends Lease {
 }
 
 /** The ID of a lease that is given as itself, as its ID, or as `{ lease }`. 0 for none. */
-export function leaseIdOf(form: Form, lease: unknown): bigint {
+export function leaseIdOf(signature: Signature, lease: unknown): bigint {
   if (lease === undefined || lease === null || lease === false) return 0n;
   const id = typeof lease === 'object' ? (lease as Fields)['id'] : lease;
   if (typeof id === 'bigint') return id;
   if (typeof lease !== 'object' || 'then' in lease) {
-    throw notA(form, 'the lease', 'the result of await store.lease(ttlSeconds)', lease);
+    throw wrongTypeError(
+      signature,
+      'the lease',
+      'the result of await store.lease(ttlSeconds)',
+      lease,
+    );
   }
-  return leaseIdOf(form, fieldsOf({ ...form, names: ['lease'] }, 'the lease', lease)['lease']);
+  return leaseIdOf(
+    signature,
+    fieldsOf({ ...signature, names: ['lease'] }, 'the lease', lease)['lease'],
+  );
 }
 
 /** The lifetime of a key. Without either option, it stays until it is deleted. */
@@ -222,25 +230,25 @@ export interface Lifetime {
 }
 
 /** The last argument of a put, which is its options or a lease. */
-export function putOptionsOf(form: Form, given: unknown): Fields {
+export function putOptionsOf(signature: Signature, given: unknown): Fields {
   const isOptions =
     typeof given === 'object' &&
     given !== null &&
     !('then' in given) &&
     typeof (given as Fields)['id'] !== 'bigint';
-  return isOptions ? fieldsOf(form, 'the options', given) : { lease: given };
+  return isOptions ? fieldsOf(signature, 'the options', given) : { lease: given };
 }
 
-export function lifetimeOf(form: Form, options: Fields): Lifetime {
-  const lease = leaseIdOf(form, options['lease']);
-  return { lease, ttlSeconds: lease === 0n ? ttlOf(form, options) : undefined };
+export function lifetimeOf(signature: Signature, options: Fields): Lifetime {
+  const lease = leaseIdOf(signature, options['lease']);
+  return { lease, ttlSeconds: lease === 0n ? ttlOf(signature, options) : undefined };
 }
 
 /** The time to live in whole seconds. */
-export function secondsOf(form: Form, ttlSeconds: unknown): number {
+export function secondsOf(signature: Signature, ttlSeconds: unknown): number {
   const seconds = Math.ceil(numberOf(ttlSeconds));
   if (Number.isSafeInteger(seconds) && numberOf(ttlSeconds) >= 0) return seconds;
-  throw notA(form, 'ttlSeconds', 'a number of seconds', ttlSeconds);
+  throw wrongTypeError(signature, 'ttlSeconds', 'a number of seconds', ttlSeconds);
 }
 
 /** @throws StoreError */
@@ -261,7 +269,7 @@ async function grant(
   const request = leaseGrantRequest.encode({ TTL: ttlSeconds });
   // Safe to retry: a duplicate lease simply expires.
   const path = '/etcdserverpb.Lease/LeaseGrant';
-  const { bytes, sentMs } = await ask(channel, path, request, { ...urgent, isChange: true });
+  const { bytes, sentMs } = await timedCall(channel, path, request, { ...urgent, isChange: true });
   const { ID, TTL } = leaseGrantResponse.decode(bytes);
   return [channel, ID, TTL, sentMs];
 }

@@ -12,14 +12,14 @@ export interface Credentials {
 
 export class Login {
   readonly #request: Buffer;
-  readonly #ask: (request: Buffer) => Promise<Buffer>;
-  #answer: Promise<Headers> | null = null;
+  readonly #authenticate: (request: Buffer) => Promise<Buffer>;
+  #pendingLogin: Promise<Headers> | null = null;
   #metadata: Headers | null = null;
 
   /** @param authenticate sends an Authenticate request */
-  constructor(credentials: Credentials, ask: (request: Buffer) => Promise<Buffer>) {
+  constructor(credentials: Credentials, authenticate: (request: Buffer) => Promise<Buffer>) {
     this.#request = authenticateRequest.encode(credentials);
-    this.#ask = ask;
+    this.#authenticate = authenticate;
   }
 
   /**
@@ -29,14 +29,14 @@ export class Login {
    */
   async metadata(): Promise<Headers> {
     if (this.#metadata !== null) return this.#metadata;
-    this.#answer ??= this.#logIn().finally(() => {
-      this.#answer = null;
+    this.#pendingLogin ??= this.#logIn().finally(() => {
+      this.#pendingLogin = null;
     });
-    return this.#answer;
+    return this.#pendingLogin;
   }
 
   async #logIn(): Promise<Headers> {
-    this.#metadata = await this.#ask(this.#request).then(
+    this.#metadata = await this.#authenticate(this.#request).then(
       (answer) => ['token', authenticateResponse.decode(answer).token],
       (error: Error) => {
         // A client with credentials also works when authentication is disabled.

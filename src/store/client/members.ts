@@ -13,11 +13,11 @@ import {
   memberUpdateRequest,
   statusResponse,
 } from '../api/maintenance.ts';
-import { type Form, notA, numberOf, optionsAt } from './arguments.ts';
+import { numberOf, optionsAt, type Signature, wrongTypeError } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 
 /** A member of a store. */
 export interface Member {
@@ -51,23 +51,23 @@ export interface Health {
 const healthMs = 800;
 
 /** @param args the arguments of `health` */
-export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Promise<Health> {
-  const stated = optionsAt(forms.health, given, 0)['timeoutMs'] ?? healthMs;
+export async function healthOf(channel: Channel, args: ArrayLike<unknown>): Promise<Health> {
+  const stated = optionsAt(signatures.health, args, 0)['timeoutMs'] ?? healthMs;
   const timeoutMs = numberOf(stated);
   if (!(timeoutMs > 0 && Number.isFinite(timeoutMs)))
-    throw notA(forms.health, 'timeoutMs', 'a number above 0', stated);
+    throw wrongTypeError(signatures.health, 'timeoutMs', 'a number above 0', stated);
   const untilMs = monotonicMs() + timeoutMs;
-  const inTime = (): CallOptions => ({
+  const callOptions = (): CallOptions => ({
     isRepeatable: true,
     timeoutMs: Math.max(1, untilMs - monotonicMs()),
     // One silent server must not make the store look unhealthy.
     firstAttemptMs: timeoutMs / 2,
   });
-  const known = listMembers(channel, false, inTime()).catch(() => []);
+  const known = listMembers(channel, false, callOptions()).catch(() => []);
   try {
-    const list = await askForList(channel, true, inTime());
+    const list = await requestMemberList(channel, true, callOptions());
     const members = list.members.map(toMember);
-    const leaderId = await leaderIdOf(channel, inTime()).catch(() => null);
+    const leaderId = await leaderIdOf(channel, callOptions()).catch(() => null);
     // etcd 3.4 lists its members without asking the others.
     if (leaderId === '0') throw new StoreError(codes.unavailable, 'etcdserver: no leader', false);
     const leader = members.find(({ id }) => id === leaderId) ?? null;
@@ -90,7 +90,7 @@ async function leaderIdOf(channel: Channel, options: CallOptions): Promise<strin
 }
 
 /** @param linearizable whether a majority must confirm the list */
-async function askForList(
+async function requestMemberList(
   channel: Channel,
   linearizable: boolean,
   options: CallOptions = { isRepeatable: true },
@@ -100,8 +100,8 @@ async function askForList(
   return memberListResponse.decode(answer);
 }
 
-const listMembers = async (...asked: Parameters<typeof askForList>) =>
-  (await askForList(...asked)).members;
+const listMembers = async (...args: Parameters<typeof requestMemberList>) =>
+  (await requestMemberList(...args)).members;
 
 const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage): Member => ({
   id: ID.toString(16),
@@ -121,24 +121,25 @@ function sentBy(channel: Channel): Set<string> {
 }
 
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {
-  checkAddress(forms.addMember, address);
+  checkAddress(signatures.addMember, address);
   const known = await listMembers(channel, false);
   // A two-member etcd has no quorum until the second member starts, but the first one's local list is current.
   const isAlone = known.length === 2 && known.some((it) => it.name === '' && !it.isLearner);
   const members = isAlone ? known : await listMembers(channel, true);
   const url = peerUrlOf(address, members);
-  const doubts = sentBy(channel);
+  const uncertainUrls = sentBy(channel);
   const isAdded = ({ peerURLs, name, isLearner, pending }: MemberMessage): boolean =>
     peerURLs.includes(url) &&
     pending === (isLearner ? 'promotion' : '') &&
-    (name === '' || doubts.has(url));
+    (name === '' || uncertainUrls.has(url));
   let member = members.find(isAdded);
   try {
     const request = memberAddRequest.encode({ peerURLs: [url] });
     member ??= memberAddResponse.decode(await change(channel, 'MemberAdd', request)).member;
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    if (error.mayHaveHappened && !members.some((it) => it.peerURLs.includes(url))) doubts.add(url);
+    if (error.mayHaveHappened && !members.some((it) => it.peerURLs.includes(url)))
+      uncertainUrls.add(url);
     // An earlier call may have taken effect just now.
     if (isApiError(error, 'peerURLsExist'))
       member = (await listMembers(channel, true)).find(isAdded);
@@ -146,7 +147,7 @@ export async function addMember(channel: Channel, address: unknown): Promise<Mem
   }
   if (member === undefined)
     throw new StoreError(codes.internal, 'the MemberAdd response contains no member', true);
-  doubts.delete(url);
+  uncertainUrls.delete(url);
   return { ...toMember(member), isLearner: false };
 }
 
@@ -155,12 +156,12 @@ export async function removeMember(
   nameOrId: unknown,
   isRetry = false,
 ): Promise<void> {
-  checkName(forms.removeMember, nameOrId);
+  checkName(signatures.removeMember, nameOrId);
   const members = await listMembers(channel, true);
   // Succeed for a member that may be removed already. Any other unknown name is probably misspelt.
   const mayBeGone = sentBy(channel).has(nameOrId) || /^[\da-f]{12,16}$/.test(nameOrId);
-  if (mayBeGone && !members.some(isCalled(nameOrId))) return;
-  const { ID } = memberCalled(nameOrId, members);
+  if (mayBeGone && !members.some(hasNameOrId(nameOrId))) return;
+  const { ID } = findMember(nameOrId, members);
   sentBy(channel).add(nameOrId);
   try {
     await change(channel, 'MemberRemove', memberUpdateRequest.encode({ ID }));
@@ -176,23 +177,28 @@ export async function updateMember(
   nameOrId: unknown,
   address: unknown,
 ): Promise<Member> {
-  checkName(forms.updateMember, nameOrId);
-  checkAddress(forms.updateMember, address);
+  checkName(signatures.updateMember, nameOrId);
+  checkAddress(signatures.updateMember, address);
   const members = await listMembers(channel, true);
-  const member = memberCalled(nameOrId, members);
+  const member = findMember(nameOrId, members);
   const peerURLs = [peerUrlOf(address, [member, ...members])];
   await change(channel, 'MemberUpdate', memberUpdateRequest.encode({ ID: member.ID, peerURLs }));
   return toMember({ ...member, peerURLs });
 }
 
-function checkAddress(form: Form, address: unknown): asserts address is string {
+function checkAddress(signature: Signature, address: unknown): asserts address is string {
   if (typeof address !== 'string' || !/^(?:\w+:\/\/)?[^\s/=,]+:\d+$|^unixs?:\S+$/.test(address))
-    throw notA(form, 'the address', "a peer address such as '10.0.0.4:2380'", address);
+    throw wrongTypeError(
+      signature,
+      'the address',
+      "a peer address such as '10.0.0.4:2380'",
+      address,
+    );
 }
 
-function checkName(form: Form, nameOrId: unknown): asserts nameOrId is string {
+function checkName(signature: Signature, nameOrId: unknown): asserts nameOrId is string {
   if (typeof nameOrId !== 'string' || nameOrId === '')
-    throw notA(form, 'the argument', "a member's name or id", nameOrId);
+    throw wrongTypeError(signature, 'the argument', "a member's name or id", nameOrId);
 }
 
 /** An address without a scheme gets that of the first member. */
@@ -208,16 +214,16 @@ function peerUrlOf(address: string, members: readonly MemberMessage[]): string {
   return url.replace(/(?<=\[[^%]*)%(?!25[^\]])/, '%25');
 }
 
-const isCalled = (nameOrId: string) => (member: MemberMessage) =>
+const hasNameOrId = (nameOrId: string) => (member: MemberMessage) =>
   [member.ID.toString(16), member.name].includes(nameOrId);
 
 /** @throws StoreError unless exactly one member matches */
-function memberCalled(nameOrId: string, members: readonly MemberMessage[]): MemberMessage {
-  const [member, namesake] = members.filter(isCalled(nameOrId));
+function findMember(nameOrId: string, members: readonly MemberMessage[]): MemberMessage {
+  const [member, duplicate] = members.filter(hasNameOrId(nameOrId));
   const all = members.map(({ ID, name }) => `${name} (${ID.toString(16)})`.trim()).join(', ');
   if (member === undefined)
     throw new StoreError(codes.notFound, `there is no member ${nameOrId} among ${all}`, false);
-  if (namesake === undefined) return member;
+  if (duplicate === undefined) return member;
   const message = `several members are named ${nameOrId}, so give the id: ${all}`;
   throw new StoreError(codes.invalidArgument, message, false);
 }

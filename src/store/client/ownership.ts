@@ -20,13 +20,13 @@ import type { Channel } from './channel.ts';
 import { bytes, toByteString } from './codecs.ts';
 import { getOperation, putOperation, targets } from './commit.ts';
 import { StoreError } from './errors.ts';
-import { type Span, spanBelow } from './keys.ts';
+import { prefixSpan, type Span } from './keys.ts';
 import type { Hold } from './lease.ts';
-import type { Watching } from './watching.ts';
+import type { WatchMultiplexer } from './watching.ts';
 
 export interface OwnershipOptions {
   readonly channel: Channel;
-  readonly watching: Watching;
+  readonly watching: WatchMultiplexer;
   readonly name: string;
   /** The value of the key. */
   readonly value: Uint8Array;
@@ -46,7 +46,7 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
   const { name, hold, signal } = options;
   const prefix = toByteString(`${name}/`);
   const key = toByteString(hold.key);
-  const revision = await enter(options, { key, rangeEnd: '' });
+  const revision = await createLockKey(options, { key, rangeEnd: '' });
   for (;;) {
     signal.throwIfAborted();
     const { kvs, header } = await read(options, {
@@ -56,9 +56,9 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
       ...newestFirst,
       maxCreateRevision: revision - 1,
     });
-    const [before] = kvs;
-    if (before === undefined) break;
-    await untilDeleted(options.watching, before.key, (header?.revision ?? 0) + 1, signal);
+    const [predecessor] = kvs;
+    if (predecessor === undefined) break;
+    await untilDeleted(options.watching, predecessor.key, (header?.revision ?? 0) + 1, signal);
   }
   const { kvs } = await read(options, { key });
   signal.throwIfAborted();
@@ -75,7 +75,7 @@ export class NameTaken extends Error {}
  * @throws NameTaken
  */
 export async function tryOwnership(options: OwnershipOptions): Promise<number> {
-  const revision = await enter(options, spanBelow(toByteString(`${options.name}/`)));
+  const revision = await createLockKey(options, prefixSpan(toByteString(`${options.name}/`)));
   if (revision === 0) throw new NameTaken();
   return revision;
 }
@@ -85,7 +85,10 @@ export async function tryOwnership(options: OwnershipOptions): Promise<number> {
  *
  * @param empty the key is created only if this range is empty
  */
-async function enter({ channel, hold, value }: OwnershipOptions, empty: Span): Promise<number> {
+async function createLockKey(
+  { channel, hold, value }: OwnershipOptions,
+  empty: Span,
+): Promise<number> {
   const key = toByteString(hold.key);
   const request = txnRequest.encode({
     compare: [compare.create({ ...empty, target: targets.createRevision, createRevision: 0 })],
@@ -108,7 +111,7 @@ async function read(
 }
 
 function untilDeleted(
-  watching: Watching,
+  watching: WatchMultiplexer,
   key: string,
   next: number,
   signal: AbortSignal,
@@ -116,10 +119,10 @@ function untilDeleted(
   return new Promise((resolve, reject) => {
     const end = (action: () => void): void => {
       watching.delete(id);
-      forget();
+      removeAbortListener();
       action();
     };
-    const forget = onAbort(signal, () => end(() => reject(signal.reason)));
+    const removeAbortListener = onAbort(signal, () => end(() => reject(signal.reason)));
     const id = watching.add({
       key,
       rangeEnd: '',

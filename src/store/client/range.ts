@@ -6,9 +6,9 @@ import { onlyAsync } from './arguments.ts';
 import type { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
 import { type Entry, toEntry } from './entries.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 import type { Span } from './keys.ts';
-import { type Reading, read } from './reading.ts';
+import { type ResolvedReadOptions, read } from './reading.ts';
 
 /** The entries of some keys, for `for await`. */
 export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
@@ -58,7 +58,7 @@ export function readRange<Value>(
   channel: Channel,
   codec: Codec<Value>,
   span: Span,
-  reading: Reading,
+  reading: ResolvedReadOptions,
 ): Range<Value> {
   let revision = reading.revision;
   let store: AbortSignal | undefined;
@@ -85,5 +85,5 @@ export function readRange<Value>(
     );
   };
   const range = Object.defineProperty(entries(), 'revision', { get }) as Range<Value>;
-  return onlyAsync(forms.range, range);
+  return onlyAsync(signatures.range, range);
 }

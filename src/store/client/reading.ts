@@ -2,9 +2,16 @@
 
 import { onAbort } from '../../common/on-abort.ts';
 import { type RangeRequest, type RangeResponse, rangeRequest, rangeResponse } from '../api/kv.ts';
-import { booleanOf, type Fields, type Form, integerOf, optionsAt, signalOf } from './arguments.ts';
+import {
+  booleanOf,
+  type Fields,
+  integerOf,
+  optionsAt,
+  type Signature,
+  signalOf,
+} from './arguments.ts';
 import type { Channel } from './channel.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 
 /** The options of a read. */
 export interface ReadOptions {
@@ -23,14 +30,14 @@ export interface RangeOptions extends ReadOptions {
 }
 
 /** `RangeOptions` after validation, with defaults applied. */
-export interface Reading {
+export interface ResolvedReadOptions {
   readonly revision: number;
   readonly serializable: boolean;
   readonly limit: number;
   readonly signal: AbortSignal | undefined;
 }
 
-export const newest: Reading = {
+export const defaultReadOptions: ResolvedReadOptions = {
   revision: 0,
   serializable: false,
   limit: Number.POSITIVE_INFINITY,
@@ -38,28 +45,31 @@ export const newest: Reading = {
 };
 
 /** @param args the arguments of a read */
-export function readingOf(form: Form, given: ArrayLike<unknown>): Reading {
-  if (given.length === 1) return newest;
-  const options = optionsAt(form, given, 1);
+export function resolveReadOptions(
+  signature: Signature,
+  args: ArrayLike<unknown>,
+): ResolvedReadOptions {
+  if (args.length === 1) return defaultReadOptions;
+  const options = optionsAt(signature, args, 1);
   return {
-    revision: integerOf(form, 'revision', options['revision'] ?? 0, 0),
-    serializable: booleanOf(form, 'mayBeOld', options['mayBeOld'] ?? false),
-    limit: form === forms.range ? limitOf(form, options) : newest.limit,
-    signal: signalOf(form, options),
+    revision: integerOf(signature, 'revision', options['revision'] ?? 0, 0),
+    serializable: booleanOf(signature, 'mayBeOld', options['mayBeOld'] ?? false),
+    limit: signature === signatures.range ? limitOf(signature, options) : defaultReadOptions.limit,
+    signal: signalOf(signature, options),
   };
 }
 
 /** The option `limit`; infinite without one. */
-export function limitOf(form: Form, { limit }: Fields): number {
+export function limitOf(signature: Signature, { limit }: Fields): number {
   const all = Number.POSITIVE_INFINITY;
-  return (limit ?? all) === all ? all : integerOf(form, 'limit', limit, 1);
+  return (limit ?? all) === all ? all : integerOf(signature, 'limit', limit, 1);
 }
 
 /** @param store aborted if the store was restored or replaced since an earlier page was read */
 export async function read(
   channel: Channel,
   request: Partial<RangeRequest>,
-  { revision, serializable, signal }: Reading,
+  { revision, serializable, signal }: ResolvedReadOptions,
   store?: AbortSignal,
 ): Promise<RangeResponse> {
   signal?.throwIfAborted();

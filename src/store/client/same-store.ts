@@ -11,7 +11,7 @@ import { StoreError } from './errors.ts';
 export const replacedError = (): StoreError =>
   new StoreError(codes.outOfRange, 'the store was restored or replaced', false);
 
-export class SameStore {
+export class ClusterIdentity {
   /** The ID of the current cluster; 0 before the first response. */
   #clusterId = 0n;
   #controller = new AbortController();

@@ -1,8 +1,8 @@
 /** Validates the client settings other than endpoints and TLS. */
 
-import { type Form, fieldsOf, misuse } from './arguments.ts';
+import { fieldsOf, type Signature, usageError } from './arguments.ts';
 import { type Codec, checkCodec, text } from './codecs.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 import type { Credentials } from './login.ts';
 
 export interface Settings<Value> {
@@ -13,7 +13,7 @@ export interface Settings<Value> {
 
 /** @throws TypeError */
 export function settingsOf<Value>(
-  form: Form,
+  signature: Signature,
   options: { readonly [Name in keyof Settings<Value>]?: Settings<Value>[Name] | undefined },
 ): Settings<Value> {
   const { timeoutMs, auth } = options;
@@ -21,15 +21,15 @@ export function settingsOf<Value>(
     throw new TypeError(`timeoutMs must be above 0: ${timeoutMs}`);
   if (auth) checkCredentials(auth);
   const codec = options.codec ?? (text as unknown as Codec<Value>);
-  checkCodec(form, codec);
+  checkCodec(signature, codec);
   return { auth: auth ?? undefined, codec, timeoutMs };
 }
 
 function checkCredentials(auth: Credentials): void {
-  const fields = fieldsOf(forms.auth, 'auth', auth);
-  for (const name of forms.auth.names) {
+  const fields = fieldsOf(signatures.auth, 'auth', auth);
+  for (const name of signatures.auth.names) {
     // The message must not show a password.
     if (typeof (fields[name] ?? '') !== 'string')
-      throw misuse(forms.auth, `${name} must be a string`);
+      throw usageError(signatures.auth, `${name} must be a string`);
   }
 }

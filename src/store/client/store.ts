@@ -17,10 +17,10 @@ import {
   integerOf,
   keyOf,
   lastArgument,
-  notA,
   onlyAsync,
   optionsAt,
   signalOf,
+  wrongTypeError,
 } from './arguments.ts';
 import type { Channel } from './channel.ts';
 import { type Codec, checkCodec, fromByteString } from './codecs.ts';
@@ -40,9 +40,16 @@ import { StoreError } from './errors.ts';
 import { toEvent, Watch } from './events.ts';
 import { Expiry, ttlOf } from './expiry.ts';
 import { follow } from './following.ts';
-import { forms } from './forms.ts';
-import { acquire, type Holding, type HoldOptions, holdingOf, nameOf, type Own } from './holding.ts';
-import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
+import { signatures } from './forms.ts';
+import {
+  acquire,
+  type HoldOptions,
+  nameOf,
+  type OwnershipStrategy,
+  type ResolvedHoldOptions,
+  resolveHoldOptions,
+} from './holding.ts';
+import { type Keys, keysOf, prefixSpan, type Span } from './keys.ts';
 import { type LeadingOptions, printerFor, whileLeading } from './leading.ts';
 import {
   grantLease,
@@ -63,15 +70,21 @@ import {
 } from './members.ts';
 import { NameTaken, tryOwnership, waitForOwnership } from './ownership.ts';
 import { type Range, readRange } from './range.ts';
-import { newest, type RangeOptions, type ReadOptions, read, readingOf } from './reading.ts';
+import {
+  defaultReadOptions,
+  type RangeOptions,
+  type ReadOptions,
+  read,
+  resolveReadOptions,
+} from './reading.ts';
 import { claimTick, tickOf } from './ticks.ts';
 import { type Transaction, transact } from './transaction.ts';
-import { Watching } from './watching.ts';
+import { WatchMultiplexer } from './watching.ts';
 
 /** A client of a store, or of etcd. Each method throws a TypeError for an argument that it cannot use. */
 export class StoreClient<Value> {
   readonly #channel: Channel;
-  readonly #watching: Watching;
+  readonly #watching: WatchMultiplexer;
   readonly #codec: Codec<Value>;
   readonly #expiry: Expiry;
   readonly #counters: Counters;
@@ -80,7 +93,7 @@ export class StoreClient<Value> {
   constructor(
     channel: Channel,
     codec: Codec<Value>,
-    watching: Watching = new Watching(channel),
+    watching: WatchMultiplexer = new WatchMultiplexer(channel),
     expiry: Expiry = new Expiry(channel),
     counters: Counters = new Counters(channel, expiry),
   ) {
@@ -93,24 +106,26 @@ export class StoreClient<Value> {
 
   /** Returns a client with another codec that shares this client's connections. Closing either closes both. */
   withCodec<Other>(codec: Codec<Other>): StoreClient<Other> {
-    lastArgument(forms.withCodec, arguments, 0);
-    checkCodec(forms.withCodec, codec);
+    lastArgument(signatures.withCodec, arguments, 0);
+    checkCodec(signatures.withCodec, codec);
     return new StoreClient(this.#channel, codec, this.#watching, this.#expiry, this.#counters);
   }
 
   /** The value of a key; undefined if there is none. */
   get(key: string, options?: ReadOptions): Promise<Value | undefined>;
   async get(key: string): Promise<Value | undefined> {
-    const span = { key: keyOf(forms.get, key) };
-    const [kv] = (await read(this.#channel, span, readingOf(forms.get, arguments))).kvs;
+    const span = { key: keyOf(signatures.get, key) };
+    const [kv] = (await read(this.#channel, span, resolveReadOptions(signatures.get, arguments)))
+      .kvs;
     return kv && fromStored(this.#codec, kv);
   }
 
   /** A key with its revisions; undefined if there is none. */
   entry(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined>;
   async entry(key: string): Promise<Entry<Value> | undefined> {
-    const span = { key: keyOf(forms.entry, key) };
-    const [kv] = (await read(this.#channel, span, readingOf(forms.entry, arguments))).kvs;
+    const span = { key: keyOf(signatures.entry, key) };
+    const [kv] = (await read(this.#channel, span, resolveReadOptions(signatures.entry, arguments)))
+      .kvs;
     return kv && toEntry(this.#codec, kv);
   }
 
@@ -120,16 +135,17 @@ export class StoreClient<Value> {
     return readRange(
       this.#channel,
       this.#codec,
-      keysOf(forms.range, keys),
-      readingOf(forms.range, arguments),
+      keysOf(signatures.range, keys),
+      resolveReadOptions(signatures.range, arguments),
     );
   }
 
   /** The number of keys. */
   count(keys: Keys, options?: ReadOptions): Promise<number>;
   async count(keys: Keys): Promise<number> {
-    const request = { countOnly: true, ...keysOf(forms.count, keys) };
-    return (await read(this.#channel, request, readingOf(forms.count, arguments))).count;
+    const request = { countOnly: true, ...keysOf(signatures.count, keys) };
+    return (await read(this.#channel, request, resolveReadOptions(signatures.count, arguments)))
+      .count;
   }
 
   /** Stores a value only if the key does not exist. Returns whether it was stored. */
@@ -145,11 +161,11 @@ export class StoreClient<Value> {
    */
   put(key: string, value: Value, options?: PutOptions | Lease): Promise<number>;
   async put(key: string, value: Value): Promise<number | boolean> {
-    const form = forms.put;
-    const options = putOptionsOf(form, lastArgument(form, arguments, 2));
-    const name = keyOf(form, key);
-    const ifAbsent = booleanOf(form, 'ifAbsent', options['ifAbsent'] ?? false);
-    const lifetime = lifetimeOf(form, options);
+    const signature = signatures.put;
+    const options = putOptionsOf(signature, lastArgument(signature, arguments, 2));
+    const name = keyOf(signature, key);
+    const ifAbsent = booleanOf(signature, 'ifAbsent', options['ifAbsent'] ?? false);
+    const lifetime = lifetimeOf(signature, options);
     if (!ifAbsent && lifetime.ttlSeconds === undefined) {
       const request = {
         key: name,
@@ -179,15 +195,19 @@ export class StoreClient<Value> {
    */
   increment(key: string, by?: number, options?: { readonly ttlSeconds?: number }): Promise<number>;
   async increment(key: string, by = 1): Promise<number> {
-    const form = forms.increment;
-    if (!Number.isSafeInteger(by)) throw notA(form, 'by', 'an integer', by);
-    return this.#counters.add(keyOf(form, key), by, ttlOf(form, optionsAt(form, arguments, 2)));
+    const signature = signatures.increment;
+    if (!Number.isSafeInteger(by)) throw wrongTypeError(signature, 'by', 'an integer', by);
+    return this.#counters.add(
+      keyOf(signature, key),
+      by,
+      ttlOf(signature, optionsAt(signature, arguments, 2)),
+    );
   }
 
   /** Deletes keys. Returns how many there were. */
   async delete(keys: Keys): Promise<number> {
-    lastArgument(forms.delete, arguments, 0);
-    const request = deleteRangeRequest.encode(keysOf(forms.delete, keys));
+    lastArgument(signatures.delete, arguments, 0);
+    const request = deleteRangeRequest.encode(keysOf(signatures.delete, keys));
     return deleteRangeResponse.decode(await this.#write('DeleteRange', request)).deleted;
   }
 
@@ -198,8 +218,8 @@ export class StoreClient<Value> {
    * @throws StoreError when the store has not reached that revision
    */
   async compact(revision: number): Promise<void> {
-    lastArgument(forms.compact, arguments, 0);
-    const request = { revision: integerOf(forms.compact, 'the revision', revision, 1) };
+    lastArgument(signatures.compact, arguments, 0);
+    const request = { revision: integerOf(signatures.compact, 'the revision', revision, 1) };
     const options = { isRepeatable: true, isChange: true };
     try {
       await this.#channel.call(
@@ -221,9 +241,9 @@ export class StoreClient<Value> {
   async transaction<Result>(
     work: (transaction: Transaction<Value>) => Promise<Result> | Result,
   ): Promise<Result> {
-    lastArgument(forms.transaction, arguments, 0);
+    lastArgument(signatures.transaction, arguments, 0);
     if (typeof work !== 'function')
-      throw notA(forms.transaction, 'the argument', 'a function', work);
+      throw wrongTypeError(signatures.transaction, 'the argument', 'a function', work);
     return transact(this.#channel, this.#expiry, this.#codec, work);
   }
 
@@ -244,7 +264,7 @@ export class StoreClient<Value> {
     const Do extends readonly Operation<Value>[] = readonly [],
     const Else extends readonly Operation<Value>[] = readonly [],
   >(commit: Commit<Value, Do, Else>): Promise<CommitResult<Value, Do, Else>> {
-    lastArgument(forms.commit, arguments, 0);
+    lastArgument(signatures.commit, arguments, 0);
     const plan = planOf(this.#codec, commit);
     const answer = await this.#expiry.send(plan, { isRepeatable: isRead(commit) });
     return decodeCommit(this.#codec, commit, answer);
@@ -260,10 +280,13 @@ export class StoreClient<Value> {
     options?: { readonly from?: number; readonly signal?: AbortSignal },
   ): Watch<Value>;
   watch(keys: Keys): Watch<Value> {
-    const form = forms.watch;
-    const options = optionsAt(form, arguments, 1);
-    const from = integerOf(form, 'from', options['from'] ?? 0, 0);
-    return onlyAsync(form, this.#watch(keysOf(form, keys), from, signalOf(form, options)));
+    const signature = signatures.watch;
+    const options = optionsAt(signature, arguments, 1);
+    const from = integerOf(signature, 'from', options['from'] ?? 0, 0);
+    return onlyAsync(
+      signature,
+      this.#watch(keysOf(signature, keys), from, signalOf(signature, options)),
+    );
   }
 
   #watch(span: Span, from: number, signal: AbortSignal | undefined): Watch<Value> {
@@ -285,20 +308,21 @@ export class StoreClient<Value> {
     options?: { readonly signal?: AbortSignal },
   ): AsyncGenerator<ReadonlyMap<string, Value>, void>;
   follow(keys: Keys): AsyncGenerator<ReadonlyMap<string, Value>, void> {
-    const span = keysOf(forms.follow, keys);
-    const signal = signalOf(forms.follow, optionsAt(forms.follow, arguments, 1));
+    const span = keysOf(signatures.follow, keys);
+    const signal = signalOf(signatures.follow, optionsAt(signatures.follow, arguments, 1));
     const states = follow(
       () => this.#watch(span, 0, signal),
-      (revision) => readRange(this.#channel, this.#codec, span, { ...newest, revision, signal }),
+      (revision) =>
+        readRange(this.#channel, this.#codec, span, { ...defaultReadOptions, revision, signal }),
       signal,
     );
-    return onlyAsync(forms.follow, states);
+    return onlyAsync(signatures.follow, states);
   }
 
   /** Grants a lease, which renews itself until it is released. */
   async lease(ttlSeconds: number): Promise<Lease> {
-    lastArgument(forms.lease, arguments, 0);
-    return grantLease(this.#channel, secondsOf(forms.lease, ttlSeconds));
+    lastArgument(signatures.lease, arguments, 0);
+    return grantLease(this.#channel, secondsOf(signatures.lease, ttlSeconds));
   }
 
   /**
@@ -307,20 +331,23 @@ export class StoreClient<Value> {
    */
   lock(name: string, options?: HoldOptions): Promise<Hold>;
   async lock(name: string): Promise<Hold> {
-    const form = forms.lock;
-    const options = holdingOf(form, optionsAt(form, arguments, 1));
-    return this.#hold(nameOf(form, name), '', options);
+    const signature = signatures.lock;
+    const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 1));
+    return this.#hold(nameOf(signature, name), '', options);
   }
 
   /** Like `lock`, but returns null if another caller holds the lock, or waits for it. */
   tryLock(name: string, options?: HoldOptions): Promise<Hold | null>;
   async tryLock(name: string): Promise<Hold | null> {
-    const form = forms.tryLock;
-    const options = holdingOf(form, optionsAt(form, arguments, 1));
-    const key = nameOf(form, name);
+    const signature = signatures.tryLock;
+    const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 1));
+    const key = nameOf(signature, name);
     // Read first, so that trying a held lock costs no write.
-    const others = { countOnly: true, ...spanBelow(`${key}/`) };
-    if ((await read(this.#channel, others, { ...newest, signal: options.signal })).count > 0)
+    const others = { countOnly: true, ...prefixSpan(`${key}/`) };
+    if (
+      (await read(this.#channel, others, { ...defaultReadOptions, signal: options.signal })).count >
+      0
+    )
       return null;
     return this.#hold(key, '', options, tryOwnership).catch((error: unknown) => {
       if (error instanceof NameTaken) return null;
@@ -336,9 +363,9 @@ export class StoreClient<Value> {
    */
   campaign(name: string, value: Value, options?: HoldOptions): Promise<Hold>;
   async campaign(name: string, value: Value): Promise<Hold> {
-    const form = forms.campaign;
-    const key = nameOf(form, name);
-    const options = holdingOf(form, optionsAt(form, arguments, 2));
+    const signature = signatures.campaign;
+    const key = nameOf(signature, name);
+    const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 2));
     return this.#hold(key, toStored(this.#codec, key, value), options);
   }
 
@@ -359,15 +386,16 @@ export class StoreClient<Value> {
     name: string,
     work: (signal: AbortSignal, leadership: Hold) => unknown,
   ): Promise<void> {
-    const form = forms.whileLeading;
-    const key = nameOf(form, name);
-    if (typeof work !== 'function') throw notA(form, 'work', 'a function', work);
-    const options = optionsAt(form, arguments, 2);
-    const { ttlSeconds, signal } = holdingOf(form, options);
+    const signature = signatures.whileLeading;
+    const key = nameOf(signature, name);
+    if (typeof work !== 'function') throw wrongTypeError(signature, 'work', 'a function', work);
+    const options = optionsAt(signature, arguments, 2);
+    const { ttlSeconds, signal } = resolveHoldOptions(signature, options);
     const value =
       options['value'] === undefined ? '' : toStored(this.#codec, key, options['value'] as Value);
     const onError = options['onError'] ?? printerFor(name);
-    if (typeof onError !== 'function') throw notA(form, 'onError', 'a function', onError);
+    if (typeof onError !== 'function')
+      throw wrongTypeError(signature, 'onError', 'a function', onError);
     return whileLeading({
       campaign: (stopped) => this.#hold(key, value, { ttlSeconds, signal: stopped }),
       work,
@@ -385,22 +413,32 @@ export class StoreClient<Value> {
   /** The overload for node-cron, which takes this client as its `runCoordinator`. `key` has the job name and tick. */
   shouldRun(key: string, ttlMs: number): Promise<boolean>;
   async shouldRun(name: string): Promise<boolean> {
-    return claimTick(this.#channel, ...tickOf(name, lastArgument(forms.shouldRun, arguments, 1)));
+    return claimTick(
+      this.#channel,
+      ...tickOf(name, lastArgument(signatures.shouldRun, arguments, 1)),
+    );
   }
 
   /** The leader's value; undefined if there is no leader. */
   leader(name: string, options?: ReadOptions): Promise<Value | undefined>;
   async leader(name: string): Promise<Value | undefined> {
-    const span = spanBelow(`${nameOf(forms.leader, name)}/`);
+    const span = prefixSpan(`${nameOf(signatures.leader, name)}/`);
     const oldest = { limit: 1, sortOrder: 1, sortTarget: 2, ...span };
-    const [kv] = (await read(this.#channel, oldest, readingOf(forms.leader, arguments))).kvs;
+    const [kv] = (
+      await read(this.#channel, oldest, resolveReadOptions(signatures.leader, arguments))
+    ).kvs;
     return kv && fromStored(this.#codec, kv);
   }
 
   /** The name and the value are byte strings. */
-  #hold(name: string, value: string, options: Holding, own: Own = waitForOwnership): Promise<Hold> {
-    const wish = { name: fromByteString(name), value: Buffer.from(value, 'latin1'), ...options };
-    return acquire({ channel: this.#channel, watching: this.#watching, ...wish }, own);
+  #hold(
+    name: string,
+    value: string,
+    options: ResolvedHoldOptions,
+    takeOwnership: OwnershipStrategy = waitForOwnership,
+  ): Promise<Hold> {
+    const request = { name: fromByteString(name), value: Buffer.from(value, 'latin1'), ...options };
+    return acquire({ channel: this.#channel, watching: this.#watching, ...request }, takeOwnership);
   }
 
   /**
@@ -419,19 +457,19 @@ export class StoreClient<Value> {
    * @param address the new member's peer address, such as `10.0.0.4:2380`
    */
   async addMember(address: string): Promise<Member> {
-    lastArgument(forms.addMember, arguments, 0);
+    lastArgument(signatures.addMember, arguments, 0);
     return addMember(this.#channel, address);
   }
 
   /** Removes a member permanently. If it is running, it stops. The call can be retried after a timeout. */
   async removeMember(nameOrId: string): Promise<void> {
-    lastArgument(forms.removeMember, arguments, 0);
+    lastArgument(signatures.removeMember, arguments, 0);
     return removeMember(this.#channel, nameOrId);
   }
 
   /** Changes the address at which the other members reach a member. Restart it there afterwards. */
   async updateMember(nameOrId: string, address: string): Promise<Member> {
-    lastArgument(forms.updateMember, arguments, 1);
+    lastArgument(signatures.updateMember, arguments, 1);
     return updateMember(this.#channel, nameOrId, address);
   }
 

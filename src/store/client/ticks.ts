@@ -15,27 +15,28 @@ import {
   txnRequest,
   txnResponse,
 } from '../api/kv.ts';
-import { keyOf, misuse, notA } from './arguments.ts';
+import { keyOf, usageError, wrongTypeError } from './arguments.ts';
 import type { Channel } from './channel.ts';
 import { fromByteString } from './codecs.ts';
 import { getOperation, targets } from './commit.ts';
 import { StoreError } from './errors.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 
 /** A tick that is further in the future was claimed with a wrong clock, and would stop its job silently. */
 const maxAheadMs = 3_600_000;
 
 /** The name as a byte string, and the tick. node-cron gives `NAME:TIME` and a duration instead. */
 export function tickOf(name: unknown, tick: unknown): readonly [name: string, tick: Date] {
-  const form = forms.shouldRun;
-  const key = keyOf(form, name, 'the name');
+  const signature = signatures.shouldRun;
+  const key = keyOf(signature, name, 'the name');
   const [, job, time] = /^(.+):(\d{4}-\d\d-\d\dT[\d:.]+Z)$/s.exec(key) ?? [];
   const isFromCron = job !== undefined && time !== undefined && typeof tick === 'number';
   const date = isFromCron ? new Date(time) : tick;
-  if (!isDate(date)) throw notA(form, 'the tick', 'the Date for which the job is scheduled', tick);
+  if (!isDate(date))
+    throw wrongTypeError(signature, 'the tick', 'the Date for which the job is scheduled', tick);
   if (date.getTime() % 1000 === 0) return [isFromCron ? job : key, date];
-  throw misuse(
-    form,
+  throw usageError(
+    signature,
     'the tick must be a whole second: pass the scheduled time, and not the current one',
   );
 }

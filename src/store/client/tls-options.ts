@@ -12,15 +12,15 @@ import {
   crlsIn,
   exactCertOption,
   keyIn,
-  lackOf,
+  missingBlockError,
   readWithTrust,
   revokedBy,
-  withLevel,
+  withSecurityLevel,
 } from '../x509/index.ts';
 import type { Revoked } from '../x509/revoked.ts';
-import { checkHints, misuse, notA } from './arguments.ts';
+import { checkHints, usageError, wrongTypeError } from './arguments.ts';
 import { CrlWarnings } from './crl-warnings.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 
 /** The names of the settings in error messages. */
 export interface TlsNames {
@@ -33,7 +33,7 @@ export interface Tls {
   /** For node:tls. */
   readonly options: ConnectionOptions;
   /** The trusted CAs. Null without `ca`: Node.js then uses its own. */
-  readonly authorities: Authorities | null;
+  readonly authorities: CaBundle | null;
   /** Whether the program has passed its own `secureContext`. */
   readonly hasCustomContext: boolean;
   readonly revoked: Revoked;
@@ -41,7 +41,7 @@ export interface Tls {
   readonly names: TlsNames;
 }
 
-interface Authorities {
+interface CaBundle {
   readonly usable: readonly Certificate[];
   /** The CAs whose trust settings exclude servers. No path may lead through them. */
   readonly distrusted: readonly Certificate[];
@@ -60,25 +60,28 @@ const textOf = (file: File): string => Buffer.from(file).toString();
 
 /** @throws TypeError when an option cannot be used */
 export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): Tls {
-  if (isPromise(tls)) throw notA(forms.connect, 'tls', 'an object', tls);
-  checkHints(forms.tls, tls);
+  if (isPromise(tls)) throw wrongTypeError(signatures.connect, 'tls', 'an object', tls);
+  checkHints(signatures.tls, tls);
   // Drop `session`, because a resumed session has no chain to verify.
   const { ca, crl, cert, key, session: _, ...rest } = tls;
   if (
     [ca].flat().some((it) => typeof it === 'string' && /^.+$/.test(it) && !it.includes('-----'))
   ) {
-    throw misuse(forms.tls, 'ca must be a certificate, and not its path: write readFileSync(path)');
+    throw usageError(
+      signatures.tls,
+      'ca must be a certificate, and not its path: write readFileSync(path)',
+    );
   }
-  const authorities = ca ? read(names.ca, () => authoritiesIn([ca].flat().map(textOf))) : null;
+  const authorities = ca ? read(names.ca, () => parseCaBundle([ca].flat().map(textOf))) : null;
   // A CA that is not trusted for servers may still have issued the client's certificate.
   const issuers = authorities ? [...authorities.usable, ...authorities.distrusted] : [];
   const lists = [crl || []].flat();
   const options: ConnectionOptions = {
-    ciphers: withLevel(DEFAULT_CIPHERS),
+    ciphers: withSecurityLevel(DEFAULT_CIPHERS),
     ...rest,
     ...(authorities && { ca: caOption(authorities.usable) }),
     cert: cert
-      ? read(names.cert, () => [cert].flat().map((file) => shown(file, issuers)))
+      ? read(names.cert, () => [cert].flat().map((file) => presentedChain(file, issuers)))
       : undefined,
     // An array has one key for each certificate, which may have a password of its own.
     key: isFile(key) ? read(names.key, () => keyIn(textOf(key))) : key,
@@ -104,7 +107,7 @@ function read<Result>(name: string, take: () => Result): Result {
 }
 
 /** As in node:tls, a single certificate is sent with its intermediate CAs from `ca`. */
-function shown(file: File, authorities: readonly Certificate[]): string {
+function presentedChain(file: File, authorities: readonly Certificate[]): string {
   const [own, ...rest] = certificatesIn(textOf(file));
   if (rest.length > 0) return exactCertOption([own, ...rest], authorities);
   const candidates = authorities.filter(({ isSelfIssued }) => !isSelfIssued);
@@ -116,11 +119,12 @@ function shown(file: File, authorities: readonly Certificate[]): string {
   return exactCertOption([own, ...[...path].slice(1)], authorities);
 }
 
-function authoritiesIn(files: readonly string[]): Authorities {
+function parseCaBundle(files: readonly string[]): CaBundle {
   const blocks = files.flatMap(certificateBlocksIn);
   const usable: Certificate[] = [];
   const distrusted: Certificate[] = [];
-  const faults = blocks.length > 0 ? [] : [lackOf('certificate', files.join('\n')).message];
+  const faults =
+    blocks.length > 0 ? [] : [missingBlockError('certificate', files.join('\n')).message];
   for (const block of blocks) {
     try {
       const { certificate, isTrusted } = readWithTrust(block, 'serverAuth');

@@ -4,13 +4,20 @@
 
 import { monotonicMs } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
-import { type Form, keyOf, lastArgument, misuse, onlyAsync, optionsAt } from './arguments.ts';
+import {
+  keyOf,
+  lastArgument,
+  onlyAsync,
+  optionsAt,
+  type Signature,
+  usageError,
+} from './arguments.ts';
 import { Attempt } from './attempt.ts';
 import type { Channel } from './channel.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
 import type { Expiry } from './expiry.ts';
-import { forms } from './forms.ts';
+import { signatures } from './forms.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';
 import { pause } from './pause.ts';
@@ -36,9 +43,9 @@ export class Transaction<Value> {
     return read;
   }
 
-  async #get(key: string, given: ArrayLike<unknown>): Promise<Value | undefined> {
-    lastArgument(forms.txGet, given, 0);
-    return this.#attempt.get(keyOf(forms.txGet, key));
+  async #get(key: string, args: ArrayLike<unknown>): Promise<Value | undefined> {
+    lastArgument(signatures.txGet, args, 0);
+    return this.#attempt.get(keyOf(signatures.txGet, key));
   }
 
   /**
@@ -52,9 +59,12 @@ export class Transaction<Value> {
     options?: { readonly limit?: number },
   ): AsyncGenerator<{ readonly key: string; readonly value: Value }, void>;
   range(keys: Keys): AsyncGenerator<{ readonly key: string; readonly value: Value }, void> {
-    const form = forms.txRange;
-    const span = keysOf(form, keys);
-    return onlyAsync(form, this.#range(span, limitOf(form, optionsAt(form, arguments, 1))));
+    const signature = signatures.txRange;
+    const span = keysOf(signature, keys);
+    return onlyAsync(
+      signature,
+      this.#range(span, limitOf(signature, optionsAt(signature, arguments, 1))),
+    );
   }
 
   async *#range(span: Span, limit: number): AsyncGenerator<{ key: string; value: Value }, void> {
@@ -71,20 +81,27 @@ export class Transaction<Value> {
    * @param options the key's lifetime, or its lease
    */
   put(key: string, value: Value, options?: PutOptions | Lease): void {
-    const form = forms.txPut;
-    lastArgument(form, arguments, 2);
-    this.#open(form).put(keyOf(form, key), value, lifetimeOf(form, putOptionsOf(form, options)));
+    const signature = signatures.txPut;
+    lastArgument(signature, arguments, 2);
+    this.#open(signature).put(
+      keyOf(signature, key),
+      value,
+      lifetimeOf(signature, putOptionsOf(signature, options)),
+    );
   }
 
   /** Deletes keys, if the transaction commits. */
   delete(keys: Keys): void {
-    lastArgument(forms.txDelete, arguments, 0);
-    this.#open(forms.txDelete).delete(keysOf(forms.txDelete, keys));
+    lastArgument(signatures.txDelete, arguments, 0);
+    this.#open(signatures.txDelete).delete(keysOf(signatures.txDelete, keys));
   }
 
-  #open(form: Form): Attempt<Value> {
+  #open(signature: Signature): Attempt<Value> {
     if (!this.#attempt.isOver) return this.#attempt;
-    throw misuse(form, 'the transaction callback has already returned: is an await missing in it?');
+    throw usageError(
+      signature,
+      'the transaction callback has already returned: is an await missing in it?',
+    );
   }
 }
 
@@ -109,8 +126,8 @@ export async function transact<Value, Result>(
       const result = await work(new Transaction(attempt));
       attempt.isOver = true;
       if (attempt.hasOpenRead) {
-        throw misuse(
-          forms.transaction,
+        throw usageError(
+          signatures.transaction,
           'a read was not awaited, so nothing was written: write await tx.get(key)',
         );
       }

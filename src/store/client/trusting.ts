@@ -14,20 +14,20 @@ import { connectUnenforced } from '../../common/tls-connect.ts';
 import {
   type Certificate,
   type Chain,
-  type Fault,
   isSameCa,
-  judged,
-  judgeServer,
   opensslFault,
+  parseAndCheck,
   pathOf,
-  shownChains,
+  peerChains,
   titleOf,
   type Verdict,
+  type VerifyFailure,
+  verifyServer,
 } from '../x509/index.ts';
 import type { Tls } from './tls-options.ts';
 
 /** The server's certificate failed verification. */
-export class Distrust extends Error {}
+export class UntrustedServerError extends Error {}
 
 /** Connects with TLS. If the server is refused, the socket is destroyed before other listeners get `secureConnect`. */
 export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
@@ -47,31 +47,31 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   if (authorities === null) {
     return connect({
       ...options,
-      checkServerIdentity: (_, own) => afterNode(own as DetailedPeerCertificate, host, tls),
+      checkServerIdentity: (_, leaf) => verifyAfterNode(leaf as DetailedPeerCertificate, host, tls),
     });
   }
   const socket = connectUnenforced(options);
   return socket.once('secureConnect', () => {
-    const error = againstCa(socket, authorities.usable, host, tls);
+    const error = verifyAgainstCa(socket, authorities.usable, host, tls);
     if (error) socket.destroy(error);
   });
 }
 
 /** Verifies a server against `ca`. OpenSSL must accept it too. */
-function againstCa(
+function verifyAgainstCa(
   socket: TLSSocket,
   authorities: readonly Certificate[],
   host: string,
   tls: Tls,
 ): Error | undefined {
   let path: readonly Certificate[] = [];
-  const fault = shownChains.faultOf(socket, (shown) => {
-    const verdict = judge(shown, authorities, host, tls);
+  const fault = peerChains.faultOf(socket, (presented) => {
+    const verdict = checkServerChain(presented, authorities, host, tls);
     path = verdict.path;
     const fault = trustSettingsFault(verdict, tls) ?? verdict.fault;
     if (fault !== null) return fault;
     return opensslFault(socket, {
-      shown,
+      presented,
       path: verdict.path,
       authorities,
       purpose: 'serverAuth',
@@ -79,35 +79,38 @@ function againstCa(
       hasCustomContext: tls.hasCustomContext,
     });
   });
-  if (fault !== null) return distrustOf(fault, tls);
+  if (fault !== null) return toUntrustedError(fault, tls);
   return tls.options.checkServerIdentity?.(host, linked(path));
 }
 
 /** Verifies a server that Node.js has accepted. Without `ca`, only Node.js can find the CA. */
-function afterNode(own: DetailedPeerCertificate, host: string, tls: Tls): Error | undefined {
-  const fault = judged(pathOf(own), (path) => judge(path, path.slice(-1), host, tls).fault);
-  if (fault !== null) return distrustOf(fault, tls);
-  return (tls.options.checkServerIdentity ?? checkServerIdentity)(host, own);
+function verifyAfterNode(leaf: DetailedPeerCertificate, host: string, tls: Tls): Error | undefined {
+  const fault = parseAndCheck(
+    pathOf(leaf),
+    (path) => checkServerChain(path, path.slice(-1), host, tls).fault,
+  );
+  if (fault !== null) return toUntrustedError(fault, tls);
+  return (tls.options.checkServerIdentity ?? checkServerIdentity)(host, leaf);
 }
 
 /** A program's own `checkServerIdentity` replaces the check of the host name. */
-function judge(
-  shown: Chain,
+function checkServerChain(
+  presented: Chain,
   authorities: readonly Certificate[],
   host: string,
   { options, revoked, crlWarnings }: Tls,
 ): Verdict {
   const trust = { authorities, revoked, nowMs: timeOfDayMs() };
-  const [own, ...rest] = shown;
+  const [leaf, ...rest] = presented;
   const verdict = options.checkServerIdentity
-    ? judgeServer([withCommonNames(own), ...rest], trust, null)
-    : judgeServer(shown, trust, host);
+    ? verifyServer([withCommonNames(leaf), ...rest], trust, null)
+    : verifyServer(presented, trust, host);
   if (verdict.fault === null) crlWarnings.check(verdict.path, trust.nowMs);
   return verdict;
 }
 
 /** Rejects a path through a distrusted CA, and names that CA if a failed path ends just below it. */
-function trustSettingsFault({ path, fault }: Verdict, { authorities }: Tls): Fault | null {
+function trustSettingsFault({ path, fault }: Verdict, { authorities }: Tls): VerifyFailure | null {
   const missingIssuer = fault?.kind === 'untrusted' ? path.at(-1)?.issuer : undefined;
   const ca = authorities?.distrusted.find(
     (it) => it.subject === missingIssuer || path.some((link) => isSameCa(link, it)),
@@ -119,8 +122,8 @@ function trustSettingsFault({ path, fault }: Verdict, { authorities }: Tls): Fau
   };
 }
 
-function distrustOf({ kind, text }: Fault, tls: Tls): Distrust {
-  return new Distrust(
+function toUntrustedError({ kind, text }: VerifyFailure, tls: Tls): UntrustedServerError {
+  return new UntrustedServerError(
     kind === 'untrusted' ? unknownIssuer(tls) : `the certificate of the server ${text}`,
   );
 }
@@ -135,10 +138,10 @@ export function unknownIssuer({ authorities, names }: Tls): string {
  * A program's own check may take a common name for a host, as that of Node.js does. So name constraints must cover
  * each common name that looks like one, as they do in OpenSSL.
  */
-function withCommonNames(own: Certificate): Certificate {
-  if (own.names.hosts.length > 0) return own;
-  const hosts = own.commonNames.filter((name) => /^\S+\.\S+$/.test(name) && isIP(name) === 0);
-  return { ...own, names: { ...own.names, hosts } };
+function withCommonNames(leaf: Certificate): Certificate {
+  if (leaf.names.hosts.length > 0) return leaf;
+  const hosts = leaf.commonNames.filter((name) => /^\S+\.\S+$/.test(name) && isIP(name) === 0);
+  return { ...leaf, names: { ...leaf.names, hosts } };
 }
 
 /** Links a path as Node.js does for `checkServerIdentity`: each certificate to its issuer, and the last to itself. */

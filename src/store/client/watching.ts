@@ -11,7 +11,7 @@ import { isApiError } from '../api/errors.ts';
 import { rangeRequest, rangeResponse } from '../api/kv.ts';
 import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../api/watch.ts';
 import { type Channel, closedError } from './channel.ts';
-import { isLasting, type StoreError, storeErrorOf } from './errors.ts';
+import { isPermanent, type StoreError, storeErrorOf } from './errors.ts';
 import { pause } from './pause.ts';
 import { replacedError } from './same-store.ts';
 
@@ -44,7 +44,7 @@ const needsLeader = ['hasleader', 'true'];
  */
 const progressMs = 30_000;
 
-export class Watching {
+export class WatchMultiplexer {
   readonly #channel: Channel;
   readonly #progressMs: number;
   readonly #subscriptions = new Map<number, Subscription>();
@@ -56,7 +56,7 @@ export class Watching {
   /** The number of consecutive failures since a watch was last created. It determines the backoff. */
   #failures = 0;
   /** The IDs of the watches with a pending create request. Responses arrive in this order. */
-  #asked: number[] = [];
+  #pendingCreates: number[] = [];
   #cancelTimer: () => void = () => {};
 
   constructor(channel: Channel, progressEveryMs: number = progressMs) {
@@ -77,18 +77,18 @@ export class Watching {
   delete(id: number): void {
     if (!this.#subscriptions.delete(id)) return;
     this.#stream?.send(watchRequest.encode({ cancelRequest: { watchId: id } }));
-    if (this.#subscriptions.size === 0) this.#leave();
+    if (this.#subscriptions.size === 0) this.#closeStream();
   }
 
   /** Ends all watches. */
   close(error: StoreError = closedError()): void {
     const subscriptions = [...this.#subscriptions.values()];
     this.#subscriptions.clear();
-    this.#leave();
+    this.#closeStream();
     for (const subscription of subscriptions) subscription.fail(error);
   }
 
-  #leave(): void {
+  #closeStream(): void {
     const stream = this.#stream;
     this.#stream = null;
     this.#cancelTimer();
@@ -98,7 +98,7 @@ export class Watching {
   #create(stream: ClientStream, watchId: number, subscription: Subscription): void {
     const { key, rangeEnd, next: startRevision } = subscription;
     const request = { key, rangeEnd, startRevision, watchId, prevKv: true };
-    this.#asked.push(watchId);
+    this.#pendingCreates.push(watchId);
     stream.send(watchRequest.encode({ createRequest: watchCreateRequest.create(request) }));
   }
 
@@ -124,11 +124,11 @@ export class Watching {
       path,
       { metadata: [...needsLeader, ...metadata] },
       {
-        onMessage: (bytes) => this.#stream === stream && this.#take(bytes, metadata),
+        onMessage: (bytes) => this.#stream === stream && this.#onResponse(bytes, metadata),
         onEnd: (error) => {
           if (this.#stream !== stream) return;
           client.retire();
-          this.#leave();
+          this.#closeStream();
           if (error === null || this.#channel.isOutdated(metadata, error)) this.#failures++;
           else this.#failed(storeErrorOf(this.#channel.interpret(error), false));
           void this.#open();
@@ -136,31 +136,31 @@ export class Watching {
       },
     );
     this.#stream = stream;
-    this.#asked = [];
+    this.#pendingCreates = [];
     for (const [id, subscription] of this.#subscriptions) this.#create(stream, id, subscription);
-    this.#askLater();
+    this.#scheduleProgressRequest();
   }
 
   #failed(error: StoreError): void {
     this.#failures++;
-    if (this.#channel.closed.aborted || isLasting(error)) this.close(error);
+    if (this.#channel.closed.aborted || isPermanent(error)) this.close(error);
   }
 
-  #askLater(): void {
+  #scheduleProgressRequest(): void {
     this.#cancelTimer = after(this.#progressMs, () => {
       this.#stream?.send(watchRequest.encode({ progressRequest: {} }));
-      this.#askLater();
+      this.#scheduleProgressRequest();
     });
   }
 
-  #take(bytes: Buffer, metadata: Headers): void {
+  #onResponse(bytes: Buffer, metadata: Headers): void {
     const response = watchResponse.decode(bytes);
     this.#channel.sameStore.note(bytes);
     const { created, canceled, compactRevision, cancelReason, events } = response;
     const revision = response.header?.revision ?? 0;
-    if (!created && response.watchId === -1) return this.#sawAllUntil(revision);
+    if (!created && response.watchId === -1) return this.#onProgress(revision);
     // Match create responses by order, because a rejection does not include the watch ID.
-    const watchId = created ? (this.#asked.shift() ?? -1) : Number(response.watchId);
+    const watchId = created ? (this.#pendingCreates.shift() ?? -1) : Number(response.watchId);
     const subscription = this.#subscriptions.get(watchId);
     if (subscription === undefined) return;
     if (subscription.store?.aborted) {
@@ -182,10 +182,10 @@ export class Watching {
       subscription.deliver(events);
     }
     if (!canceled) return;
-    const refusal = refusalOf(cancelReason, compactRevision);
+    const refusal = cancelErrorOf(cancelReason, compactRevision);
     if (this.#needsLogin(subscription, metadata, refusal)) {
       // A stream keeps the metadata that it began with.
-      this.#leave();
+      this.#closeStream();
       this.#failures++;
       return void this.#open();
     }
@@ -218,16 +218,16 @@ export class Watching {
       // The check is repeated on the next stream.
     }
     if (this.#stream !== stream) return;
-    this.#leave();
+    this.#closeStream();
     this.#failures++;
     void this.#open();
   }
 
   /** Handles a progress notification: all established watches have received every event up to this revision. */
-  #sawAllUntil(revision: number): void {
-    const asked = new Set(this.#asked);
+  #onProgress(revision: number): void {
+    const pending = new Set(this.#pendingCreates);
     for (const [id, subscription] of this.#subscriptions) {
-      if (asked.has(id)) continue;
+      if (pending.has(id)) continue;
       subscription.next = Math.max(subscription.next, revision + 1);
       subscription.seen = Math.max(subscription.seen ?? 0, revision);
     }
@@ -235,7 +235,7 @@ export class Watching {
 }
 
 /** Converts a watch's cancel reason to an error. The code is inferred, because the server sends none. */
-function refusalOf(message: string, compactRevision: number): GrpcError {
+function cancelErrorOf(message: string, compactRevision: number): GrpcError {
   if (compactRevision > 0 || isApiError({ message }, 'compacted')) {
     const text =
       message || `the store has compacted the history before revision ${compactRevision}`;

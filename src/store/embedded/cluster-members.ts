@@ -26,7 +26,7 @@ export class ClusterMembers {
   readonly #threads = new Map<string, MemberThread>();
   readonly #reportingOf: ReportingOf;
   /** The names on one side of the partition. */
-  #apart: readonly string[] = [];
+  #isolated: readonly string[] = [];
   #hasEnded = false;
 
   /** Starts all members. */
@@ -39,9 +39,9 @@ export class ClusterMembers {
   #handleOf(member: LocalMember): ClusterMember {
     const { name, endpoint } = member;
     const thread = (): MemberThread => this.#threads.get(name) as MemberThread;
-    let endings = 0;
+    let stopCount = 0;
     const end = (how: 'stop' | 'kill'): Promise<void> => {
-      endings++;
+      stopCount++;
       return thread()[how]();
     };
     return {
@@ -53,10 +53,10 @@ export class ClusterMembers {
       stop: () => end('stop'),
       kill: () => end('kill'),
       restart: async () => {
-        const endingsBefore = endings;
+        const stopCountBefore = stopCount;
         await thread().stop();
         if (this.#hasEnded) throw new Error(`${name} cannot restart: its cluster has stopped`);
-        if (endings > endingsBefore) throw new Error(`${name} was stopped during its restart`);
+        if (stopCount > stopCountBefore) throw new Error(`${name} was stopped during its restart`);
         // Another call may have started it meanwhile.
         const started = thread().hasEnded ? this.#start(member) : thread();
         await started.listening;
@@ -80,21 +80,21 @@ export class ClusterMembers {
   }
 
   /** Separates these members from the others, and repairs all other links. */
-  async partition(apart: readonly string[]): Promise<void> {
-    this.#apart = apart;
+  async partition(isolated: readonly string[]): Promise<void> {
+    this.#isolated = isolated;
     await Promise.all([...this.#threads].map(([name, thread]) => thread.cut(this.#cutFrom(name))));
   }
 
   #cutFrom(name: string): string[] {
-    const isApart = this.#apart.includes(name);
-    return this.all.map((it) => it.name).filter((it) => this.#apart.includes(it) !== isApart);
+    const isIsolated = this.#isolated.includes(name);
+    return this.all.map((it) => it.name).filter((it) => this.#isolated.includes(it) !== isIsolated);
   }
 
   /** The names of the running members that reach each other, if they are a majority. */
   #majority(): string[] {
     const running = this.all.filter(({ isRunning }) => isRunning).map(({ name }) => name);
-    const sides = [true, false].map((isApart) =>
-      running.filter((name) => this.#apart.includes(name) === isApart),
+    const sides = [true, false].map((isIsolated) =>
+      running.filter((name) => this.#isolated.includes(name) === isIsolated),
     );
     return sides.find(({ length }) => length > this.all.length / 2) ?? [];
   }

@@ -1,7 +1,7 @@
 /** A test cluster whose members can be stopped, restarted and partitioned. */
 
 import { randomInt, randomUUID } from 'node:crypto';
-import { shown } from '../../common/options.ts';
+import { describeValue } from '../../common/options.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { StoreClient } from '../client/index.ts';
 import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
@@ -16,7 +16,7 @@ import {
   embeddingOf,
   sharedFlags,
 } from './options.ts';
-import { enableUsers, ownClient } from './own-client.ts';
+import { clientFactory, enableAuth } from './own-client.ts';
 
 /** Several members in this process. `await using` stops them at the end of the block. */
 export interface Cluster<Value = string> extends AsyncDisposable {
@@ -65,7 +65,7 @@ export async function startCluster<Value = string>(
 ): Promise<Cluster<Value>> {
   if (!Number.isInteger(size) || size < 1 || size > maxSize) {
     throw new TypeError(
-      `startCluster(size, options) needs a size from 1 to ${maxSize}, got ${shown(size)}`,
+      `startCluster(size, options) needs a size from 1 to ${maxSize}, got ${describeValue(size)}`,
     );
   }
   checkOptions('startCluster', options, clusterOptionKinds);
@@ -83,7 +83,7 @@ async function startAt<Value>(
   size: number,
   options: ClusterOptions<Value>,
 ): Promise<Cluster<Value>> {
-  const clientOf = ownClient('startCluster', options);
+  const clientOf = clientFactory('startCluster', options);
   // A unique cluster token keeps these members from joining another test's cluster.
   const shared = [`--initial-cluster-token=${randomUUID()}`, ...sharedFlags(options, true)];
   const directory = createTemporary();
@@ -109,7 +109,7 @@ async function startAt<Value>(
     const { threads } = members;
     client = clientOf(await Promise.all(threads.map(({ listening }) => listening)));
     await Promise.all(threads.map(({ ready }) => ready));
-    await enableUsers(threads[0] as MemberThread, options);
+    await enableAuth(threads[0] as MemberThread, options);
   } catch (error) {
     await stop();
     throw error;
@@ -119,7 +119,7 @@ async function startAt<Value>(
     endpoints: layout.map(({ endpoint }) => endpoint),
     members: members.all,
     leader: () => members.leader(),
-    partition: async (...apart) => members.partition(namesOf(apart, members.all)),
+    partition: async (...isolated) => members.partition(namesOf(isolated, members.all)),
     heal: () => members.partition([]),
     stop,
     [Symbol.asyncDispose]: stop,
@@ -129,9 +129,10 @@ async function startAt<Value>(
 /** @throws TypeError unless there is one argument, with some but not all of the members */
 function namesOf(args: readonly unknown[], all: readonly ClusterMember[]): string[] {
   const given = new Set(args.flat());
-  const apart = all.filter((member) => given.has(member));
-  const isSide = apart.length === given.size && apart.length > 0 && apart.length < all.length;
-  if (args.length === 1 && isSide) return apart.map(({ name }) => name);
+  const isolated = all.filter((member) => given.has(member));
+  const isSide =
+    isolated.length === given.size && isolated.length > 0 && isolated.length < all.length;
+  if (args.length === 1 && isSide) return isolated.map(({ name }) => name);
   throw new TypeError(
     'partition needs the members of one side, as in partition(await cluster.leader()) or partition(cluster.members.slice(0, 2))',
   );

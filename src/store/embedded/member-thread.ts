@@ -6,7 +6,7 @@
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../common/message-of.ts';
-import { sharedBudget, sideWork } from '../../common/side-work.ts';
+import { backgroundIo, sharedBudget } from '../../common/side-work.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import { systemTimers } from '../../common/system-timers.ts';
 import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
@@ -43,17 +43,17 @@ export class MemberThread {
     const worker = new Worker(memberCode(), { workerData, execArgv: [] });
     this.#worker = worker;
     const { threadId } = worker;
-    worker.on('exit', () => sideWork.releaseAll(threadId));
+    worker.on('exit', () => backgroundIo.releaseAll(threadId));
     let failure: Error | null = null;
     const on = <Kind extends Report['kind']>(
       kind: Kind,
-      take: (report: Extract<Report, { kind: Kind }>) => void,
-    ): void => void worker.on('message', (report) => report.kind === kind && take(report));
+      handle: (report: Extract<Report, { kind: Kind }>) => void,
+    ): void => void worker.on('message', (report) => report.kind === kind && handle(report));
     on('log', ({ line, level }) => onLog(line, level));
     on('answer', ({ isTrue }) => this.#waiting.shift()?.(isTrue));
     on('wrongFlag', ({ message }) => (failure = new TypeError(message)));
     on('failed', ({ code, message }) => (failure = codedError(code, message)));
-    worker.on('error', (error) => (failure = threadFault(error)));
+    worker.on('error', (error) => (failure = threadError(error)));
     this.ended = new Promise((resolve) => {
       const end = (): void => {
         this.#state = 'ended';
@@ -91,12 +91,12 @@ export class MemberThread {
 
   /** Whether the member leads, and a majority confirms it. */
   leads(): Promise<boolean> {
-    return this.#ask({ kind: 'leads' });
+    return this.#request({ kind: 'leads' });
   }
 
   /** Cuts its links with these members, and repairs all others. */
   async cut(from: readonly string[]): Promise<void> {
-    await this.#ask({ kind: 'cut', from });
+    await this.#request({ kind: 'cut', from });
   }
 
   /**
@@ -107,7 +107,7 @@ export class MemberThread {
   async stop(waitMs?: number): Promise<void> {
     // Do not wait for startup: a member may search for its cluster indefinitely.
     if (this.#state === 'starting') return this.kill();
-    await this.#ask({ kind: 'stop', waitMs });
+    await this.#request({ kind: 'stop', waitMs });
     await this.ended;
   }
 
@@ -117,7 +117,7 @@ export class MemberThread {
     await this.ended;
   }
 
-  #ask(request: Request): Promise<boolean> {
+  #request(request: Request): Promise<boolean> {
     if (this.hasEnded) return Promise.resolve(false);
     this.#worker.postMessage(request);
     return new Promise((resolve) => this.#waiting.push(resolve));
@@ -135,7 +135,7 @@ function memberCode(): string {
   }
 }
 
-function threadFault(cause: NodeJS.ErrnoException): Error {
+function threadError(cause: NodeJS.ErrnoException): Error {
   return cause.code?.endsWith('MODULE_NOT_FOUND')
     ? codedError('BUNDLED', `${bundled} (${messageOf(cause)})`, { cause })
     : codedError(systemCodeOf(cause) ?? 'FAILED', messageOf(cause), { cause });

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { memoryLimit } from '../../common/memory-limit.ts';
-import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
+import { checkOptionsOf, describeValue, nearest, type OptionKinds } from '../../common/options.ts';
 import { isMap } from '../../common/realm.ts';
 import type { Codec, Credentials } from '../client/index.ts';
 import type { Embedding, LogLevel } from './messages.ts';
@@ -110,8 +110,9 @@ export function checkOptions<Options extends object>(
   const names = Object.keys(known);
   const unknown = Object.keys(given).find((name) => !names.includes(name));
   if (unknown === undefined) return;
-  const meant = nearest(unknown, names);
-  const advice = meant === null ? `its options are ${names.join(', ')}` : `did you mean ${meant}?`;
+  const suggestion = nearest(unknown, names);
+  const advice =
+    suggestion === null ? `its options are ${names.join(', ')}` : `did you mean ${suggestion}?`;
   throw new TypeError(`${of}: unknown option ${unknown}: ${advice}`);
 }
 
@@ -170,7 +171,9 @@ export const embeddingOf = ({
 
 function checkFlag(flag: unknown): void {
   if (typeof flag !== 'string') {
-    throw new TypeError(`flags must be strings such as '--max-txn-ops=500', got ${shown(flag)}`);
+    throw new TypeError(
+      `flags must be strings such as '--max-txn-ops=500', got ${describeValue(flag)}`,
+    );
   }
   const name = nameOfFlag(flag);
   if (name === 'local') throw new TypeError('flags cannot have --local: use startCluster');
@@ -212,7 +215,7 @@ export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
 function pathOf(option: string, given: unknown): string {
   if (given instanceof URL) return fileURLToPath(given);
   if (typeof given === 'string' && given.trim() !== '') return resolve(given);
-  throw new TypeError(`${option} must be a path, got ${shown(given)}`);
+  throw new TypeError(`${option} must be a path, got ${describeValue(given)}`);
 }
 
 export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
@@ -246,7 +249,7 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
   const [, url] = members.find(([member]) => member === name) ?? [];
   if (url === undefined) {
     const names = members.map(([member]) => member).join(', ');
-    throw new TypeError(`name must be one of the peers (${names}), got ${shown(name)}`);
+    throw new TypeError(`name must be one of the peers (${names}), got ${describeValue(name)}`);
   }
   for (const [member, address] of members) {
     const [first] = members.find(([, it]) => it === address) ?? [];
@@ -267,6 +270,6 @@ export function membersIn(peers: unknown): (readonly [name: string, address: str
   const members = pairs.filter(isMember);
   if (members.length > 0 && members.length === pairs.length) return members;
   throw new TypeError(
-    `peers must map each member's name to its address, as in { a: '10.0.0.1:2380', b: '10.0.0.2:2380' }, got ${shown(peers)}`,
+    `peers must map each member's name to its address, as in { a: '10.0.0.1:2380', b: '10.0.0.2:2380' }, got ${describeValue(peers)}`,
   );
 }

@@ -26,7 +26,7 @@ import type { ClusterOptions } from './options.ts';
  *
  * @throws TypeError
  */
-export function ownClient<Value>(
+export function clientFactory<Value>(
   usage: string,
   options: ClusterOptions<Value>,
 ): (members: readonly Access[]) => StoreClient<Value> {
@@ -63,7 +63,7 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
  *
  * @throws StoreError when `root` has a different password
  */
-export async function enableUsers(
+export async function enableAuth(
   member: MemberThread,
   { rootPassword: password }: ClusterOptions<unknown>,
 ): Promise<void> {
@@ -77,8 +77,8 @@ export async function enableUsers(
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       if (isApiError(error, 'userExists', 'roleExists')) return Buffer.alloc(0);
-      const isPassing = error.code === codes.unavailable || error.code === codes.deadlineExceeded;
-      if (isPassing) return call(method, request);
+      const isTransient = error.code === codes.unavailable || error.code === codes.deadlineExceeded;
+      if (isTransient) return call(method, request);
       throw new StoreError(error.code, `rootPassword cannot be used: ${error.message}`, false);
     }
   };

@@ -18,7 +18,7 @@ import {
   sharedFlags,
   storeOptionKinds,
 } from './options.ts';
-import { enableUsers, ownClient } from './own-client.ts';
+import { clientFactory, enableAuth } from './own-client.ts';
 
 /** A member that runs in this process. `await using` stops it at the end of the block. */
 export interface Store<Value = string> extends AsyncDisposable {
@@ -68,25 +68,25 @@ export async function startStore<Value = string>(
 
 async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>> {
   checkOptions('startStore', options, storeOptionKinds);
-  const clientOf = ownClient('startStore', options);
+  const clientOf = clientFactory('startStore', options);
   const { name, peers } = options;
   const signal = signalOf({ usage: 'startStore', names: [] }, { signal: options.signal });
-  const kept = directoryOf(options);
-  const isTemporary = kept === null;
+  const persistentDirectory = directoryOf(options);
+  const isTemporary = persistentDirectory === null;
   const flags = [
     ...addressFlags(options),
     ...backupFlags(options),
     ...sharedFlags(options, isTemporary),
   ];
-  if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(kept)) {
-    const message = `${kept} is the directory of a store without peers, which would form a separate cluster (split brain). Give this member a new directory`;
+  if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(persistentDirectory)) {
+    const message = `${persistentDirectory} is the directory of a store without peers, which would form a separate cluster (split brain). Give this member a new directory`;
     throw codedError('DIRECTORY_MISMATCH', message);
   }
   const onLog = logOf(options, name || 'default', isTemporary);
   warnOfUnset(options, onLog);
-  if (!isTemporary) await createPrivate(kept);
+  if (!isTemporary) await createPrivate(persistentDirectory);
   signal?.throwIfAborted();
-  const directory = kept ?? createTemporary();
+  const directory = persistentDirectory ?? createTemporary();
   const thread = new MemberThread({
     flags: [`--data-dir=${directory}`, ...flags],
     embedding: embeddingOf(options),
@@ -104,11 +104,11 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
     await thread.stop(stopWaitMs);
     await ended;
   };
-  const forget = signal && onAbort(signal, () => void stop());
+  const removeAbortListener = signal && onAbort(signal, () => void stop());
   try {
     const access = await thread.listening;
     client = clientOf([access]);
-    const ready = thread.ready.then(() => enableUsers(thread, options));
+    const ready = thread.ready.then(() => enableAuth(thread, options));
     // Avoid an unhandled rejection if the program never awaits `ready`.
     ready.catch(() => {});
     if (!peers) await ready;
@@ -119,6 +119,6 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
     signal?.throwIfAborted();
     throw error;
   } finally {
-    forget?.();
+    removeAbortListener?.();
   }
 }

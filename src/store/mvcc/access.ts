@@ -50,9 +50,9 @@ export interface AccessState {
 /** The name of both the superuser and its role. */
 export const root = 'root';
 
-const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+const compareStrings = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
-function demand(condition: boolean, refusal: Refusal): asserts condition {
+function ensure(condition: boolean, refusal: Refusal): asserts condition {
   if (!condition) throw new RefusedRequest(refusal);
 }
 
@@ -89,17 +89,17 @@ export class AccessControl {
   }
 
   /** Invalidates all logins, and continues at a revision above theirs. */
-  endLogins(revision: number): void {
+  invalidateLogins(revision: number): void {
     this.#revision = revision;
     this.#loginsFrom = revision;
   }
 
   get users(): readonly User[] {
-    return [...this.#users.values()].sort((a, b) => byText(a.name, b.name));
+    return [...this.#users.values()].sort((a, b) => compareStrings(a.name, b.name));
   }
 
   get roles(): readonly Role[] {
-    return [...this.#roles.values()].sort((a, b) => byText(a.name, b.name));
+    return [...this.#roles.values()].sort((a, b) => compareStrings(a.name, b.name));
   }
 
   find(name: string): User | undefined {
@@ -109,28 +109,28 @@ export class AccessControl {
   /** @throws RefusedRequest when there is no such user */
   user(name: string): User {
     const user = this.#users.get(name);
-    demand(user !== undefined, 'userNotFound');
+    ensure(user !== undefined, 'userNotFound');
     return user;
   }
 
   /** @throws RefusedRequest when there is no such role */
   role(name: string): Role {
     const role = this.#roles.get(name);
-    demand(role !== undefined, 'roleNotFound');
+    ensure(role !== undefined, 'roleNotFound');
     return role;
   }
 
   enable(): void {
     if (this.#isEnabled) return;
-    demand(this.#users.has(root), 'rootNotFound');
-    demand(this.isRoot(root), 'rootRoleNotFound');
+    ensure(this.#users.has(root), 'rootNotFound');
+    ensure(this.isRoot(root), 'rootRoleNotFound');
     this.#isEnabled = true;
   }
 
   disable(): void {
     if (!this.#isEnabled) return;
     this.#isEnabled = false;
-    this.endLogins(this.#revision + 1);
+    this.invalidateLogins(this.#revision + 1);
   }
 
   #setUser(user: User): void {
@@ -144,18 +144,18 @@ export class AccessControl {
   }
 
   addUser(name: string, password: string): void {
-    demand(name !== '', 'userEmpty');
-    demand(!this.#users.has(name), 'userExists');
+    ensure(name !== '', 'userEmpty');
+    ensure(!this.#users.has(name), 'userExists');
     this.#setUser({ name, password, since: this.#revision + 1, roles: [] });
   }
 
   /** While authentication is enabled, there must be a user root with the role root. */
-  #demandNotRoot(...names: readonly string[]): void {
-    demand(!this.#isEnabled || names.some((name) => name !== root), 'invalidAuthManagement');
+  #ensureNotRoot(...names: readonly string[]): void {
+    ensure(!this.#isEnabled || names.some((name) => name !== root), 'invalidAuthManagement');
   }
 
   deleteUser(name: string): void {
-    this.#demandNotRoot(name);
+    this.#ensureNotRoot(name);
     this.user(name);
     this.#users.delete(name);
     this.#revision++;
@@ -169,25 +169,25 @@ export class AccessControl {
     const user = this.user(name);
     if (role !== root) this.role(role);
     if (!user.roles.includes(role)) {
-      this.#setUser({ ...user, roles: [...user.roles, role].sort(byText) });
+      this.#setUser({ ...user, roles: [...user.roles, role].sort(compareStrings) });
     }
   }
 
   revokeRole(name: string, role: string): void {
-    this.#demandNotRoot(name, role);
+    this.#ensureNotRoot(name, role);
     const user = this.user(name);
-    demand(user.roles.includes(role), 'roleNotGranted');
+    ensure(user.roles.includes(role), 'roleNotGranted');
     this.#setUser({ ...user, roles: user.roles.filter((other) => other !== role) });
   }
 
   addRole(name: string): void {
-    demand(name !== '', 'roleEmpty');
-    demand(!this.#roles.has(name), 'roleExists');
+    ensure(name !== '', 'roleEmpty');
+    ensure(!this.#roles.has(name), 'roleExists');
     this.#setRole({ name, permissions: [] });
   }
 
   deleteRole(name: string): void {
-    this.#demandNotRoot(name);
+    this.#ensureNotRoot(name);
     this.role(name);
     this.#roles.delete(name);
     this.#revision++;
@@ -198,26 +198,28 @@ export class AccessControl {
   }
 
   grantPermission(name: string, permission: Permission | undefined): void {
-    demand(permission !== undefined, 'permissionNotGiven');
+    ensure(permission !== undefined, 'permissionNotGiven');
     const { key, rangeEnd } = permission;
     const isRange = rangeEnd === '' || rangeEnd === '\0' || key < rangeEnd;
-    demand(isRange, 'invalidAuthManagement');
+    ensure(isRange, 'invalidAuthManagement');
     const role = this.role(name);
     const permissions = [...withoutRange(role.permissions, permission), permission];
-    permissions.sort((a, b) => byText(a.key, b.key) || byText(a.rangeEnd, b.rangeEnd));
+    permissions.sort(
+      (a, b) => compareStrings(a.key, b.key) || compareStrings(a.rangeEnd, b.rangeEnd),
+    );
     this.#setRole({ ...role, permissions });
   }
 
   revokePermission(name: string, keys: Keys): void {
     const role = this.role(name);
     const permissions = withoutRange(role.permissions, keys);
-    demand(permissions.length < role.permissions.length, 'permissionNotGranted');
+    ensure(permissions.length < role.permissions.length, 'permissionNotGranted');
     this.#setRole({ ...role, permissions });
   }
 
   /** @throws RefusedRequest if the login was invalidated, the password has changed, or the user was deleted */
   checkIdentity(identity: Identity): void {
-    demand(this.isLoggedIn(identity), 'invalidToken');
+    ensure(this.isLoggedIn(identity), 'invalidToken');
   }
 
   isLoggedIn({ user, since, revision = this.#revision }: Identity): boolean {
@@ -257,7 +259,7 @@ export class AccessControl {
       .flatMap((role) => this.#roles.get(role)?.permissions ?? [])
       .filter(({ permType }) => permType === type || permType === permissionTypes.readWrite)
       .map(rangeOf)
-      .sort((a, b) => byText(a.from, b.from));
+      .sort((a, b) => compareStrings(a.from, b.from));
   }
 
   /** Whether the user's permissions together cover all of a range. */

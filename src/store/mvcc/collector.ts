@@ -54,21 +54,21 @@ export class Collector {
     const compacted = sortable(until);
     if (until > this.#until) this.lastHiddenBytes = 0;
     this.#until = until;
-    const useless = yield* changesIn(state, { from: this.#collectedUntil, to: compacted }, limit);
+    const garbage = yield* changesIn(state, { from: this.#collectedUntil, to: compacted }, limit);
     // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.
     const deletedAt = new Map<string, number>();
-    for (const [at, { key, replaced, isDeletion, hidden }] of useless) {
+    for (const [at, { key, replaced, isDeletion, hidden }] of garbage) {
       // A hidden version is stored only in its change record.
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
       if (!isDeletion || deletedAt.get(key) === revisionOf(at)) continue;
       deletedAt.set(key, revisionOf(at));
       yield* this.#drop(state, key, revisionOf(at), true);
     }
-    for (const [at, { hidden }] of useless) {
+    for (const [at, { hidden }] of garbage) {
       this.#versions.changes.delete(at);
       if (hidden !== undefined) this.#onDropped(hidden);
     }
-    const end = useless.at(-1)?.[0];
+    const end = garbage.at(-1)?.[0];
     if (end !== undefined) {
       this.#collectedUntil = `${end}\0`;
       return true;

@@ -19,10 +19,10 @@ export const copyBytesOf = ({ key, value }: Pick<Version, 'key' | 'value'>): num
 export function* copyBytesIn(
   { live, thresholds }: VersionsView,
   range: KeyRange,
-  mostBytes: number = Number.POSITIVE_INFINITY,
+  maxBytes: number = Number.POSITIVE_INFINITY,
 ): Steps<number> {
   let bytes = 0;
-  for (const scan = new Scan(live, thresholds, range); !scan.isAtEnd && bytes <= mostBytes; ) {
+  for (const scan = new Scan(live, thresholds, range); !scan.isAtEnd && bytes <= maxBytes; ) {
     for (const [, version] of yield* scan.next()) bytes += copyBytesOf(version);
   }
   return bytes;

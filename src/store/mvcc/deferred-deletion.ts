@@ -11,7 +11,12 @@
 
 import type { Thresholds } from '../tuning/thresholds.ts';
 import { keyCopies } from './copy-bytes.ts';
-import { changeEntry, oldEntry, type Place, type Remaining } from './deferred-views.ts';
+import {
+  changeEntry,
+  type DeletionProgress,
+  type HistoryPosition,
+  oldEntry,
+} from './deferred-views.ts';
 import { deleted } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
 import { type Entries, intersection, isEmpty, isIn, type KeyRange, restOf } from './ordered-map.ts';
@@ -24,12 +29,12 @@ const changeBytes = 24;
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
 export class DeferredDeletion {
-  readonly place: Place;
+  readonly place: HistoryPosition;
   readonly #thresholds: Thresholds;
   /** Whether background removal is postponed until the deletion's revision is compacted. */
   awaitsCompaction: boolean;
   /** How much more space this deletion's tombstones have needed than the versions that they replace. */
-  lossBytes = 0;
+  growthBytes = 0;
   /** The deleted keys that are still in `live` are within this range. */
   #rest: KeyRange;
   /** The keys in that range that were put after the deletion, and must be kept. */
@@ -39,14 +44,19 @@ export class DeferredDeletion {
   /** For each `take` that is waiting for the disk, the keys that concurrent calls have removed meanwhile. */
   readonly #missed = new Set<Set<string>>();
 
-  constructor(place: Place, range: KeyRange, awaitsCompaction: boolean, thresholds: Thresholds) {
+  constructor(
+    place: HistoryPosition,
+    range: KeyRange,
+    awaitsCompaction: boolean,
+    thresholds: Thresholds,
+  ) {
     this.#thresholds = thresholds;
     this.place = place;
     this.awaitsCompaction = awaitsCompaction;
     this.#rest = range;
   }
 
-  get remaining(): Remaining {
+  get remaining(): DeletionProgress {
     const { place, awaitsCompaction } = this;
     return { ...place, awaitsCompaction, rest: this.#rest, rewritten: this.#rewritten.view() };
   }
@@ -64,7 +74,7 @@ export class DeferredDeletion {
   }
 
   /** Whether a range may have deleted keys in `live`. */
-  meets(range: KeyRange): boolean {
+  overlaps(range: KeyRange): boolean {
     return !isEmpty(intersection(range, this.#rest));
   }
 
@@ -108,12 +118,12 @@ export class DeferredDeletion {
     for (const { key } of taken) versions.live.delete(key);
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
     const rest = restOf(range, found, limit);
-    if (range.from <= this.#rest.from) this.#pass(rest?.from ?? range.to);
+    if (range.from <= this.#rest.from) this.#advanceTo(rest?.from ?? range.to);
     return taken;
   }
 
   /** Records that all deleted keys before `end` are removed. Null means that the deletion is complete. */
-  #pass(end: string | null): void {
+  #advanceTo(end: string | null): void {
     const passed = this.#rewritten.read({ from: '', to: end }, Number.POSITIVE_INFINITY);
     for (const [key] of passed) this.noteDeleted(key);
     const after = end === null ? { from: '', to: '' } : { from: end, to: null };
@@ -123,8 +133,9 @@ export class DeferredDeletion {
   /** Records that these versions are deleted. Returns their tombstones. */
   writeTombstones({ old, changes }: Versions, versions: readonly Version[]): Version[] {
     const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
-    const lossOf = ({ key, value }: Version): number => key.length + changeBytes - lengthOf(value);
-    this.lossBytes += versions.reduce((sum, version) => sum + lossOf(version), 0);
+    const growthOf = ({ key, value }: Version): number =>
+      key.length + changeBytes - lengthOf(value);
+    this.growthBytes += versions.reduce((sum, version) => sum + growthOf(version), 0);
     for (const tombstone of tombstones) old.set(...oldEntry(tombstone));
     for (const version of versions) changes.set(...changeEntry(this.place, version));
     return tombstones;

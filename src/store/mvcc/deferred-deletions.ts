@@ -3,7 +3,7 @@
 import type { Thresholds } from '../tuning/thresholds.ts';
 import { copyBytesIn } from './copy-bytes.ts';
 import { DeferredDeletion } from './deferred-deletion.ts';
-import type { Place, Remaining } from './deferred-views.ts';
+import type { DeletionProgress, HistoryPosition } from './deferred-views.ts';
 import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions, VersionsView } from './versions.ts';
@@ -30,7 +30,7 @@ export interface DiskState {
   readonly fileBytes: number;
 }
 
-const endlessDisk: DiskState = {
+const unlimitedDisk: DiskState = {
   roomFor: () => Number.POSITIVE_INFINITY,
   fileBytes: Number.POSITIVE_INFINITY,
 };
@@ -42,7 +42,7 @@ export class DeferredDeletions {
   #all: readonly DeferredDeletion[] = [];
   readonly disk: DiskState;
 
-  constructor(owner: Owner, thresholds: Thresholds, disk: DiskState = endlessDisk) {
+  constructor(owner: Owner, thresholds: Thresholds, disk: DiskState = unlimitedDisk) {
     this.disk = disk;
     this.#thresholds = thresholds;
     this.#owner = owner;
@@ -57,7 +57,7 @@ export class DeferredDeletions {
     return !this.isEmpty && this.#all.length >= this.#thresholds.deferredDeletions;
   }
 
-  get isTight(): boolean {
+  get isLowOnSpace(): boolean {
     return this.disk.roomFor('merges') < 0;
   }
 
@@ -70,7 +70,7 @@ export class DeferredDeletions {
     return this.#all[0]?.place.revision;
   }
 
-  get remaining(): Remaining[] {
+  get remaining(): DeletionProgress[] {
     return this.#all.map(({ remaining }) => remaining);
   }
 
@@ -103,17 +103,17 @@ export class DeferredDeletions {
     return this.#all.find((each) => this.#isDue(each));
   }
 
-  #isDue({ place, awaitsCompaction, lossBytes }: DeferredDeletion): boolean {
+  #isDue({ place, awaitsCompaction, growthBytes }: DeferredDeletion): boolean {
     const compacted = this.#owner.compactRevision();
     if (place.revision < compacted) return true;
-    if (place.revision > compacted) return !awaitsCompaction && !this.isTight;
+    if (place.revision > compacted) return !awaitsCompaction && !this.isLowOnSpace;
     // The compacted revision keeps its tombstones, and they can be larger than the keys. The next compaction drops both.
-    return !this.isTight || lossBytes <= this.disk.fileBytes;
+    return !this.isLowOnSpace || growthBytes <= this.disk.fileBytes;
   }
 
   /** Whether a range may have deleted keys in `live`. */
-  meets(range: KeyRange): boolean {
-    return this.#all.some((each) => each.meets(range));
+  overlaps(range: KeyRange): boolean {
+    return this.#all.some((each) => each.overlaps(range));
   }
 
   /** Splits a range at the bounds of each deletion and of the `others`. Returns the parts in key order. */
@@ -131,11 +131,11 @@ export class DeferredDeletions {
    */
   *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
-    const most = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
-    if (this.meets(range)) return false;
-    if (this.#all.length < most) return true;
-    const roomBytes = Math.max(0, this.disk.roomFor('deletions'));
-    if ((yield* copyBytesIn(newest, range, roomBytes)) <= roomBytes) return false;
+    const limit = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
+    if (this.overlaps(range)) return false;
+    if (this.#all.length < limit) return true;
+    const freeBytes = Math.max(0, this.disk.roomFor('deletions'));
+    if ((yield* copyBytesIn(newest, range, freeBytes)) <= freeBytes) return false;
     this.#thresholds.onMode?.('a deletion has no space for its copies');
     return true;
   }
@@ -149,7 +149,7 @@ export class DeferredDeletions {
     );
   }
 
-  add(place: Place, range: KeyRange, awaitsCompaction = false): void {
+  add(place: HistoryPosition, range: KeyRange, awaitsCompaction = false): void {
     const { onMode } = this.#thresholds;
     onMode?.(awaitsCompaction ? 'a deletion waits for a compaction' : 'a deletion is deferred');
     this.#all = [
@@ -173,36 +173,36 @@ export class DeferredDeletions {
    * @param isCollected whether the deletion is compacted, and all garbage before it is collected
    * @returns whether more can be done
    */
-  *carryOut(limit: number = this.#thresholds.stepKeys, isCollected = false): Steps<boolean> {
+  *execute(limit: number = this.#thresholds.stepKeys, isCollected = false): Steps<boolean> {
     const oldest = this.#next ?? this.#all[0];
-    if (oldest !== undefined) yield* this.#carryOut(oldest, everything, limit, isCollected);
+    if (oldest !== undefined) yield* this.#execute(oldest, everything, limit, isCollected);
     return !this.isEmpty && !this.#owner.versions.hasEnded;
   }
 
   /** Prepares for a put: removes the key from `live` if a deferred deletion covers it. */
-  *makeWay(key: string): Steps<void> {
+  *prepareForPut(key: string): Steps<void> {
     const { rewrittenBytes, stepKeys } = this.#thresholds;
     const range = oneKey(key);
-    if (!this.meets(range)) return;
+    if (!this.overlaps(range)) return;
     // Do not throttle when disk space is low: the copies might not fit. Puts are then soon rejected anyway, which
     // bounds the memory of rewritten keys.
-    if (this.#rewrittenBytes > rewrittenBytes && !this.isTight) {
-      do yield* this.#passRewritten();
-      while (this.isOverrun && !this.isTight);
+    if (this.#rewrittenBytes > rewrittenBytes && !this.isLowOnSpace) {
+      do yield* this.#advanceFullest();
+      while (this.isOverrun && !this.isLowOnSpace);
     }
-    const deletion = this.#all.find((each) => each.meets(range));
-    if (deletion !== undefined) yield* this.#carryOut(deletion, range, stepKeys, false);
+    const deletion = this.#all.find((each) => each.overlaps(range));
+    if (deletion !== undefined) yield* this.#execute(deletion, range, stepKeys, false);
   }
 
   /** Advances the deletion that has the most rewritten keys. */
-  *#passRewritten(): Steps<void> {
+  *#advanceFullest(): Steps<void> {
     const { stepKeys, onMode } = this.#thresholds;
     onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
     const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
-    yield* this.#carryOut(fullest, everything, this.isOverrun ? stepKeys : keysPerRewrite, false);
+    yield* this.#execute(fullest, everything, this.isOverrun ? stepKeys : keysPerRewrite, false);
   }
 
-  *#carryOut(
+  *#execute(
     deletion: DeferredDeletion,
     range: KeyRange,
     limit: number,
@@ -217,6 +217,6 @@ export class DeferredDeletions {
     else owner.keep(taken);
     if (!isCollected || deletion.place.revision === owner.compactRevision())
       deletion.writeTombstones(versions, taken).forEach(owner.noteTombstone);
-    this.#all = this.#all.filter((each) => each.meets(everything));
+    this.#all = this.#all.filter((each) => each.overlaps(everything));
   }
 }

@@ -22,14 +22,14 @@ import {
 } from './versions.ts';
 
 /** The position of a deletion in the history. */
-export interface Place {
+export interface HistoryPosition {
   readonly revision: number;
   /** The index among the changes of its revision. The whole deletion counts as one change. */
   readonly position: number;
 }
 
 /** A snapshot of the progress of a `DeferredDeletion`. */
-export interface Remaining extends Place {
+export interface DeletionProgress extends HistoryPosition {
   readonly rest: KeyRange;
   readonly awaitsCompaction: boolean;
   readonly rewritten: MemoryView<true>;
@@ -47,7 +47,7 @@ export const oldEntry = (version: Version): Entry<Version> => [
  * position, and are ordered by key.
  */
 export const changeEntry = (
-  { revision, position }: Place,
+  { revision, position }: HistoryPosition,
   { key, modRevision }: Version,
 ): Entry<ChangeRecord> => [
   changeKey(revision, position) + key,
@@ -58,7 +58,7 @@ type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
 
 /** @param deletions whose ranges do not overlap */
 export function viewsAfter(
-  deletions: readonly Remaining[],
+  deletions: readonly DeletionProgress[],
   stored: Views & Pick<HistoryState, 'thresholds'>,
 ): Views {
   const { rewrittenKeys } = stored.thresholds;
@@ -84,7 +84,7 @@ const withGet = <Value>(ranges: Ranges<Value>): View<Value> => ({
 
 /** The `live` view after a deletion: the keys outside its range, and those inside that were put again. */
 function liveAfter(
-  { rest, rewritten }: Remaining,
+  { rest, rewritten }: DeletionProgress,
   live: View<Version>,
   rewrittenKeys: number,
 ): View<Version> {
@@ -94,11 +94,11 @@ function liveAfter(
   ];
   const between: Ranges<Version> = {
     read(range, limit, isReverse, maxBytes) {
-      const most = maxBytes === undefined ? limit : Math.min(limit, rewrittenKeys);
-      const keys = rewritten.read(range, most, isReverse);
+      const maxKeys = maxBytes === undefined ? limit : Math.min(limit, rewrittenKeys);
+      const keys = rewritten.read(range, maxKeys, isReverse);
       return whenAll(
         keys.map(([key]) => live.read(oneKey(key), 1)),
-        (found) => Object.assign(found.flat(), { isCut: mayHaveMore(keys, most) }),
+        (found) => Object.assign(found.flat(), { isCut: mayHaveMore(keys, maxKeys) }),
       );
     },
     count: rewritten.count,
@@ -110,7 +110,7 @@ function liveAfter(
 
 /** The versions in `live` that are older than the deletion. Valid only within the deletion's range. */
 function deletedIn(
-  { revision, rewritten }: Remaining,
+  { revision, rewritten }: DeletionProgress,
   live: View<Version>,
   rewrittenKeys: number,
 ): Ranges<Version> {
@@ -161,7 +161,7 @@ function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
 }
 
 /** The `changes` entries of the keys not yet removed. */
-function changesOf(place: Place, gone: Ranges<Version>): Ranges<ChangeRecord> {
+function changesOf(place: HistoryPosition, gone: Ranges<Version>): Ranges<ChangeRecord> {
   const first = changeKey(place.revision, place.position);
   const next = changeKey(place.revision, place.position + 1);
   const keysOf = ({ from, to }: KeyRange): KeyRange => ({

@@ -44,13 +44,13 @@ export interface History {
 export type Wanted = 'nothing' | 'event' | 'previous';
 
 /** Selects the events that a reader needs. */
-export interface Interest {
+export interface EventFilter {
   wants(key: string, isDeletion: boolean): Wanted;
   /** The memory limit for the events of one revision, in bytes. */
   readonly maxBytes: number;
 }
 
-const allEvents: Interest = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
+const allEvents: EventFilter = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
 
 /** The wanted events of the first revision exceed `EventFilter.maxBytes`. */
 export class RevisionTooLarge extends Error {
@@ -70,7 +70,7 @@ export class RevisionTooLarge extends Error {
 export function* readHistory(
   state: HistoryState,
   from: number,
-  interest: Interest = allEvents,
+  interest: EventFilter = allEvents,
 ): Steps<History> {
   const { stepEntries, stepBytes } = state.thresholds;
   const rest = { from: sortable(from), to: null };
@@ -108,7 +108,7 @@ function* readChanges(
   { changes, thresholds }: HistoryState,
   first: Entries<ChangeRecord>,
   revision: number,
-  interest: Interest,
+  interest: EventFilter,
 ): Steps<readonly ChangeRecord[]> {
   const { stepEntries, stepBytes } = thresholds;
   thresholds.onMode?.('a revision is read in steps');
@@ -128,7 +128,7 @@ function* readChanges(
 }
 
 /** If a transaction changes a key twice, the event of one change needs the record of the other. */
-const isNeeded = ({ key, isDeletion, hidden }: ChangeRecord, { wants }: Interest): boolean =>
+const isNeeded = ({ key, isDeletion, hidden }: ChangeRecord, { wants }: EventFilter): boolean =>
   wants(key, isDeletion) !== 'nothing' ||
   (hidden !== undefined && wants(key, false) !== 'nothing') ||
   wants(key, !isDeletion) === 'previous';
@@ -152,7 +152,7 @@ export function* eventsOf(
   state: HistoryState,
   revision: number,
   changes: readonly KnownChange[],
-  interest: Interest,
+  interest: EventFilter,
 ): Steps<KeyEvent[] | null> {
   const first = new Map<string, number>();
   const hidden = new Map<string, KeyValue>();

@@ -12,14 +12,14 @@ import { DeferredDeletions, type DiskState } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
-import { type Held, isOneKey, type KeyRange, oneKey, valueAt } from './ordered-map.ts';
+import { isOneKey, type KeyRange, oneKey, type Releasable, valueAt } from './ordered-map.ts';
 import {
-  type Checked,
   checkExists,
   checkLease,
   checkPath,
   choosePath,
   type Path,
+  type ValidationState,
 } from './paths.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import { RecentChanges } from './recent-changes.ts';
@@ -40,7 +40,7 @@ import { pairsIn, Scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
 import { awaited, type Steps } from './steps.ts';
-import { UseCount } from './use-count.ts';
+import { RefCount } from './use-count.ts';
 import { isPair, pairOf, textOf } from './values.ts';
 import {
   bytesOf,
@@ -53,7 +53,7 @@ import {
 } from './versions.ts';
 
 /** The keyspace at one moment, for `readRange` and `readHistory`. */
-export type KeyspaceView = HistoryState & RangeState & Held;
+export type KeyspaceView = HistoryState & RangeState & Releasable;
 
 export class Keyspace {
   readonly versions: Versions;
@@ -81,7 +81,7 @@ export class Keyspace {
   /** The keys that the current transaction puts, and for each whether the transaction has already deleted it. */
   #puts = new Map<string, boolean>();
   /** The state before the request that is being applied. */
-  #before: { readonly view: KeyspaceView; readonly uses: UseCount } | null = null;
+  #before: { readonly view: KeyspaceView; readonly uses: RefCount } | null = null;
 
   constructor(versions: Versions, thresholds: Thresholds = defaultThresholds, disk?: DiskState) {
     this.versions = versions;
@@ -139,8 +139,8 @@ export class Keyspace {
 
   /** The maximum bytes that a log entry writes for the ranges that it deletes, unless the disk can spare more. */
   get copyBytes(): number {
-    const { isFull, isTight, shortBytes, copyBytes } = this.deferred;
-    const mayDefer = this.usesNewForms && !(isFull && isTight);
+    const { isFull, isLowOnSpace, shortBytes, copyBytes } = this.deferred;
+    const mayDefer = this.usesNewForms && !(isFull && isLowOnSpace);
     return mayDefer ? shortBytes + copyBytes : Number.MAX_SAFE_INTEGER;
   }
 
@@ -162,27 +162,27 @@ export class Keyspace {
   /** The current state, which later requests do not change. It excludes the writes of an unfinished request. */
   view(): KeyspaceView {
     const before = this.#before;
-    if (before === null) return this.#presentView();
+    if (before === null) return this.#currentView();
     return { ...before.view, release: before.uses.add() };
   }
 
   /** A view that includes the current request's writes, and treats deferred deletions as complete. */
-  #presentView(): KeyspaceView {
+  #currentView(): KeyspaceView {
     const { live, old, changes, values, release } = this.versions.view();
     const { thresholds, compactRevision, deferred } = this;
-    const revision = this.#presentRevision;
+    const revision = this.#currentRevision;
     const stored = { live, old, changes, values, thresholds, revision, compactRevision, release };
     return deferred.isEmpty ? stored : { ...stored, ...viewsAfter(deferred.remaining, stored) };
   }
 
-  get #presentRevision(): number {
+  get #currentRevision(): number {
     return this.#revision + (this.#changes > 0 ? 1 : 0);
   }
 
   /** Runs the steps of a request. Until they have ended, all reads see the state from before them. */
   *#isolated<Result>(steps: (before: KeyspaceView) => Steps<Result>): Steps<Result> {
-    const view = this.#presentView();
-    const uses = new UseCount(view.release);
+    const view = this.#currentView();
+    const uses = new RefCount(view.release);
     const release = uses.add();
     this.#before = { view, uses };
     try {
@@ -194,8 +194,8 @@ export class Keyspace {
   }
 
   /** Runs the steps of an operation, which sees the earlier writes of its request. */
-  *#onPresent<Result>(steps: (present: KeyspaceView) => Steps<Result>): Steps<Result> {
-    const view = this.#presentView();
+  *#withCurrentView<Result>(steps: (current: KeyspaceView) => Steps<Result>): Steps<Result> {
+    const view = this.#currentView();
     try {
       return yield* steps(view);
     } finally {
@@ -204,7 +204,7 @@ export class Keyspace {
   }
 
   /** The state against which a request is checked. */
-  #checked({ live, revision, compactRevision }: KeyspaceView): Checked {
+  #checked({ live, revision, compactRevision }: KeyspaceView): ValidationState {
     return { live, leases: this.leases, revision, compactRevision };
   }
 
@@ -218,7 +218,7 @@ export class Keyspace {
     // etcd checks the lease before the key here, but in the opposite order in a transaction.
     checkLease(this.leases, request);
     if (request.ignoreValue || request.ignoreLease)
-      yield* this.#onPresent(({ live }) => checkExists(live, request));
+      yield* this.#withCurrentView(({ live }) => checkExists(live, request));
     // A put reads all that it needs before its first write, so no read sees a partial put.
     const result = yield* this.#put(request);
     this.#endRevision();
@@ -244,7 +244,7 @@ export class Keyspace {
     const path = yield* choosePath(before, request);
     this.#puts = yield* checkPath(this.#checked(before), request, path);
     const { succeeded, responses } = yield* this.#applyPath(request, path);
-    return { succeeded, responses, revision: this.#presentRevision };
+    return { succeeded, responses, revision: this.#currentRevision };
   }
 
   /** @throws RefusedRequest */
@@ -270,8 +270,8 @@ export class Keyspace {
     const hasGarbage = yield* this.#collect(Math.min(compactRevision, oldest - 1), limit);
     if (!isDue) return hasGarbage;
     // Until the deletion is compacted, removing a key costs five writes, so remove fewer per step.
-    if (oldest > compactRevision) yield* deferred.carryOut(Math.ceil(limit / 5));
-    else if (!hasGarbage) yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
+    if (oldest > compactRevision) yield* deferred.execute(Math.ceil(limit / 5));
+    else if (!hasGarbage) yield* deferred.execute(limit, deferred.oldestRevision === oldest);
     return !this.versions.hasEnded;
   }
 
@@ -304,7 +304,7 @@ export class Keyspace {
   *revoke(id: bigint): Steps<number> {
     const lease = this.leases.get(id);
     if (lease === undefined) throw new RefusedRequest('leaseNotFound');
-    return yield* this.#isolated((before) => this.#end([lease], before));
+    return yield* this.#isolated((before) => this.#revokeAll([lease], before));
   }
 
   /**
@@ -317,10 +317,10 @@ export class Keyspace {
     if (term < this.leases.term) return this.#revision;
     this.leases.term = term;
     const leases = ids.flatMap((id) => this.leases.get(id) ?? []);
-    return yield* this.#isolated((before) => this.#end(leases, before));
+    return yield* this.#isolated((before) => this.#revokeAll(leases, before));
   }
 
-  *#end(leases: readonly Lease[], newest: VersionsView): Steps<number> {
+  *#revokeAll(leases: readonly Lease[], newest: VersionsView): Steps<number> {
     const { stepPairs, stepKeys } = this.thresholds;
     for (const { keys } of leases) {
       let deletedKeys = 0;
@@ -344,23 +344,23 @@ export class Keyspace {
 
   *#put({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): Steps<PutResult> {
     const { live, old, values } = this.versions;
-    if (!this.deferred.isEmpty) yield* this.deferred.makeWay(key);
+    if (!this.deferred.isEmpty) yield* this.deferred.prepareForPut(key);
     const before = yield* valueAt(live, key);
     const revision = this.#revision + 1;
     const isRead = prevKv || ignoreValue || before?.modRevision === revision;
     const replaced = before && isRead ? yield* pairOf(values, before) : undefined;
     const bytes = ignoreValue && replaced !== undefined ? replaced.value : value;
-    const isApart = bytes.length >= this.thresholds.apartBytes && this.usesNewForms;
+    const isSeparate = bytes.length >= this.thresholds.apartBytes && this.usesNewForms;
     const after: Version = {
       key,
-      value: isApart ? bytes.length : textOf(bytes),
+      value: isSeparate ? bytes.length : textOf(bytes),
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
       lease: ignoreLease && before !== undefined ? before.lease : lease,
     };
     this.#record(key, before, replaced, after, bytes);
-    if (isApart) {
+    if (isSeparate) {
       this.thresholds.onMode?.('a value is kept apart');
       values.set(valueKey(after), bytes);
     } else if (after.lease !== 0n)
@@ -380,19 +380,22 @@ export class Keyspace {
   *#delete(request: DeleteRequest, newest: VersionsView): Steps<DeleteResult> {
     const range = rangeOf(request);
     const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
-    const isMany = this.usesNewForms && !isOneKey(range) && (yield* this.#hasMany(range, newest));
+    const isLarge =
+      this.usesNewForms && !isOneKey(range) && (yield* this.#isLargeDeletion(range, newest));
     // Split off the keys that the same transaction puts, because each needs its own change record.
-    const parts = isMany ? this.deferred.split(range, [...this.#puts.keys()].map(oneKey)) : [range];
+    const parts = isLarge
+      ? this.deferred.split(range, [...this.#puts.keys()].map(oneKey))
+      : [range];
     let count = 0;
     for (const part of parts) {
-      const mayDefer = isMany && !isOneKey(part);
+      const mayDefer = isLarge && !isOneKey(part);
       count += yield* mayDefer ? this.#defer(part, newest) : this.#deleteNow(part, newest);
     }
-    return { deleted: count, prevKvs, revision: this.#presentRevision };
+    return { deleted: count, prevKvs, revision: this.#currentRevision };
   }
 
   /** Whether the deletion of a range would keep later commands waiting for too long, or copy too much. */
-  *#hasMany(range: KeyRange, newest: VersionsView): Steps<boolean> {
+  *#isLargeDeletion(range: KeyRange, newest: VersionsView): Steps<boolean> {
     const keys = this.deletedKeys + (yield* awaited(newest.live.count(range)));
     if (keys > this.thresholds.shortKeys) return true;
     const { shortBytes } = this.deferred;
@@ -440,10 +443,10 @@ export class Keyspace {
     this.#record(key, before, pair);
     this.leases.move(key, before.lease, 0n);
     this.deferred.noteDeleted(key);
-    const mark = deleted(key, revision);
-    this.sizes.add(mark);
+    const tombstone = deleted(key, revision);
+    this.sizes.add(tombstone);
     if (this.#puts.has(key)) this.#puts.set(key, true);
-    this.versions.old.set(oldKey(key, revision), mark);
+    this.versions.old.set(oldKey(key, revision), tombstone);
     this.versions.live.delete(key);
   }
 
@@ -473,12 +476,12 @@ export class Keyspace {
       const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
       const path = within[at];
       if (requestRange) {
-        const result = yield* this.#onPresent((present) => readRange(present, requestRange));
+        const result = yield* this.#withCurrentView((current) => readRange(current, requestRange));
         responses.push({ kind: 'range', result });
       } else if (requestPut) responses.push({ kind: 'put', result: yield* this.#put(requestPut) });
       else if (requestDeleteRange) {
-        const result = yield* this.#onPresent((present) =>
-          this.#delete(requestDeleteRange, present),
+        const result = yield* this.#withCurrentView((current) =>
+          this.#delete(requestDeleteRange, current),
         );
         responses.push({ kind: 'delete', result });
       } else if (requestTxn && path) {

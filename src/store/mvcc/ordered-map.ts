@@ -61,12 +61,12 @@ export interface View<Value> {
 }
 
 /** A view that must be released. It pins obsolete files on disk until then, or until it is garbage-collected. */
-export interface Held {
+export interface Releasable {
   release(): void;
 }
 
 /** Releases a view when the work on it has ended. */
-export async function releasing<State extends Held, Result>(
+export async function releasing<State extends Releasable, Result>(
   state: State,
   work: (state: State) => Promise<Result>,
 ): Promise<Result> {

@@ -18,7 +18,7 @@ import {
   type TxnRequest,
 } from './requests.ts';
 import { awaited, type Steps } from './steps.ts';
-import { pairOf, takePairs } from './values.ts';
+import { pairOf, streamPairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
 /** The branch that a transaction takes, and those of its nested transactions. */
@@ -29,7 +29,7 @@ export interface Path {
 }
 
 /** The state on which a request is checked. */
-export interface Checked {
+export interface ValidationState {
   readonly live: Pick<View<Version>, 'get'>;
   readonly leases: Leases;
   readonly revision: number;
@@ -72,7 +72,7 @@ function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
     const check = (kvs: readonly Version[]): void => {
       isTrue &&= kvs.every((kv) => compares(comparison, kv));
     };
-    if (isOfValues) yield* takePairs(newest, versions, check);
+    if (isOfValues) yield* streamPairs(newest, versions, check);
     else check(versions);
     if (!isTrue) return false;
     if (found.length > 0) isEmpty = false;
@@ -90,7 +90,7 @@ const holdsForNone = (comparison: Compare): boolean =>
  * @throws RefusedRequest when an operation on the path cannot be applied
  */
 export function* checkPath(
-  state: Checked,
+  state: ValidationState,
   request: TxnRequest,
   { succeeded, within }: Path,
   puts: Map<string, false> = new Map(),
@@ -119,7 +119,7 @@ export function* checkPath(
 }
 
 /** @throws RefusedRequest */
-export function* checkExists(live: Checked['live'], { key }: PutRequest): Steps<void> {
+export function* checkExists(live: ValidationState['live'], { key }: PutRequest): Steps<void> {
   if ((yield* valueAt(live, key)) === undefined) throw new RefusedRequest('keyNotFound');
 }
 

@@ -17,8 +17,8 @@ import {
   sortTargets,
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
-import { atOnce, awaited, type StepEnd, type Steps } from './steps.ts';
-import { isPair, pairOf, takePairs, withValue } from './values.ts';
+import { awaited, runSync, type StepEnd, type Steps } from './steps.ts';
+import { isPair, pairOf, streamPairs, withValue } from './values.ts';
 import {
   bytesOf,
   delimited,
@@ -40,7 +40,7 @@ const readsValues = ({ countOnly, keysOnly, sortTarget }: RangeRequest): boolean
   !countOnly && (!keysOnly || sortTarget === sortTargets.value);
 
 /** Whether a request reads only the newest version of a single key, without other options. */
-export const isOneNewest = (request: RangeRequest): boolean =>
+export const isPointRead = (request: RangeRequest): boolean =>
   request.rangeEnd === '' &&
   request.revision <= 0 &&
   !hasFilter(request) &&
@@ -49,7 +49,7 @@ export const isOneNewest = (request: RangeRequest): boolean =>
 
 /** @throws RefusedRequest */
 export const readRange = (state: RangeState, request: RangeRequest): Steps<RangeResult> =>
-  isOneNewest(request) ? readKey(state, request.key) : readPairs(state, request);
+  isPointRead(request) ? readKey(state, request.key) : readPairs(state, request);
 
 function* readKey({ live, values, revision, hold }: RangeState, key: string): Steps<RangeResult> {
   const version = yield* valueAt(live, key);
@@ -72,7 +72,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     const count =
       at === revision
         ? yield* awaited(state.live.count(range))
-        : yield* takeOld(state, range, at, { limit: 0, take: noSteps });
+        : yield* streamHistorical(state, range, at, { limit: 0, take: noSteps });
     return { kvs: [], more: false, count, revision };
   }
   let read: Version[] = [];
@@ -80,7 +80,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     const wanted = isFiltered ? versions.filter((kv) => isWithin(kv, request)) : versions;
     const kept = readsValues(request) ? wanted : wanted.map(withoutValue);
     const isByValue = request.sortTarget === sortTargets.value;
-    if (isByValue) return takePairs(state, kept, keep);
+    if (isByValue) return streamPairs(state, kept, keep);
     keep(kept);
     return noSteps();
   }
@@ -90,17 +90,19 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     if (request.limit <= 0 || request.limit > thresholds.stepPairs) return;
     if (read.length <= 2 * request.limit) return;
     // Keep only the first `limit` pairs, plus one to determine `more`.
-    const first = new Set(atOnce(sort([...read], request, thresholds)).slice(0, request.limit + 1));
+    const first = new Set(
+      runSync(sort([...read], request, thresholds)).slice(0, request.limit + 1),
+    );
     state.hold?.(-bytesOfAll(read.filter((kv) => !first.has(kv))));
     read = read.filter((kv) => first.has(kv));
   }
-  const count = yield* takeAt(state, range, at, { limit, take });
+  const count = yield* streamAt(state, range, at, { limit, take });
   const sorted = yield* sort(read, request, thresholds);
   const more = request.limit > 0 && sorted.length > request.limit;
   const first = more ? sorted.slice(0, request.limit) : sorted;
   // Separately stored values are read last, and only for the pairs in the response.
   const kvs: KeyValue[] = [];
-  yield* takePairs(state, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
+  yield* streamPairs(state, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
     state.hold?.(
       bytesOfAll(pairs) - bytesOfAll(first.slice(kvs.length, kvs.length + pairs.length)),
     );
@@ -110,7 +112,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
 }
 
 /** Consumes key-value pairs in batches, in key order. */
-export interface Taker {
+export interface PairConsumer {
   /** Pairs beyond this number are only counted. */
   readonly limit: number;
   /** Returns null to end the step, or a promise for which the next step waits. */
@@ -118,7 +120,7 @@ export interface Taker {
 }
 
 /** Like `PairConsumer`, for versions. */
-interface VersionTaker {
+interface VersionConsumer {
   readonly limit: number;
   take(versions: readonly Version[]): Steps<void>;
 }
@@ -129,15 +131,15 @@ interface VersionTaker {
  * @param revision 0 for the newest
  * @throws RefusedRequest
  */
-export function takeRange(
+export function streamRange(
   state: RangeState,
   range: KeyRange,
   revision: number,
-  { limit, take }: Taker,
+  { limit, take }: PairConsumer,
 ): Steps<number> {
-  return takeAt(state, range, revisionAt(state, revision), {
+  return streamAt(state, range, revisionAt(state, revision), {
     limit,
-    take: (versions) => takePairs(state, versions, take),
+    take: (versions) => streamPairs(state, versions, take),
   });
 }
 
@@ -153,10 +155,10 @@ export function isInOrder(request: RangeRequest): boolean {
  *
  * @throws RefusedRequest
  */
-export function* takeAnswer(
+export function* streamResponse(
   state: RangeState,
   request: RangeRequest,
-  take: Taker['take'],
+  take: PairConsumer['take'],
 ): Steps<Omit<RangeResult, 'kvs'>> {
   if (!isInOrder(request)) {
     const { kvs, ...rest } = yield* readRange(state, request);
@@ -167,13 +169,13 @@ export function* takeAnswer(
   const { keysOnly, countOnly } = request;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   let found = 0;
-  const count = yield* takeAt(state, rangeOf(request), revisionAt(state, request.revision), {
+  const count = yield* streamAt(state, rangeOf(request), revisionAt(state, request.revision), {
     // One extra key shows whether there are more. The count cannot decide that, because it may come from a cache.
     limit: countOnly ? 0 : limit + 1,
     take(versions) {
       const wanted = versions.slice(0, Math.max(0, limit - found));
       found += versions.length;
-      return takePairs(state, keysOnly ? wanted.map(withoutValue) : wanted, take);
+      return streamPairs(state, keysOnly ? wanted.map(withoutValue) : wanted, take);
     },
   });
   return { more: found > limit, count, revision: state.revision };
@@ -192,19 +194,21 @@ function revisionAt({ revision, compactRevision }: RangeState, wanted: number): 
   return at;
 }
 
-function takeAt(
+function streamAt(
   state: RangeState,
   range: KeyRange,
   at: number,
-  taker: VersionTaker,
+  consumer: VersionConsumer,
 ): Steps<number> {
-  return at === state.revision ? takeNewest(state, range, taker) : takeOld(state, range, at, taker);
+  return at === state.revision
+    ? streamLatest(state, range, consumer)
+    : streamHistorical(state, range, at, consumer);
 }
 
-function* takeNewest(
+function* streamLatest(
   { live, thresholds, onLong }: VersionsView,
   range: KeyRange,
-  { limit, take }: VersionTaker,
+  { limit, take }: VersionConsumer,
 ): Steps<number> {
   let count = 0;
   let rest = range;
@@ -270,25 +274,26 @@ function restOf({ entries, end }: Window, from: string): Window | null {
 }
 
 /** Reads an earlier state: each key's last version that is not later than `revision`. */
-function* takeOld(
+function* streamHistorical(
   { live, old, thresholds, onLong }: VersionsView,
   range: KeyRange,
   revision: number,
-  { limit, take }: VersionTaker,
+  { limit, take }: VersionConsumer,
 ): Steps<number> {
   let count = 0;
   const { firstPairs, stepBytes } = thresholds;
   let step = firstPairs;
-  let ofLive: Window = { entries: [], end: range.from };
-  let ofOld = ofLive;
+  let liveWindow: Window = { entries: [], end: range.from };
+  let oldWindow = liveWindow;
   for (let from: string | null = range.from; from !== null; ) {
     if (from !== range.from && onLong) yield onLong();
     const rest: KeyRange = { from, to: range.to };
-    ofLive = restOf(ofLive, from) ?? (yield* readWindow(live, rest, step, stepBytes));
-    ofOld = restOf(ofOld, from) ?? (yield* readWindow(old, oldRange(rest), step, stepBytes));
-    const [newer, older] = [ofLive.entries, ofOld.entries];
+    liveWindow = restOf(liveWindow, from) ?? (yield* readWindow(live, rest, step, stepBytes));
+    oldWindow =
+      restOf(oldWindow, from) ?? (yield* readWindow(old, oldRange(rest), step, stepBytes));
+    const [newer, older] = [liveWindow.entries, oldWindow.entries];
     /** Later keys are left for the next step, because not all of their versions were read. */
-    const ends: string[] = [ofLive.end, ofOld.end].filter((key) => key !== null);
+    const ends: string[] = [liveWindow.end, oldWindow.end].filter((key) => key !== null);
     step = hasManyVersions(older, firstPairs)
       ? firstPairs
       : nextStep([...newer, ...older], thresholds);

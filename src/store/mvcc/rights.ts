@@ -11,14 +11,14 @@ import {
   type TxnRequest,
 } from './requests.ts';
 
-function demand(isAllowed: boolean): void {
+function ensureAllowed(isAllowed: boolean): void {
   if (!isAllowed) throw new RefusedRequest('permissionDenied');
 }
 
 const only = (key: string): Keys => ({ key, rangeEnd: '' });
 
 /** Each method returns if the request is allowed. Otherwise it throws a `RefusedRequest`. */
-export class Rights {
+export class Authorizer {
   readonly #access: AccessControl;
   readonly #leases: LeaseReader;
   readonly #user: string;
@@ -31,12 +31,12 @@ export class Rights {
     this.#user = identity.user;
   }
 
-  demandRoot(): void {
-    demand(!this.#access.isEnabled || this.#access.isRoot(this.#user));
+  requireRoot(): void {
+    ensureAllowed(!this.#access.isEnabled || this.#access.isRoot(this.#user));
   }
 
   read(keys: Keys): void {
-    demand(this.#access.mayRead(this.#user, keys));
+    ensureAllowed(this.#access.mayRead(this.#user, keys));
   }
 
   /** All keys that the user may read, as sorted ranges that do not overlap. */
@@ -45,14 +45,14 @@ export class Rights {
   }
 
   put({ key, prevKv, lease }: PutRequest): void {
-    demand(this.#access.mayWrite(this.#user, only(key)));
+    ensureAllowed(this.#access.mayWrite(this.#user, only(key)));
     if (prevKv) this.read(only(key));
     // The lease may later delete its keys.
     if (lease !== 0n) this.writeLease(lease);
   }
 
   delete(request: DeleteRequest): void {
-    demand(this.#access.mayWrite(this.#user, request));
+    ensureAllowed(this.#access.mayWrite(this.#user, request));
     if (request.prevKv) this.read(request);
   }
 
@@ -71,7 +71,7 @@ export class Rights {
   /** Checks the permission to renew a lease, revoke it, or attach a key to it. */
   writeLease(id: bigint): void {
     for (const key of this.#leases.get(id)?.keys ?? []) {
-      demand(this.#access.mayWrite(this.#user, only(key)));
+      ensureAllowed(this.#access.mayWrite(this.#user, only(key)));
     }
   }
 

@@ -12,7 +12,7 @@ import {
 } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import { awaited, type Steps } from './steps.ts';
-import { takePairs } from './values.ts';
+import { streamPairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
 export class Scan<Value> {
@@ -52,7 +52,7 @@ export function* pairsIn(state: VersionsView, range: KeyRange): Steps<KeyValue[]
   const pairs: KeyValue[] = [];
   for (const scan = new Scan<Version>(state.live, state.thresholds, range); !scan.isAtEnd; ) {
     const versions = (yield* scan.next()).map(([, version]) => version);
-    yield* takePairs(state, versions, (some) => void pairs.push(...some));
+    yield* streamPairs(state, versions, (some) => void pairs.push(...some));
   }
   return pairs;
 }

@@ -15,14 +15,14 @@ export function* awaited<Value>(value: Value | Promise<Value>): Steps<Value> {
 }
 
 /** Runs all steps synchronously. No step may yield a promise. */
-export function atOnce<Result>(steps: Steps<Result>): Result {
+export function runSync<Result>(steps: Steps<Result>): Result {
   let step = steps.next();
   while (!step.done) step = steps.next();
   return step.value;
 }
 
 /** Like `runSync`, but returns null if a step yields a promise. */
-export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
+export function tryRunSync<Result>(steps: Steps<Result>): Result | null {
   let step = steps.next();
   while (!step.done) {
     if (step.value instanceof Promise) {

@@ -1,20 +1,20 @@
 /** A reference count that releases a resource when it drops to zero. */
-export class UseCount {
-  readonly #onNone: () => void;
+export class RefCount {
+  readonly #onZero: () => void;
   #count = 0;
 
-  constructor(onNone: () => void) {
-    this.#onNone = onNone;
+  constructor(onZero: () => void) {
+    this.#onZero = onZero;
   }
 
   /** Adds a reference. Returns an idempotent function that drops it. */
   add(): () => void {
     this.#count++;
-    let hasLeft = false;
+    let isDropped = false;
     return () => {
-      if (hasLeft) return;
-      hasLeft = true;
-      if (--this.#count === 0) this.#onNone();
+      if (isDropped) return;
+      isDropped = true;
+      if (--this.#count === 0) this.#onZero();
     };
   }
 }

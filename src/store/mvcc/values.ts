@@ -48,7 +48,7 @@ export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
 }
 
 /** Loads the values of versions, and passes the pairs to `take` in batches. Each batch is read concurrently. */
-export function* takePairs(
+export function* streamPairs(
   {
     values,
     thresholds: { stepBytes },

@@ -9,7 +9,7 @@
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
-import type { Held, KeyRange, OrderedMap, View } from './ordered-map.ts';
+import type { KeyRange, OrderedMap, Releasable, View } from './ordered-map.ts';
 import type { Bytes, KeyValue } from './requests.ts';
 
 /** A stored version of a key. If its value is stored separately in `values`, `value` is that value's length. */
@@ -38,7 +38,7 @@ export interface Versions {
   /** Called when a key's lease changes. 0 means no lease. */
   noteLease?(key: string, before: bigint, after: bigint): void;
   /** Returns a snapshot of the maps. */
-  view(): Views & Held;
+  view(): Views & Releasable;
 }
 
 export interface Views {

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { working } from '../../common/end-of-turn.ts';
-import { type SideWork, sideWork } from '../../common/side-work.ts';
+import { type BackgroundIo, backgroundIo } from '../../common/side-work.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../persistence/index.ts';
 import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
 import { type Clock, realClock } from '../../replica/index.ts';
@@ -25,7 +25,7 @@ export interface Host {
   /** Its `defer` batches work: a busy member first handles all pending client requests, then writes and sends once. */
   readonly clock: Clock;
   readonly loop: EventLoop;
-  readonly sideWork: SideWork;
+  readonly sideWork: BackgroundIo;
   readonly randomBytes: (length: number) => Buffer;
   /** Hashing and checking a password are slow, but do not block the event loop. */
   readonly hashPassword: typeof hashPassword;
@@ -60,7 +60,7 @@ async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
 export const realHost: Host = {
   clock: { ...realClock, defer: working.add },
   loop: realLoop,
-  sideWork,
+  sideWork: backgroundIo,
   randomBytes,
   hashPassword,
   isPassword,

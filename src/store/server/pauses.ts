@@ -18,7 +18,7 @@ const slowReaderMs = 5;
 /** The delay before polling a slow reader again, given how long it has been idle. Both in milliseconds. */
 export const nextCheckMs = (waitedMs: number): number => Math.min(100, slowReaderMs + waitedMs / 4);
 
-const answering: Pace = { workMs: 5, restMs: 0 };
+const defaultPace: Pace = { workMs: 5, restMs: 0 };
 
 /**
  * Returns a function to call between two steps. It yields to the event loop when the step's time is used up, and
@@ -26,19 +26,19 @@ const answering: Pace = { workMs: 5, restMs: 0 };
  */
 export function pauses(
   loop: EventLoop,
-  pace: () => Pace = () => answering,
+  pace: () => Pace = () => defaultPace,
 ): () => Promise<void> | null {
   let startMs = loop.now();
   return () => {
     const { workMs, restMs } = pace();
     if (loop.now() - startMs < workMs) return null;
     return new Promise((resolve) => {
-      const goOn = (): void => {
+      const resume = (): void => {
         startMs = loop.now();
         resolve();
       };
-      if (restMs === 0) loop.nextTurn(goOn);
-      else loop.after(restMs, goOn);
+      if (restMs === 0) loop.nextTurn(resume);
+      else loop.after(restMs, resume);
     });
   };
 }
@@ -62,7 +62,7 @@ class SharedTurns {
         this.#beganMs = null;
       });
     }
-    if (nowMs - this.#beganMs < answering.workMs) return null;
+    if (nowMs - this.#beganMs < defaultPace.workMs) return null;
     return new Promise((resolve) => {
       if (this.#waiting.push(resolve) === 1) this.#resumeOne();
     });

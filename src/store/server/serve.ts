@@ -36,14 +36,14 @@ export interface ServeOptions extends Pick<IncarnationsOptions, 'isAwaited'> {
    * Called when the member is too corrupt to start and requests a repair from its peers. It will later listen at these
    * URLs.
    */
-  readonly onPetition?: (clientUrls: readonly string[]) => void;
+  readonly onRepairRequest?: (clientUrls: readonly string[]) => void;
 }
 
 /** @throws Error when an address or the data cannot be used */
 export async function serve(
   flags: MemberFlags,
   log: Log,
-  { wrapNetwork = (network) => network, onPetition, isAwaited = false }: ServeOptions = {},
+  { wrapNetwork = (network) => network, onRepairRequest, isAwaited = false }: ServeOptions = {},
 ): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
   let onReady = (): void => {};
@@ -90,7 +90,7 @@ export async function serve(
     start,
     isAwaited,
     readPeerTls: async () => (await readKeyMaterial(flags)).peerTls,
-    onPetition: () => ports.choose().then(() => onPetition?.(ports.urls)),
+    onRepairRequest: () => ports.choose().then(() => onRepairRequest?.(ports.urls)),
     discard: (next) => discardStore(flags.dataDir, next),
   });
   const ended = member.ended.then(

@@ -10,8 +10,8 @@ import { authService } from './auth/auth-service.ts';
 import { PasswordQueue } from './auth/password-queue.ts';
 import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
-import { withUsers } from './auth/users.ts';
-import { spareOnDisk } from './backup/room.ts';
+import { withAuthentication } from './auth/users.ts';
+import { availableOnDisk } from './backup/room.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
 import { BackupSchedule } from './backup-schedule/schedule.ts';
 import { sourceOf } from './backup-schedule/source.ts';
@@ -36,7 +36,7 @@ import { Reads } from './kv/reads.ts';
 import { SampleFile } from './kv/sample-file.ts';
 import { SpaceCompaction } from './kv/space-compaction.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
-import { leaseRoom } from './leases/lease-room.ts';
+import { leaseMemoryCheck } from './leases/lease-room.ts';
 import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes, newLeaseId } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
@@ -137,7 +137,7 @@ export function createServices(given: ServicesOptions): Services {
 type Parts = ReturnType<typeof createParts>;
 
 /** @param unscopedClock a clock whose timers keep running after the services have stopped */
-function createParts(options: ServicesOptions, lasting: Clock) {
+function createParts(options: ServicesOptions, unscopedClock: Clock) {
   const { member, state, flags, guard, clock, log } = options;
   const hub = createHub(options);
   const leases = createLeases(options);
@@ -149,14 +149,14 @@ function createParts(options: ServicesOptions, lasting: Clock) {
     clock,
     intervalMs: flags.corruptCheckMs,
     isFirst: flags.isComparedFirst,
-    tell: tellOn(options, channels.hashes),
+    tell: senderOn(options, channels.hashes),
     log,
   });
-  const room = createRoom(options);
-  const operations = createOperations(options, room, lasting);
+  const spaceManagement = createSpaceManagement(options);
+  const operations = createOperations(options, spaceManagement, unscopedClock);
   const tokens = new Tokens(clock, flags.tokenTtlMs);
   clock.every(1000, () => tokens.deleteEnded(member.machine.access));
-  return { hub, corruptionCheck, tokens, ...leases, ...room, ...operations };
+  return { hub, corruptionCheck, tokens, ...leases, ...spaceManagement, ...operations };
 }
 
 function createHub({ member, state, clock, log, problems }: ServicesOptions): WatchHub {
@@ -193,7 +193,7 @@ function createLeases(options: ServicesOptions) {
     roundTripMs: () => roundTripMs(member),
     submit: (expiry) => ownCommand(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
   });
-  const tell = tellOn(options, channels.leases);
+  const tell = senderOn(options, channels.leases);
   const firstNumber = host.randomBytes(5).readUIntBE(0, 5);
   const leaseTimes = new LeaseTimes({ member, leaseClock, clock, tell, firstNumber });
   return { leaseClock, leaseTimes };
@@ -215,7 +215,7 @@ function startAutoCompaction({ member, flags, host, guard, clock, problems }: Se
 }
 
 /** Creates the components that manage the quota and disk space. */
-function createRoom(options: ServicesOptions) {
+function createSpaceManagement(options: ServicesOptions) {
   const { member, state, disk, flags, guard, clock, log, problems } = options;
   const { quotaBytes } = flags;
   const garbage: GarbageCollection = new GarbageCollection({
@@ -235,16 +235,22 @@ function createRoom(options: ServicesOptions) {
     : null;
   const quota = new Quota(member, quotaBytes, reports, history);
   const admission = new Admission({ member, quota, reports, problems, clock });
-  const ofSpace = { ...disk, state, garbage, reports, tell: tellOn(options, channels.space) };
-  const space = new DiskSpace({ ...ofSpace, member, clock, onReport: admission.advance });
+  const spaceOptions = {
+    ...disk,
+    state,
+    garbage,
+    reports,
+    tell: senderOn(options, channels.space),
+  };
+  const space = new DiskSpace({ ...spaceOptions, member, clock, onReport: admission.advance });
   return { garbage, reports, quota, admission, space };
 }
 
 /** Creates the operational components: health, preferred leader, audit log, backups and doctor. */
 function createOperations(
   options: ServicesOptions,
-  { quota, space, reports }: ReturnType<typeof createRoom>,
-  lasting: Clock,
+  { quota, space, reports }: ReturnType<typeof createSpaceManagement>,
+  unscopedClock: Clock,
 ) {
   const { member, flags, host, guard, clock, log, problems, evidence, vitals } = options;
   const shared = { member, flags, clock, log, problems };
@@ -267,7 +273,7 @@ function createOperations(
   const auditClock = {
     now: () => clock.now(),
     every: clock.every.bind(clock),
-    after: lasting.after.bind(lasting),
+    after: unscopedClock.after.bind(unscopedClock),
   };
   const file = options.auditFile;
   const auditLog = file && new AuditLog({ ...shared, file, clock: auditClock });
@@ -278,7 +284,7 @@ function createOperations(
     spare: async (directory: string) => {
       const { device } = await host.statfs(directory);
       const own = space.volumes.filter((volume) => volume.device === device);
-      return Math.min(await spareOnDisk(directory), ...own.map((it) => it.roomFor('merges')));
+      return Math.min(await availableOnDisk(directory), ...own.map((it) => it.roomFor('merges')));
     },
   };
   const backups =
@@ -287,7 +293,7 @@ function createOperations(
       flags: flags.backups,
       source: sourceOf({ member, clusterName: options.clusterName, guard, ...taking }),
       spare: taking.spare,
-      clock: lasting,
+      clock: unscopedClock,
       loop: member.loop,
       timeOfDayMs,
       log,
@@ -295,7 +301,7 @@ function createOperations(
     });
   const syncs = evidence.logDisk;
   const reporter = new Reporter({ ...shared, ...vitals, guard, backups, health, syncs });
-  const doctor = new Doctor({ member, reporter, clock, tell: tellOn(options, channels.doctor) });
+  const doctor = new Doctor({ member, reporter, clock, tell: senderOn(options, channels.doctor) });
   return { health, stalls, preferredLeader, auditLog, taking, backups, doctor };
 }
 
@@ -305,9 +311,9 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
   const { machine, thresholds, loop } = member;
   const reads = new Reads(thresholds, clock, loop);
   const isolation = new Isolation(member, clock, health);
-  const checkLeases = leaseRoom(() => machine.leases, thresholds.leasesBytes, problems);
+  const checkLeases = leaseMemoryCheck(() => machine.leases, thresholds.leasesBytes, problems);
   const limits = { admission, checkLeases, ...flags };
-  const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
+  const randomLeaseId = (): bigint => newLeaseId(host.randomBytes);
   const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });
   const methods = {
     ...kvService(member, reads, limits, garbage),
@@ -318,10 +324,10 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       maxFragmentBytes: options.maxMessageBytes,
       progressIntervalMs: flags.progressIntervalMs,
     }),
-    ...leaseService(member, times, limits, drawLeaseId),
+    ...leaseService(member, times, limits, randomLeaseId),
     ...concurrencyServices(
       member,
-      new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
+      new Locks({ member, hub, times, clock, newLeaseId: randomLeaseId }),
       admission,
     ),
     ...browseService(member, clock),
@@ -348,7 +354,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
     ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
   };
   // Authentication may wait for a leader, so it is the innermost wrapper and runs last.
-  const checked = withUsers(methods, { member, tokens, signedTokens });
+  const checked = withAuthentication(methods, { member, tokens, signedTokens });
   const gated = new OutageGate(member, clock).guard(checked);
   const admitted = withRequiredLeader(gated, member, isolation);
   const audited = parts.auditLog?.watch(admitted) ?? admitted;
@@ -397,7 +403,7 @@ function receive(parts: Parts, from: string, bytes: Uint8Array): void {
   else if (bytes[0] === channels.stalls) parts.stalls.receive(from);
 }
 
-const tellOn =
+const senderOn =
   ({ tell }: ServicesOptions, channel: number): ServicesOptions['tell'] =>
   (to, bytes) =>
     tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));

@@ -3,7 +3,7 @@
 import { type MessagePort, parentPort, threadId, workerData } from 'node:worker_threads';
 import { Phrase, type Text } from '../../common/phrase.ts';
 import { textOf } from '../../common/phrased-error.ts';
-import { sideWork } from '../../common/side-work.ts';
+import { backgroundIo } from '../../common/side-work.ts';
 import { after } from '../../common/timers.ts';
 import type { Access, Report, Request, ThreadData } from '../embedded/messages.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/config/flags.ts';
@@ -29,18 +29,18 @@ function end(last: Report | null): never {
 }
 
 /** Renders a message for an operator or an embedding program. `endpoint` is the client URL, or null if not serving. */
-const worded = (text: Text, endpoint: string | null = null): string =>
+const render = (text: Text, endpoint: string | null = null): string =>
   data.embedding === null ? String(text) : forProgrammer(text, data.embedding, endpoint);
 
 function fail({ code, text }: Failure): never {
-  end({ kind: 'failed', code, message: worded(text) });
+  end({ kind: 'failed', code, message: render(text) });
 }
 
 function flagsOf(args: readonly string[]): MemberFlags {
   try {
     return { isForOwnClient: data.embedding?.hasListen === false, ...parseMemberFlags(args, {}) };
   } catch (error) {
-    return end({ kind: 'wrongFlag', message: worded(textOf(error)) });
+    return end({ kind: 'wrongFlag', message: render(textOf(error)) });
   }
 }
 
@@ -66,7 +66,7 @@ let endpoint: string | null = null;
 const log: Log = (level, msg, fields = {}) => {
   const entries = Object.entries(fields).map(([name, value]) => [
     name,
-    value instanceof Phrase ? worded(value, level === 'fatal' ? null : endpoint) : value,
+    value instanceof Phrase ? render(value, level === 'fatal' ? null : endpoint) : value,
   ]);
   write(level, msg, Object.fromEntries(entries));
 };
@@ -76,7 +76,7 @@ const partitions = new Partitions(data.cutFrom);
 /** Null until the member has started. */
 let member: RunningMember | null = null;
 
-async function carryOut(request: Request): Promise<boolean> {
+async function handle(request: Request): Promise<boolean> {
   switch (request.kind) {
     case 'leads':
       return member?.leads(confirmationMs) ?? false;
@@ -92,7 +92,7 @@ async function carryOut(request: Request): Promise<boolean> {
 
 let answered = Promise.resolve();
 program.on('message', (request: Request) => {
-  const result = carryOut(request);
+  const result = handle(request);
   answered = answered.then(async () => report({ kind: 'answer', isTrue: await result }));
 });
 
@@ -103,7 +103,7 @@ function announce(clientUrls: readonly string[]): void {
   endpoint = access.endpoints[0] ?? null;
   report({ kind: 'listening', access });
 }
-const options = { wrapNetwork: partitions.wrap, onPetition: announce, isAwaited: true };
+const options = { wrapNetwork: partitions.wrap, onRepairRequest: announce, isAwaited: true };
 member = await serve(flags, log, options).catch((error: unknown) =>
   fail(failureOf(error, flags.dataDir)),
 );
@@ -114,8 +114,9 @@ surviveSystemErrors(member, (reason) => {
 announce(member.clientUrls);
 void member.ready.then(() => report({ kind: 'ready' }));
 const failure = await member.ended;
-if (failure !== null) report({ kind: 'failed', code: failure.code, message: worded(failure.text) });
+if (failure !== null) report({ kind: 'failed', code: failure.code, message: render(failure.text) });
 report({ kind: 'closed' });
 // Let background I/O finish first: an exit would block on a hung call without freeing the other calls' slots.
-while (sideWork.slotsOf(threadId).length > 0) await new Promise<void>((look) => after(10, look));
+while (backgroundIo.slotsOf(threadId).length > 0)
+  await new Promise<void>((resolve) => after(10, resolve));
 end(null);

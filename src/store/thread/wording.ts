@@ -39,15 +39,15 @@ function settingFor(
 export function forProgrammer(text: Text, embedding: Embedding, endpoint: string | null): string {
   const ctl = ['ctl', '--endpoints', endpoint ?? 'ENDPOINT', ...embedding.ctlFlags];
   let hasPlaceholder = false;
-  const worded = (it: Text): string => (it instanceof Phrase ? it.worded(word) : it);
-  function word(mention: Mention): string {
+  const render = (it: Text): string => (it instanceof Phrase ? it.render(renderMention) : it);
+  function renderMention(mention: Mention): string {
     if (mention.kind === 'setting') return settingFor(mention, embedding);
-    if (mention.kind === 'choice') return worded(mention.programmer);
+    if (mention.kind === 'choice') return render(mention.programmer);
     if (mention.name === 'raftwright') return 'npx raftwright';
     hasPlaceholder = endpoint === null;
     return `npx raftwright ${ctl.map(shellWord).join(' ')}`;
   }
-  const advice = worded(text);
+  const advice = render(text);
   return hasPlaceholder
     ? `${advice}. ENDPOINT is in store.endpoints of a member that runs`
     : advice;

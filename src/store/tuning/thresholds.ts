@@ -189,8 +189,8 @@ const mebibyte = 2 ** 20;
 
 /** The defaults for a member that may use this much memory. */
 export function thresholdsFor(budgetBytes: number): Thresholds {
-  const part = (divisor: number, mostMebibytes = Number.POSITIVE_INFINITY): number =>
-    Math.floor(Math.min(budgetBytes / divisor, mostMebibytes * mebibyte));
+  const part = (divisor: number, maxMebibytes = Number.POSITIVE_INFINITY): number =>
+    Math.floor(Math.min(budgetBytes / divisor, maxMebibytes * mebibyte));
   return {
     budgetBytes,
     memtableBytes: part(64, 16),

@@ -2,7 +2,7 @@
 
 import {
   bitsOf,
-  demand,
+  ensureWellFormed,
   hexOf,
   identifierOf,
   integerOf,
@@ -35,10 +35,10 @@ export function keyOf(info: Value | undefined): Key {
   const [algorithm, contents] = partsOf(info);
   const [identifier, parameters] = partsOf(algorithm);
   const bytes = bitsOf(contents);
-  demand(contents?.body[0] === 0);
+  ensureWellFormed(contents?.body[0] === 0);
   switch (identifierOf(identifier)) {
     case '1.2.840.113549.1.1.1':
-      demand(hexOf(parameters) === none);
+      ensureWellFormed(hexOf(parameters) === none);
       return rsaKeyOf(valueIn(bytes));
     case '1.2.840.10045.2.1': {
       const kind = parameters?.tag === identifier?.tag && curves.get(identifierOf(parameters));
@@ -48,7 +48,7 @@ export function keyOf(info: Value | undefined): Key {
       return { kind, bits: 0, fault: null };
     }
     case '1.3.101.112':
-      demand(parameters === undefined && bytes.length === 32);
+      ensureWellFormed(parameters === undefined && bytes.length === 32);
       return { kind: 'Ed25519', bits: 0, fault: null };
     default:
       return { kind: 'other', bits: 0, fault: 'has a key that is not plain RSA, ECDSA or Ed25519' };
@@ -57,7 +57,7 @@ export function keyOf(info: Value | undefined): Key {
 
 function rsaKeyOf(numbers: Value): Key {
   const [modulus = 0n, exponent = 0n] = partsOf(numbers).map((part) => integerOf(part));
-  demand(modulus > 0n && exponent > 0n && exponent < 2n ** 63n);
+  ensureWellFormed(modulus > 0n && exponent > 0n && exponent < 2n ** 63n);
   const bits = modulus.toString(2).length;
   const key = { kind: 'RSA', bits };
   if (bits < 1024) return { ...key, fault: `has an RSA key of only ${bits} bits` };

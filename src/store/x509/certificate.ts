@@ -3,7 +3,16 @@
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
 import { type Key, keyOf, signatureFaultOf } from './algorithms.ts';
-import { bitsOf, demand, hexOf, integerOf, optional, partsOf, timeOf, valueIn } from './der.ts';
+import {
+  bitsOf,
+  ensureWellFormed,
+  hexOf,
+  integerOf,
+  optional,
+  partsOf,
+  timeOf,
+  valueIn,
+} from './der.ts';
 import { type Extensions, extensionsOf } from './extensions.ts';
 import { pemOf } from './pem.ts';
 import { commonNamesOf } from './subjects.ts';
@@ -70,7 +79,7 @@ function parse(x509: X509Certificate): Certificate {
   const stated = optional(parts, 0xa0);
   const version = stated ? Number(integerOf(valueIn(stated.body))) + 1 : 1;
   const [number, algorithm, issuer, validity, subject, keyInfo, ...rest] = parts;
-  demand(version >= 1 && version <= 3 && hexOf(algorithm) === hexOf(outerAlgorithm));
+  ensureWellFormed(version >= 1 && version <= 3 && hexOf(algorithm) === hexOf(outerAlgorithm));
   const serial = integerOf(number);
   if (serial < 0n) throw new Error('has a negative serial number');
   const [from, to] = partsOf(validity);

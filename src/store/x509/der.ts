@@ -26,7 +26,7 @@ export class Malformed extends Error {
   override readonly message: string = 'is malformed';
 }
 
-export function demand(isWellFormed: boolean): asserts isWellFormed {
+export function ensureWellFormed(isWellFormed: boolean): asserts isWellFormed {
   if (!isWellFormed) throw new Malformed();
 }
 
@@ -38,12 +38,12 @@ export function valueIn(der: Buffer): Value {
   const digits = der.subarray(2, start);
   const length = first < 128 ? first : digits.reduce((sum, digit) => 256 * sum + digit, 0);
   const isShortest = first < 128 || (length >= 128 && digits[0] !== 0);
-  demand(isShortest && tag % 32 !== 31 && start + length <= der.length);
+  ensureWellFormed(isShortest && tag % 32 !== 31 && start + length <= der.length);
   return { tag, body: der.subarray(start, start + length), whole: der.subarray(0, start + length) };
 }
 
 export function bodyOf(value: Value | undefined, tag: number): Buffer {
-  demand(value?.tag === tag);
+  ensureWellFormed(value?.tag === tag);
   return value.body;
 }
 
@@ -66,14 +66,14 @@ export const hexOf = (value: Value | undefined): string => value?.whole.toString
 
 /** Reads a BOOLEAN. An absent value is false. */
 export function isTrue(value: Value | undefined): boolean {
-  demand(['', '010100', '0101ff'].includes(hexOf(value)));
+  ensureWellFormed(['', '010100', '0101ff'].includes(hexOf(value)));
   return value?.body[0] === 0xff;
 }
 
 export function integerOf(value: Value | undefined, tag: number = tags.integer): bigint {
   const body = bodyOf(value, tag);
   const hex = body.toString('hex');
-  demand(hex !== '' && !/^(00[0-7]|ff[89a-f])/.test(hex));
+  ensureWellFormed(hex !== '' && !/^(00[0-7]|ff[89a-f])/.test(hex));
   return BigInt.asIntN(8 * body.length, BigInt(`0x${hex}`));
 }
 
@@ -82,7 +82,7 @@ export function bitsOf(value: Value | undefined): Buffer {
   const body = bodyOf(value, tags.bits);
   const [unused = 8] = body;
   const bytes = body.subarray(1);
-  demand(unused < 8 && (bytes.at(-1) ?? 1) % 2 ** unused === 0);
+  ensureWellFormed(unused < 8 && (bytes.at(-1) ?? 1) % 2 ** unused === 0);
   return bytes;
 }
 
@@ -98,13 +98,13 @@ export function identifierOf(value: Value | undefined, limit: number = 2 ** 31):
   // Each byte has seven bits of a number. The eighth says that more follow.
   for (const byte of body) {
     number = 128 * number + (byte % 128);
-    demand(number < limit && (number > 0 || byte === 0));
+    ensureWellFormed(number < limit && (number > 0 || byte === 0));
     if (byte >= 128) continue;
     numbers.push(number);
     number = 0;
   }
   const [both, ...rest] = numbers;
-  demand(both !== undefined && number === 0);
+  ensureWellFormed(both !== undefined && number === 0);
   const first = Math.min(Math.floor(both / 40), 2);
   return [first, both - 40 * first, ...rest].join('.');
 }
@@ -119,7 +119,7 @@ export function timeOf(value: Value | undefined): number {
   const local = `${year}-${month}-${day}T${hour}:${minute}:${second ?? '00'}`;
   const ms = Date.parse(local + zone);
   // `Date` accepts invalid days, such as February 30.
-  demand(!Number.isNaN(ms) && new Date(`${local}Z`).toISOString().startsWith(local));
-  demand(isShort || second !== undefined);
+  ensureWellFormed(!Number.isNaN(ms) && new Date(`${local}Z`).toISOString().startsWith(local));
+  ensureWellFormed(isShort || second !== undefined);
   return ms;
 }

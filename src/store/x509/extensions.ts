@@ -3,7 +3,7 @@
 import {
   bitsOf,
   bodyOf,
-  demand,
+  ensureWellFormed,
   identifierOf,
   integerOf,
   isTrue,
@@ -19,7 +19,7 @@ import { type Policies, policiesOf } from './policies.ts';
 
 export interface Extensions {
   /** The CA flag of the basic constraints; null without that extension. */
-  readonly isAuthority: boolean | null;
+  readonly isCa: boolean | null;
   /** The maximum number of intermediate CAs below this certificate. */
   readonly maxPathLength: number;
   /** Null without the key usage extension. */
@@ -72,20 +72,22 @@ export function extensionsOf(list: readonly Value[]): Extensions {
   };
   const partsIn = (name: Name): Value[] => (bodies.has(name) ? partsOf(find(name)) : []);
   const basic = partsIn('basicConstraints');
-  const isAuthority = isTrue(optional(basic, tags.boolean));
+  const isCa = isTrue(optional(basic, tags.boolean));
   const maxPathLength = basic[0]?.tag === tags.integer ? Number(integerOf(basic[0])) : null;
-  demand(maxPathLength === null || (maxPathLength >= 0 && maxPathLength < 2 ** 63));
+  ensureWellFormed(maxPathLength === null || (maxPathLength >= 0 && maxPathLength < 2 ** 63));
   const names = alternativeNamesOf(partsIn('subjectAltName'));
   const [constraints, keyId] = [find('nameConstraints'), find('subjectKeyIdentifier')];
   const nameConstraints = constraints ? nameConstraintsOf(constraints) : null;
-  demand(!constraints || constraints.whole.length === bodies.get('nameConstraints')?.length);
+  ensureWellFormed(
+    !constraints || constraints.whole.length === bodies.get('nameConstraints')?.length,
+  );
   checkPointers(partsIn('crlDistributionPoints'), partsIn('authorityInfoAccess'));
   const isUnderstood = (name: string): boolean => {
     if (name === 'subjectAltName') return countOf(names) > 0;
     return name === 'nameConstraints' ? !nameConstraints?.hasOthers : name in identifiers;
   };
   return {
-    isAuthority: bodies.has('basicConstraints') ? isAuthority : null,
+    isCa: bodies.has('basicConstraints') ? isCa : null,
     maxPathLength: maxPathLength ?? Infinity,
     keyUsage: keyUsageOf(find('keyUsage')),
     purposes: partsIn('extendedKeyUsage').map((purpose) => identifierOf(purpose)),

@@ -23,7 +23,7 @@ export function certificateOf({ bytes }: Block): Certificate {
 /** @throws Error when there is no certificate, or one cannot be read */
 export function certificatesIn(contents: string): Chain {
   const [first, ...rest] = certificateBlocksIn(contents).map(certificateOf);
-  if (first === undefined) throw lackOf('certificate', contents);
+  if (first === undefined) throw missingBlockError('certificate', contents);
   return [first, ...rest];
 }
 
@@ -34,14 +34,14 @@ export function certificatesIn(contents: string): Chain {
  */
 export function keyIn(contents: string): string {
   const key = blocksIn(contents).find(({ label }) => /(^| )PRIVATE KEY$/.test(label));
-  if (key === undefined) throw lackOf('private key', contents);
+  if (key === undefined) throw missingBlockError('private key', contents);
   // OpenSSL refuses all headers except those of an encrypted key.
   const headers = key.headers.filter((line) => /^(Proc-Type|DEK-Info):/.test(line));
   return pemOf(key.label, key.bytes, headers);
 }
 
 /** The error for a file in which nothing was found. */
-export function lackOf(wanted: 'certificate' | 'private key', contents: string): Error {
+export function missingBlockError(wanted: 'certificate' | 'private key', contents: string): Error {
   const lack = `it has no ${wanted}`;
   if (contents.includes('\0')) {
     return new Error(`${lack}: it is DER or UTF-16, and must be PEM in UTF-8`);

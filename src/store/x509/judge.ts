@@ -1,9 +1,9 @@
 /** Decides whether to accept the peer of a connection, for both members and clients. */
 
 import { type Certificate, isSame } from './certificate.ts';
-import { isFor } from './names.ts';
+import { matchesHost } from './names.ts';
 import type { Revoked } from './revoked.ts';
-import { type Chain, type Fault, type Verdict, verify } from './verify.ts';
+import { type Chain, type Verdict, type VerifyFailure, verify } from './verify.ts';
 
 export interface Trust {
   /** The trusted CAs, which need not be roots. */
@@ -17,19 +17,22 @@ export interface Trust {
 /**
  * Verifies a client. As in etcd, the revocation list applies to exactly the certificates it sent, even unneeded ones.
  */
-export function judgeCaller(shown: Chain, trust: Trust): Verdict {
-  const { path, fault } = verify(shown, { ...trust, purpose: 'clientAuth' });
-  return { path, fault: fault ?? revocationFault(shown, trust.revoked) };
+export function verifyClient(presented: Chain, trust: Trust): Verdict {
+  const { path, fault } = verify(presented, { ...trust, purpose: 'clientAuth' });
+  return { path, fault: fault ?? revocationFault(presented, trust.revoked) };
 }
 
 /** Verifies a server. @param host the host that was dialled, or null to accept any */
-export function judgeServer(shown: Chain, trust: Trust, host: string | null): Verdict {
-  const { path, fault } = verify(shown, { ...trust, purpose: 'serverAuth' });
+export function verifyServer(presented: Chain, trust: Trust, host: string | null): Verdict {
+  const { path, fault } = verify(presented, { ...trust, purpose: 'serverAuth' });
   if (fault !== null) return { path, fault };
-  const [own, ...issuers] = [...shown, ...path.slice(1)] as const;
+  const [leaf, ...issuers] = [...presented, ...path.slice(1)] as const;
   // OpenSSL also sends trusted CAs, whose serial numbers may collide with one in another issuer's list.
   const counted = issuers.filter((it) => !isTrusted(it, trust) || isRevokedByIssuer(it, trust));
-  return { path, fault: revocationFault([own, ...counted], trust.revoked) ?? hostFault(own, host) };
+  return {
+    path,
+    fault: revocationFault([leaf, ...counted], trust.revoked) ?? hostFault(leaf, host),
+  };
 }
 
 const isTrusted = (certificate: Certificate, { authorities }: Trust): boolean =>
@@ -39,7 +42,7 @@ const isRevokedByIssuer = ({ serial, issuer }: Certificate, { revoked }: Trust):
   !(revoked instanceof Error) && (revoked?.get(serial)?.includes(issuer) ?? false);
 
 /** As in etcd, only serial numbers are compared. */
-export function revocationFault(all: Chain, revoked: Trust['revoked']): Fault | null {
+export function revocationFault(all: Chain, revoked: Trust['revoked']): VerifyFailure | null {
   if (revoked instanceof Error) {
     return { kind: 'list', text: 'is refused, because the revocation list cannot be used' };
   }
@@ -47,9 +50,9 @@ export function revocationFault(all: Chain, revoked: Trust['revoked']): Fault | 
   return found ? { kind: 'revoked', text: `is revoked (serial number ${found.serial})` } : null;
 }
 
-function hostFault(own: Certificate, host: string | null): Fault | null {
-  if (host === null || isFor(own.names, host)) return null;
-  return { kind: 'host', text: `is not for the host ${host}, but for ${hostsOf(own)}` };
+function hostFault(leaf: Certificate, host: string | null): VerifyFailure | null {
+  if (host === null || matchesHost(leaf.names, host)) return null;
+  return { kind: 'host', text: `is not for the host ${host}, but for ${hostsOf(leaf)}` };
 }
 
 /** The maximum length of a certificate's list of hosts in a message. */

@@ -4,7 +4,7 @@
  */
 
 import { isIP } from 'node:net';
-import { demand, optional, partsOf, type Value } from './der.ts';
+import { ensureWellFormed, optional, partsOf, type Value } from './der.ts';
 import { addressText, countOf, hostOfUri, isDomain, type Names, namesOf } from './names.ts';
 
 export interface NameConstraints {
@@ -25,13 +25,13 @@ export function nameConstraintsOf(extension: Value): NameConstraints {
     return (list ? partsOf(list, tag) : []).map((subtree) => {
       const [base, ...distances] = partsOf(subtree);
       hasDistances ||= distances.length > 0;
-      demand(base !== undefined);
+      ensureWellFormed(base !== undefined);
       return base;
     });
   });
   const [permitted, excluded] = [namesOf(first), namesOf(second)];
   const count = first.length + second.length;
-  demand(parts.length === 0 && count > 0 && [permitted, excluded].every(areConstraints));
+  ensureWellFormed(parts.length === 0 && count > 0 && [permitted, excluded].every(areConstraints));
   const { hosts, addresses } = namesOf([...first, ...second]);
   const ipv4Ranges = addresses.filter((range) => range.length === 8);
   return {

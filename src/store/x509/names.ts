@@ -2,7 +2,7 @@
 
 import { isAscii } from 'node:buffer';
 import { isIP, SocketAddress } from 'node:net';
-import { demand, type Value } from './der.ts';
+import { ensureWellFormed, type Value } from './der.ts';
 
 /** Alternative names, of the kinds that Go knows. Name constraints have the same kinds. */
 export interface Names {
@@ -30,7 +30,7 @@ export const countOf = ({ hosts, addresses, emails, uris }: Names): number =>
 /** @throws Error when Go cannot read a name */
 export function alternativeNamesOf(values: readonly Value[]): Names {
   const names = namesOf(values);
-  demand(names.addresses.every(({ length }) => length === 4 || length === 16));
+  ensureWellFormed(names.addresses.every(({ length }) => length === 4 || length === 16));
   if (names.uris.every((uri) => hostOfUri(uri) !== null)) return names;
   throw new Error('has a malformed URI among its names');
 }
@@ -67,7 +67,7 @@ export const addressText = (bytes: Buffer): string =>
  *
  * @param host a name, or an IP address with or without brackets
  */
-export function isFor({ hosts, addresses }: Names, host: string): boolean {
+export function matchesHost({ hosts, addresses }: Names, host: string): boolean {
   const address = host.replace(/^\[|\]$|%.*/g, '');
   if (isIP(address) !== 0) return addresses.map(addressText).includes(canonical(address));
   const isPlain = (text: string): boolean => text.split('.').every((it) => /^\w[\w-]*$/.test(it));

@@ -8,13 +8,13 @@
 
 import type { TLSSocket } from 'node:tls';
 import { type Certificate, isSame } from './certificate.ts';
-import { canBeShown } from './openssl.ts';
-import { allows, type Chain, type Demands, type Fault } from './verify.ts';
+import { canBeSent } from './openssl.ts';
+import { allows, type Chain, type VerifyFailure, type VerifyOptions } from './verify.ts';
 
 /** A chain that `verify` has accepted. */
-export interface Verified extends Demands {
+export interface Verified extends VerifyOptions {
   /** The certificates that the peer has sent. */
-  readonly shown: Chain;
+  readonly presented: Chain;
   /** The path that `verify` has found. */
   readonly path: Chain;
   /** Whether the handshake used a program's own `secureContext`, which may lack the CAs. */
@@ -22,7 +22,7 @@ export interface Verified extends Demands {
 }
 
 /** Returns null if OpenSSL has accepted the peer of this socket, or an exception applies. */
-export function opensslFault(socket: TLSSocket, verified: Verified): Fault | null {
+export function opensslFault(socket: TLSSocket, verified: Verified): VerifyFailure | null {
   if (socket.authorized) return null;
   const code = String(socket.authorizationError);
   if (isException(code, verified) && isTrustedPath(verified)) return null;
@@ -51,16 +51,16 @@ function isException(code: string, verified: Verified): boolean {
 }
 
 /** OpenSSL takes the first issuer that fits, does not backtrack, and trusts a leaf only if it is self-signed. */
-function mayMissPath({ path, shown, authorities }: Verified): boolean {
+function mayMissPath({ path, presented, authorities }: Verified): boolean {
   if (path.length === 1) return true;
-  const candidates = [...shown, ...authorities];
+  const candidates = [...presented, ...authorities];
   return path.some((certificate, at) => {
     const { x509, issuer } = certificate;
     const next = path[at + 1];
     const isAmbiguous = candidates
       .filter((it) => it.subject === issuer || x509.checkIssued(it.x509))
       .some((it) => !isSame(it, next ?? certificate));
-    const isUsable = next ? x509.checkIssued(next.x509) : canBeShown(certificate);
+    const isUsable = next ? x509.checkIssued(next.x509) : canBeSent(certificate);
     return isAmbiguous || !isUsable;
   });
 }
@@ -82,15 +82,15 @@ function hasStricterConstraints(path: Chain): boolean {
 const hasShortKey = ({ key }: Certificate): boolean => key.kind === 'RSA' && key.bits < 2048;
 
 /** Whether the path leads from the peer's certificate to a trusted one. It relies on no decision of `verify`. */
-function isTrustedPath({ path, shown, authorities, purpose, nowMs }: Verified): boolean {
-  if (!isSame(path[0], shown[0])) return false;
+function isTrustedPath({ path, presented, authorities, purpose, nowMs }: Verified): boolean {
+  if (!isSame(path[0], presented[0])) return false;
   const isTrusted = (one: Certificate): boolean => authorities.some((it) => isSame(it, one));
   return path.every((certificate, depth) => {
     const { fromMs, toMs, signatureFault, x509 } = certificate;
     if (nowMs < fromMs || nowMs > toMs || !allows(certificate, purpose)) return false;
     const issuer = path[depth + 1];
     if (issuer === undefined) return isTrusted(certificate);
-    const isCa = issuer.isAuthority ?? (issuer.version < 3 && isTrusted(issuer));
+    const isCa = issuer.isCa ?? (issuer.version < 3 && isTrusted(issuer));
     if (!isCa || depth > issuer.maxPathLength) return false;
     return signatureFault === null && x509.verify(issuer.x509.publicKey);
   });

@@ -3,16 +3,24 @@
  * here, so a set of the still valid policies replaces the RFC's policy tree.
  */
 
-import { demand, hexOf, identifierOf, integerOf, optional, partsOf, type Value } from './der.ts';
+import {
+  ensureWellFormed,
+  hexOf,
+  identifierOf,
+  integerOf,
+  optional,
+  partsOf,
+  type Value,
+} from './der.ts';
 
 export interface Policies {
   readonly own: readonly string[];
   /** Pairs of an issuer's policy and the equivalent policy of the subject. */
   readonly mappings: readonly (readonly [string, string])[];
   /** The skip counts of requireExplicitPolicy, inhibitPolicyMapping and inhibitAnyPolicy. */
-  readonly untilDemanded: number;
-  readonly untilNoMapping: number;
-  readonly untilNoAny: number;
+  readonly requireExplicitPolicy: number;
+  readonly inhibitPolicyMapping: number;
+  readonly inhibitAnyPolicy: number;
 }
 
 /** anyPolicy (2.5.29.32.0), as DER in hexadecimal. */
@@ -25,7 +33,7 @@ function policyOf(value: Value | undefined): string {
 
 function limitOf(value: Value | undefined): number {
   const limit = value === undefined ? Infinity : Number(integerOf(value, value.tag));
-  demand(limit >= 0 && (value?.body.length ?? 0) <= 8);
+  ensureWellFormed(limit >= 0 && (value?.body.length ?? 0) <= 8);
   return limit;
 }
 
@@ -39,42 +47,48 @@ export function policiesOf(
   const own = listOf(extension('certificatePolicies')).map((it) => policyOf(partsOf(it)[0]));
   const constraints = listOf(extension('policyConstraints'));
   const inhibition = extension('inhibitAnyPolicy');
-  demand(new Set(own).size === own.length && (!inhibition || integerOf(inhibition) >= 0n));
+  ensureWellFormed(
+    new Set(own).size === own.length && (!inhibition || integerOf(inhibition) >= 0n),
+  );
   return {
     own,
     mappings: listOf(extension('policyMappings'))
       .map((mapping) => partsOf(mapping))
       .map(([from, to]) => [policyOf(from), policyOf(to)]),
-    untilDemanded: limitOf(optional(constraints, 0x80)),
-    untilNoMapping: limitOf(optional(constraints, 0x81)),
-    untilNoAny: limitOf(inhibition),
+    requireExplicitPolicy: limitOf(optional(constraints, 0x80)),
+    inhibitPolicyMapping: limitOf(optional(constraints, 0x81)),
+    inhibitAnyPolicy: limitOf(inhibition),
   };
 }
 
 /** @param chain from the top down, without the trusted CA, whose policies do not count */
-export function keepsPolicies(
+export function satisfiesPolicies(
   chain: readonly { readonly policies: Policies; readonly isSelfIssued: boolean }[],
 ): boolean {
   let possible: readonly string[] = [any];
-  let [untilDemanded, untilNoMapping, untilNoAny] = [Infinity, Infinity, Infinity];
+  let [requireExplicitPolicy, inhibitPolicyMapping, inhibitAnyPolicy] = [
+    Infinity,
+    Infinity,
+    Infinity,
+  ];
   for (const [at, { policies, isSelfIssued }] of chain.entries()) {
     const isLast = at === chain.length - 1;
     // A self-issued intermediate certificate (a CA's key rollover) does not count towards the limits.
     const step = isSelfIssued && !isLast ? 0 : 1;
     const above = new Set(possible);
     const named = policies.own.filter((it) => it !== any && (above.has(it) || above.has(any)));
-    const inherits = policies.own.includes(any) && (untilNoAny > 0 || step === 0);
+    const inherits = policies.own.includes(any) && (inhibitAnyPolicy > 0 || step === 0);
     possible = inherits ? [...named, ...above] : named;
     if (!isLast && policies.own.length > 0) {
-      const mayMap = untilNoMapping > 0;
+      const mayMap = inhibitPolicyMapping > 0;
       if (mayMap && policies.mappings.flat().includes(any)) return false;
       possible = mapped(new Set(possible), policies.mappings, mayMap);
     }
-    untilDemanded = Math.min(untilDemanded - step, policies.untilDemanded);
-    untilNoMapping = Math.min(untilNoMapping - step, policies.untilNoMapping);
-    untilNoAny = Math.min(untilNoAny - step, policies.untilNoAny);
+    requireExplicitPolicy = Math.min(requireExplicitPolicy - step, policies.requireExplicitPolicy);
+    inhibitPolicyMapping = Math.min(inhibitPolicyMapping - step, policies.inhibitPolicyMapping);
+    inhibitAnyPolicy = Math.min(inhibitAnyPolicy - step, policies.inhibitAnyPolicy);
   }
-  return untilDemanded > 0 || possible.length > 0;
+  return requireExplicitPolicy > 0 || possible.length > 0;
 }
 
 function mapped(possible: Set<string>, mappings: Policies['mappings'], mayMap: boolean): string[] {

@@ -4,7 +4,7 @@ import { verify } from 'node:crypto';
 import type { Certificate } from './certificate.ts';
 import {
   bitsOf,
-  demand,
+  ensureWellFormed,
   hexOf,
   identifierOf,
   integerOf,
@@ -58,7 +58,7 @@ function listsIn(file: Buffer): Buffer[] {
   const text = file.toString();
   const blocks = blocksIn(text).filter(({ label }) => label === 'X509 CRL');
   if (blocks.length === 0) return [file];
-  demand(!hasMalformedBlock(text));
+  ensureWellFormed(!hasMalformedBlock(text));
   return blocks.map(({ bytes }) => bytes);
 }
 
@@ -69,7 +69,7 @@ function parse(der: Buffer): Crl {
   const [signed] = partsOf(valueIn(der));
   // The version is optional. The algorithm and the issuer follow, and then the time of issue.
   const [, issuer, issued, ...rest] = partsOf(signed).filter(({ tag }) => tag !== tags.integer);
-  demand(isTime(issued));
+  ensureWellFormed(isTime(issued));
   const entries = rest.filter(({ tag }) => tag === tags.sequence).flatMap((it) => partsOf(it));
   // etcd ignores the sign.
   const serials = entries.map(({ body }) => integerOf(valueIn(body)).toString(16).replace('-', ''));
@@ -99,7 +99,7 @@ const hashes = new Map([
 function mayBeSignedBy({ der }: Crl, { x509 }: Certificate): boolean {
   try {
     const [signed, algorithm, signature] = partsOf(valueIn(der));
-    demand(signed !== undefined);
+    ensureWellFormed(signed !== undefined);
     const hash = hashes.get(identifierOf(partsOf(algorithm)[0]));
     return hash === undefined || verify(hash, signed.whole, x509.publicKey, bitsOf(signature));
   } catch {

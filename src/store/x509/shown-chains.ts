@@ -14,63 +14,64 @@ import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { type Certificate, readCertificate, x509Of } from './certificate.ts';
-import type { Chain, Fault } from './verify.ts';
+import type { Chain, VerifyFailure } from './verify.ts';
 
 /** Returns what is wrong with a chain, or null. */
-type Judge = (chain: Chain) => Fault | null;
+type ChainCheck = (chain: Chain) => VerifyFailure | null;
 
-const missing: Fault = { kind: 'missing', text: 'is missing' };
+const missing: VerifyFailure = { kind: 'missing', text: 'is missing' };
 
 const caveat =
   '. If it has intermediate CAs, this version of Node.js may have missed one: put them in order, or restart';
 
-export class ShownChains {
-  readonly #maxLostBytes: number;
-  #lostBytes = 0;
+export class PeerChains {
+  readonly #maxLeakedBytes: number;
+  #leakedBytes = 0;
   /** Valid chains that need the leaking call, by their first fingerprint. The limit on leaks bounds their number. */
   readonly #unusual = new Map<string, readonly X509Certificate[]>();
 
   /** @param maxLeakedBytes the limit on leaked memory. Chains of any kind may use the first quarter */
-  constructor(maxLostBytes: number) {
-    this.#maxLostBytes = maxLostBytes;
+  constructor(maxLeakedBytes: number) {
+    this.#maxLeakedBytes = maxLeakedBytes;
   }
 
   /** Checks the peer's chain with `check`. Call it once per socket, after the handshake. */
-  faultOf(socket: TLSSocket, judge: Judge): Fault | null {
-    if (this.#lostBytes < this.#maxLostBytes / 4) return this.#faultOfAll(socket, judge);
+  faultOf(socket: TLSSocket, check: ChainCheck): VerifyFailure | null {
+    if (this.#leakedBytes < this.#maxLeakedBytes / 4) return this.#faultOfAll(socket, check);
     const path = onePathOf(socket);
-    const fault = judged(path, judge);
+    const fault = parseAndCheck(path, check);
     if (fault === null || path[0] === undefined) return fault;
-    if (judged(this.#unusual.get(path[0].fingerprint256) ?? [], judge) === null) return null;
-    if (this.#lostBytes >= this.#maxLostBytes) return { ...fault, text: `${fault.text}${caveat}` };
-    return this.#faultOfAll(socket, judge);
+    if (parseAndCheck(this.#unusual.get(path[0].fingerprint256) ?? [], check) === null) return null;
+    if (this.#leakedBytes >= this.#maxLeakedBytes)
+      return { ...fault, text: `${fault.text}${caveat}` };
+    return this.#faultOfAll(socket, check);
   }
 
-  #faultOfAll(socket: TLSSocket, judge: Judge): Fault | null {
+  #faultOfAll(socket: TLSSocket, check: ChainCheck): VerifyFailure | null {
     const all: X509Certificate[] = [];
     for (let it = socket.getPeerX509Certificate(); it; it = it.issuerCertificate) all.push(it);
-    const fault = judged(all, judge);
-    const [own, ...rest] = all;
-    const isLost = rest.length > 0 && !socket.getPeerX509Certificate()?.issuerCertificate;
-    if (own === undefined || !isLost) return fault;
+    const fault = parseAndCheck(all, check);
+    const [leaf, ...rest] = all;
+    const hasLeaked = rest.length > 0 && !socket.getPeerX509Certificate()?.issuerCertificate;
+    if (leaf === undefined || !hasLeaked) return fault;
     // An estimate of OpenSSL's structures.
-    for (const { raw } of rest) this.#lostBytes += 4096 + 4 * raw.length;
+    for (const { raw } of rest) this.#leakedBytes += 4096 + 4 * raw.length;
     const isOnePath = rest.every((issuer, at) => all[at]?.checkIssued(issuer));
-    if (fault === null && !isOnePath) this.#unusual.set(own.fingerprint256, all);
+    if (fault === null && !isOnePath) this.#unusual.set(leaf.fingerprint256, all);
     return fault;
   }
 }
 
 /** One instance for the process, because the leak affects the whole process. */
-export const shownChains: ShownChains = new ShownChains(32 * 2 ** 20);
+export const peerChains: PeerChains = new PeerChains(32 * 2 ** 20);
 
 /** Bounds the parsing time. `verify` never follows a longer path. */
 const maxPathLength = 21;
 
 /** The path that Node.js has found, including the trusted CA. */
-export function pathOf(own: DetailedPeerCertificate): X509Certificate[] {
+export function pathOf(leaf: DetailedPeerCertificate): X509Certificate[] {
   const path = new Set<DetailedPeerCertificate>();
-  let next = own;
+  let next = leaf;
   // A root is its own issuer.
   for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
   return [...path].slice(0, maxPathLength).map(({ raw }) => x509Of(raw));
@@ -81,10 +82,13 @@ const onePathOf = (socket: TLSSocket): X509Certificate[] =>
   pathOf(socket.getPeerCertificate(true)).filter((it, at) => at === 0 || !it.checkIssued(it));
 
 /** Parses certificates by Go's rules, and checks them with `check`. Returns the failure, or null. */
-export function judged(shown: readonly X509Certificate[], judge: Judge): Fault | null {
+export function parseAndCheck(
+  presented: readonly X509Certificate[],
+  check: ChainCheck,
+): VerifyFailure | null {
   try {
-    const [own, ...rest]: Certificate[] = shown.map(readCertificate);
-    return own === undefined ? missing : judge([own, ...rest]);
+    const [leaf, ...rest]: Certificate[] = presented.map(readCertificate);
+    return leaf === undefined ? missing : check([leaf, ...rest]);
   } catch (error) {
     return { kind: 'other', text: `is not acceptable: ${messageOf(error)}` };
   }

@@ -1,14 +1,14 @@
 /** Reads the distinguished names of subjects and issuers, such as `O=Example, CN=db`. */
 
 import { isAscii, isUtf8 } from 'node:buffer';
-import { demand, identifierOf, partsOf, tags, type Value } from './der.ts';
+import { ensureWellFormed, identifierOf, partsOf, tags, type Value } from './der.ts';
 
 /** @throws Error when Go cannot read a part of the name */
 export function commonNamesOf(name: Value | undefined): string[] {
   const commonNames: string[] = [];
   for (const attribute of partsOf(name).flatMap((set) => partsOf(set, tags.set))) {
     const [type, value] = partsOf(attribute);
-    demand(value !== undefined);
+    ensureWellFormed(value !== undefined);
     const text = textOf(value);
     if (text === null) throw new Error('has a name whose characters do not fit their ASN.1 type');
     if (identifierOf(type) === '2.5.4.3') commonNames.push(text);

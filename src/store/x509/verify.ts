@@ -7,7 +7,7 @@
 
 import { type Certificate, isSame, isSameCa, quoted, titleOf } from './certificate.ts';
 import { forbiddenName } from './name-constraints.ts';
-import { keepsPolicies } from './policies.ts';
+import { satisfiesPolicies } from './policies.ts';
 
 export type Purpose = keyof typeof purposes;
 
@@ -17,7 +17,7 @@ const anyPurpose = '2.5.29.37.0';
 /** A leaf certificate, followed by any others. */
 export type Chain = readonly [Certificate, ...Certificate[]];
 
-export interface Demands {
+export interface VerifyOptions {
   /** The trusted CAs, which need not be roots. */
   readonly authorities: readonly Certificate[];
   readonly purpose: Purpose;
@@ -25,7 +25,7 @@ export interface Demands {
   readonly nowMs: number;
 }
 
-export interface Fault {
+export interface VerifyFailure {
   /** `purpose` applies only to the leaf certificate. `list` means that the revocation list is unusable. */
   readonly kind:
     | 'missing'
@@ -44,7 +44,7 @@ export interface Fault {
 export interface Verdict {
   /** Each certificate is signed by the next. The last one is trusted, or the search has failed there. */
   readonly path: Chain;
-  readonly fault: Fault | null;
+  readonly fault: VerifyFailure | null;
 }
 
 /** The largest RSA key that Go accepts. */
@@ -56,7 +56,7 @@ const maxRsaBits = 8192;
  */
 const tries = { max: 100, ofTrusted: 1, ofShown: 5 } as const;
 
-const untrusted: Fault = {
+const untrusted: VerifyFailure = {
   kind: 'untrusted',
   text: 'is signed by an authority that is not trusted',
 };
@@ -69,21 +69,21 @@ export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolea
   own.length === 0 || includesPurpose(own, purpose);
 
 /** @param presented the chain that the peer has sent. The order of the certificates after the leaf does not matter */
-export function verify(shown: Chain, demands: Demands): Verdict {
-  const [own, ...intermediates] = shown;
-  const { authorities } = demands;
-  const huge = shown.find(({ key }) => key.bits > maxRsaBits);
+export function verify(presented: Chain, options: VerifyOptions): Verdict {
+  const [leaf, ...intermediates] = presented;
+  const { authorities } = options;
+  const huge = presented.find(({ key }) => key.bits > maxRsaBits);
   if (huge) {
     return refused(
-      huge === own ? [own] : [own, huge],
+      huge === leaf ? [leaf] : [leaf, huge],
       `has an RSA key of more than ${maxRsaBits} bits`,
     );
   }
   let triesLeft: number = tries.max;
   const search = (path: Chain, isTrusted: boolean): Verdict => {
     const last = lastOf(path);
-    const refusal = refusalOfLast(path, isTrusted, demands);
-    if (refusal !== null || isTrusted) return refusal ?? judgeConstraints(path);
+    const refusal = refusalOfLast(path, isTrusted, options);
+    if (refusal !== null || isTrusted) return refusal ?? checkConstraints(path);
     if (last.signatureFault !== null && !last.isSelfIssued) {
       return refused(path, last.signatureFault);
     }
@@ -91,19 +91,19 @@ export function verify(shown: Chain, demands: Demands): Verdict {
     for (const pool of [authorities, intermediates]) {
       for (const issuer of possibleIssuers(last, pool)) {
         triesLeft -= pool === authorities ? tries.ofTrusted : tries.ofShown;
-        if (triesLeft < 0) return refused([own], 'has too many candidate issuers');
+        if (triesLeft < 0) return refused([leaf], 'has too many candidate issuers');
         if (path.some((it) => isTwin(it, issuer)) || !isSignedBy(last, issuer)) continue;
         const verdict = search([...path, issuer], pool === authorities);
         if (verdict.fault === null) return verdict;
         failures.push(verdict);
       }
     }
-    const telling = failures.find(({ fault }) => fault !== untrusted) ?? failures[0];
-    return telling ?? { path, fault: untrusted };
+    const mostSpecific = failures.find(({ fault }) => fault !== untrusted) ?? failures[0];
+    return mostSpecific ?? { path, fault: untrusted };
   };
   return search(
-    [own],
-    authorities.some((it) => isSame(it, own)),
+    [leaf],
+    authorities.some((it) => isSame(it, leaf)),
   );
 }
 
@@ -131,16 +131,16 @@ function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate):
 }
 
 /** @param text describes the problem with the last certificate of the path */
-function refused(path: Chain, text: string, kind: Fault['kind'] = 'other'): Verdict {
+function refused(path: Chain, text: string, kind: VerifyFailure['kind'] = 'other'): Verdict {
   if (path.length === 1 && kind !== 'other') return { path, fault: { kind, text } };
   const culprit = path.length === 1 ? 'it' : `its authority ${titleOf(lastOf(path).x509)}`;
   return { path, fault: { kind, text: `is not acceptable: ${culprit} ${text}` } };
 }
 
 /** Checks the last certificate of a path. Null if it is valid in that position. */
-function refusalOfLast(path: Chain, isTrusted: boolean, demands: Demands): Verdict | null {
+function refusalOfLast(path: Chain, isTrusted: boolean, options: VerifyOptions): Verdict | null {
   const last = lastOf(path);
-  const { purpose, nowMs } = demands;
+  const { purpose, nowMs } = options;
   if (nowMs > last.toMs) return refused(path, 'has expired', 'dates');
   if (nowMs < last.fromMs) return refused(path, 'is not valid yet', 'dates');
   if (!allows(last, purpose)) {
@@ -159,24 +159,24 @@ function refusalOfLast(path: Chain, isTrusted: boolean, demands: Demands): Verdi
 
 /** @param depth the number of CAs below the issuer */
 function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
-  const { isAuthority, version, keyUsage, maxPathLength } = issuer;
+  const { isCa, version, keyUsage, maxPathLength } = issuer;
   // Versions 1 and 2 have no basic constraints, so such a certificate is a CA only if it is trusted.
-  if (!(isAuthority ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';
+  if (!(isCa ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';
   if (keyUsage?.signsCertificates === false) return 'lacks keyCertSign in its key usage';
   if (depth <= maxPathLength) return null;
   return `allows only ${maxPathLength} CAs below it (pathlen)`;
 }
 
 /** Checks the constraints of a path. This is slow for many names, so it runs only once the path is trusted. */
-function judgeConstraints(path: Chain): Verdict {
-  const [own, ...issuers] = path;
+function checkConstraints(path: Chain): Verdict {
+  const [leaf, ...issuers] = path;
   for (const [at, { nameConstraints }] of issuers.entries()) {
-    const part: Chain = [own, ...issuers.slice(0, at + 1)];
+    const part: Chain = [leaf, ...issuers.slice(0, at + 1)];
     for (const { names } of part.slice(0, -1)) {
       const name = nameConstraints && forbiddenName(names, nameConstraints);
       if (name !== null) return refused(part, `has name constraints that forbid ${quoted(name)}`);
     }
   }
-  if (keepsPolicies(path.slice(0, -1).reverse())) return { path, fault: null };
-  return refused([own], 'lacks a certificate policy that its CAs require');
+  if (satisfiesPolicies(path.slice(0, -1).reverse())) return { path, fault: null };
+  return refused([leaf], 'lacks a certificate policy that its CAs require');
 }

@@ -2,9 +2,9 @@
 
 import { messageOf } from '../../common/message-of.ts';
 import type { Clock } from '../../replica/index.ts';
-import { callFault, timeoutOf } from './faults.ts';
+import { dialFault, timeoutOf } from './faults.ts';
 import { FrameReader, frame } from './frames.ts';
-import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
+import { type Address, connectTo, helloBody, maxHelloBytes, sanitizeForLog } from './hello.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 export interface AskOptions {
@@ -36,7 +36,7 @@ export function askNode(options: AskOptions): Promise<Reply> {
         reader.push(chunk, ({ kind, body }) => {
           const text = Buffer.from(body).toString();
           if (kind === 'answer') reply = { kind, text };
-          if (kind === 'refused') reply = { kind, reason: shown(text) };
+          if (kind === 'refused') reply = { kind, reason: sanitizeForLog(text) };
           socket.destroy();
         });
       } catch (error) {
@@ -48,7 +48,7 @@ export function askNode(options: AskOptions): Promise<Reply> {
     });
     socket.on('close', () => {
       cancel();
-      const cause = callFault(socket, failure);
+      const cause = dialFault(socket, failure);
       resolve(reply ?? { kind: 'unreachable', reason: messageOf(cause), cause });
     });
   });

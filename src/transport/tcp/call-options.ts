@@ -10,7 +10,7 @@ type Tls = NonNullable<TcpNetworkOptions['tls']>;
 const contexts = new WeakMap<Tls, SecureContext>();
 
 /** The CA is verified as usual, but the host name only on request, because the hello frame identifies the node. */
-export function callOptions(tls: Tls, host: string): ConnectionOptions {
+export function dialOptions(tls: Tls, host: string): ConnectionOptions {
   const secureContext = contexts.get(tls) ?? createSecureContext({ ...tls, ...tls.asCaller });
   contexts.set(tls, secureContext);
   return {

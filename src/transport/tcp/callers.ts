@@ -13,7 +13,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { addressText, listenAt, remoteHostOf } from '../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
-import { GreetingChanges } from '../greeting-changes.ts';
+import { HandshakeDeltas } from '../greeting-changes.ts';
 import { type Pong, ReceivingMeter } from '../lane-meter.ts';
 import { foreignProtocol, handshakeFault } from './faults.ts';
 import { type Frame, FrameFault, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
@@ -24,19 +24,19 @@ import {
   maxHelloBytes,
   parseHello,
   parseJoin,
-  shown,
+  sanitizeForLog,
 } from './hello.ts';
-import { judgeCallers, type Verdicts } from './judge-callers.ts';
+import { createClientVerifier, type VerifyClient } from './judge-callers.ts';
 import {
-  closingMs,
+  closeTimeoutMs,
   maxHelloTimeoutMs,
-  maxStrangers,
+  maxUnidentifiedConnections,
   pingIntervalMs,
   type TcpNetworkOptions,
   type TcpObserver,
 } from './options.ts';
 
-export interface CallersOptions {
+export interface PeerListenerOptions {
   readonly id: string;
   readonly cluster: string;
   /** Where to listen. */
@@ -62,7 +62,7 @@ export interface CallersOptions {
 }
 
 /** A peer's inbound connections, and the IDs of its current and earlier incarnations. */
-interface Caller {
+interface InboundPeer {
   readonly name: string;
   /** The main lane. */
   readonly socket: Socket;
@@ -70,29 +70,29 @@ interface Caller {
   readonly token: string;
   bulk: Socket | null;
   readonly checkpoint: Checkpoint | undefined;
-  readonly changes: GreetingChanges;
+  readonly changes: HandshakeDeltas;
   readonly life: string;
-  readonly earlierLives: string[];
+  readonly earlierIncarnations: string[];
   /** The number of checks in a row without any data from the peer. */
-  silentLooks: number;
+  silentPolls: number;
 }
 
 const defaultMaxConnections = 2048;
 
 /** The number of earlier incarnations to remember for each peer. */
-const maxEarlierLives = 16;
+const maxEarlierIncarnations = 16;
 
-export class Callers {
-  readonly #options: CallersOptions;
+export class PeerListener {
+  readonly #options: PeerListenerOptions;
   readonly #servers: Server[] = [];
   /** All open connections, including those whose TLS handshake is not complete. */
   readonly #sockets = new Set<Socket>();
-  readonly #callers = new Map<string, Caller>();
+  readonly #peers = new Map<string, InboundPeer>();
   readonly #stopWatching: Cancel;
-  #strangers = 0;
+  #unidentifiedCount = 0;
   #tls: TcpNetworkOptions['tls'];
 
-  private constructor(options: CallersOptions) {
+  private constructor(options: PeerListenerOptions) {
     this.#options = options;
     this.#tls = options.tls;
     this.#stopWatching = options.clock.every(pingIntervalMs, () => this.#dropSilentPeers());
@@ -107,15 +107,15 @@ export class Callers {
   }
 
   /** @throws Error when an address cannot be used */
-  static async listen(options: CallersOptions): Promise<Callers> {
-    const callers = new Callers(options);
+  static async listen(options: PeerListenerOptions): Promise<PeerListener> {
+    const listener = new PeerListener(options);
     try {
-      for (const address of options.addresses) await callers.#listen(address);
+      for (const address of options.addresses) await listener.#listen(address);
     } catch (error) {
-      await callers.close();
+      await listener.close();
       throw error;
     }
-    return callers;
+    return listener;
   }
 
   async #listen(address: Address): Promise<void> {
@@ -134,7 +134,7 @@ export class Callers {
   #createServer(tls: TcpNetworkOptions['tls']): Server {
     const server =
       tls === undefined
-        ? createTcpServer({ noDelay: true }, (socket) => this.#called(socket))
+        ? createTcpServer({ noDelay: true }, (socket) => this.#onConnection(socket))
         : this.#createTlsServer(tls);
     server.maxConnections = this.#options.maxConnections ?? defaultMaxConnections;
     server.on('connection', (socket: Socket) => {
@@ -150,15 +150,15 @@ export class Callers {
     const server = createTlsServer(
       { ...tls, requestCert, rejectUnauthorized: false, handshakeTimeout: maxHelloTimeoutMs },
       (socket) => {
-        if (verdictOf === null) this.#called(socket);
-        else void this.#examine(socket, verdictOf);
+        if (verify === null) this.#onConnection(socket);
+        else void this.#verifyCertificate(socket, verify);
       },
     );
     const isChecked = requestCert && tls.rejectUnauthorized !== false;
-    const verdictOf = isChecked ? judgeCallers(server, () => this.#tls ?? tls) : null;
+    const verify = isChecked ? createClientVerifier(server, () => this.#tls ?? tls) : null;
     server.on('tlsClientError', (error, socket) => {
       const fault = handshakeFault(error);
-      if (fault !== null) this.#noteTurnedAway(socket, fault.message, null, { cause: fault });
+      if (fault !== null) this.#reportRejection(socket, fault.message, null, { cause: fault });
       // Node.js leaves the socket open after a handshake timeout.
       socket.destroy();
     });
@@ -169,23 +169,23 @@ export class Callers {
    * Verifies the client certificate. From an untrusted client, only the claimed name in the first chunk is read, and
    * the connection does not count against `maxUnidentifiedConnections`.
    */
-  async #examine(socket: TLSSocket, verdictOf: Verdicts): Promise<void> {
+  async #verifyCertificate(socket: TLSSocket, verify: VerifyClient): Promise<void> {
     const cancel = this.#options.clock.after(maxHelloTimeoutMs, () => socket.destroy());
     socket.on('error', () => {});
     socket.on('close', cancel);
-    const reason = await verdictOf(socket);
+    const reason = await verify(socket);
     if (socket.destroyed) return;
     if (reason === null) {
       cancel();
-      return this.#called(socket);
+      return this.#onConnection(socket);
     }
     socket.once('data', (chunk: Buffer) => {
-      this.#noteTurnedAway(socket, reason, claimedName(chunk));
+      this.#reportRejection(socket, reason, claimedName(chunk));
       socket.end(frame('refused', Buffer.from(reason)));
     });
   }
 
-  #noteTurnedAway(
+  #reportRejection(
     socket: Socket,
     reason: string,
     name: string | null,
@@ -197,8 +197,8 @@ export class Callers {
   ): void {
     const host = remoteHostOf(socket) ?? 'an unknown host';
     const port = socket.remotePort === undefined ? '' : ` port ${socket.remotePort}`;
-    const told = `${shown(reason)} (a caller from ${host}${port})`;
-    this.#options.observer.onTurnedAway?.(peer, told, about, {
+    const message = `${sanitizeForLog(reason)} (a caller from ${host}${port})`;
+    this.#options.observer.onTurnedAway?.(peer, message, about, {
       host,
       name,
       ...(cause && { cause }),
@@ -207,8 +207,8 @@ export class Callers {
 
   /** Closes the connection of a node that is no longer a peer. */
   drop(peer: string): void {
-    this.#callers.get(peer)?.socket.destroy();
-    this.#callers.delete(peer);
+    this.#peers.get(peer)?.socket.destroy();
+    this.#peers.delete(peer);
   }
 
   async close(): Promise<void> {
@@ -219,52 +219,56 @@ export class Callers {
     await Promise.all(this.#servers.map(closed));
   }
 
-  #called(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     const { clock, gate } = this.#options;
     // Socket errors are handled by the 'close' event that follows.
     socket.on('error', () => {});
-    if (this.#strangers >= maxStrangers) {
-      this.#noteTurnedAway(socket, `too many unidentified connections (${maxStrangers})`, null);
+    if (this.#unidentifiedCount >= maxUnidentifiedConnections) {
+      this.#reportRejection(
+        socket,
+        `too many unidentified connections (${maxUnidentifiedConnections})`,
+        null,
+      );
       socket.destroy();
       return;
     }
-    this.#strangers++;
-    let caller: Caller | null = null;
+    this.#unidentifiedCount++;
+    let inbound: InboundPeer | null = null;
     let hello: Hello | undefined;
     let checkpoint: Checkpoint | undefined;
     let cancel: Cancel = () => {};
-    const turnAway = (reason: string): void => {
+    const reject = (reason: string): void => {
       checkpoint?.close();
-      const known = { peer: caller?.name ?? null, about: hello?.about };
-      this.#noteTurnedAway(socket, reason, hello?.from ?? null, known);
+      const known = { peer: inbound?.name ?? null, about: hello?.about };
+      this.#reportRejection(socket, reason, hello?.from ?? null, known);
       socket.end(frame('refused', new TextEncoder().encode(reason)));
       // Delay the close, because closing with unread data resets the connection and could lose the reason just sent.
       cancel();
-      cancel = clock.after(closingMs, () => socket.destroy());
+      cancel = clock.after(closeTimeoutMs, () => socket.destroy());
     };
-    cancel = clock.after(maxHelloTimeoutMs, () =>
-      turnAway('timed out waiting for the hello frame'),
-    );
+    cancel = clock.after(maxHelloTimeoutMs, () => reject('timed out waiting for the hello frame'));
     const reader = new FrameReader(maxHelloBytes);
     const meter = new ReceivingMeter(clock.now());
     const arrival = { bytes: 0, hasPing: false, hasEnd: false, isUnfinished: false };
-    const accept = (accepted: Caller): void => {
-      caller = accepted;
+    const accept = (accepted: InboundPeer): void => {
+      inbound = accepted;
       cancel();
-      this.#strangers--;
+      this.#unidentifiedCount--;
       reader.maxBodyBytes = this.#options.maxMessageBytes;
     };
-    const take = (received: Frame): void => {
+    const onFrame = (received: Frame): void => {
       if (socket.writableEnded) return;
       arrival.hasEnd = true;
-      if (caller !== null) {
+      if (inbound !== null) {
         if (received.kind === 'ping') arrival.hasPing = true;
-        else this.#take(caller, received);
+        else this.#handleFrame(inbound, received);
         return;
       }
       if (received.kind === 'join') return accept(this.#join(parseJoin(received.body), socket));
       if (received.kind === 'question') {
-        return void this.#introduce(socket, received).catch((error) => turnAway(messageOf(error)));
+        return void this.#answerDiscovery(socket, received).catch((error) =>
+          reject(messageOf(error)),
+        );
       }
       if (received.kind !== 'hello')
         throw new FrameFault(`unexpected ${received.kind} frame before hello`);
@@ -274,48 +278,50 @@ export class Callers {
       checkpoint = gate?.watch(hello.from, {
         isOutgoing: false,
         tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
-        refuse: turnAway,
+        refuse: reject,
         onOpen: () => {},
       });
       checkpoint?.hear(hello.credentials ?? null);
-      accept(this.#takePlaceOf(hello, socket, checkpoint));
+      accept(this.#registerPeer(hello, socket, checkpoint));
     };
     socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
       try {
         arrival.hasPing = false;
         arrival.hasEnd = false;
-        reader.push(chunk, take);
+        reader.push(chunk, onFrame);
         arrival.bytes = chunk.length;
         arrival.isUnfinished = reader.isUnfinished;
         const pong = meter.noteArrival(arrival, clock.now());
-        if (caller !== null) this.#heard(caller, socket, pong);
+        if (inbound !== null) this.#onData(inbound, socket, pong);
       } catch (error) {
-        turnAway((caller === null ? foreignProtocol(chunk) : null) ?? messageOf(error));
+        reject((inbound === null ? foreignProtocol(chunk) : null) ?? messageOf(error));
       }
     });
     socket.on('close', () => {
       cancel();
       checkpoint?.close();
-      if (caller === null) this.#strangers--;
-      else if (socket === caller.socket) this.#ended(caller);
+      if (inbound === null) this.#unidentifiedCount--;
+      else if (socket === inbound.socket) this.#ended(inbound);
     });
   }
 
-  #ended(caller: Caller): void {
-    caller.bulk?.destroy();
-    if (this.#callers.get(caller.name) === caller)
-      this.#options.observer.onCallEnded?.(caller.name);
+  #ended(inbound: InboundPeer): void {
+    inbound.bulk?.destroy();
+    if (this.#peers.get(inbound.name) === inbound)
+      this.#options.observer.onCallEnded?.(inbound.name);
   }
 
   /** @throws Error when the main lane of this bulk lane is gone */
-  #join({ from, token }: Join, socket: Socket): Caller {
-    const caller = this.#callers.get(from);
-    if (caller?.token !== token || caller.bulk !== null || !caller.socket.writable) {
-      throw new Error(`the bulk connection of ${shown(from)} matches no open main connection`);
+  #join({ from, token }: Join, socket: Socket): InboundPeer {
+    const inbound = this.#peers.get(from);
+    if (inbound?.token !== token || inbound.bulk !== null || !inbound.socket.writable) {
+      throw new Error(
+        `the bulk connection of ${sanitizeForLog(from)} matches no open main connection`,
+      );
     }
-    caller.bulk = socket;
-    return caller;
+    inbound.bulk = socket;
+    return inbound;
   }
 
   /**
@@ -323,7 +329,7 @@ export class Callers {
    *
    * @throws Error saying why the request is refused
    */
-  async #introduce(socket: Socket, { body }: Frame): Promise<void> {
+  async #answerDiscovery(socket: Socket, { body }: Frame): Promise<void> {
     const { introduction } = this.#options;
     if (introduction === undefined) throw new Error('this node does not support member discovery');
     parseHello(body);
@@ -334,10 +340,10 @@ export class Callers {
   #checkNames(hello: Hello): void {
     const { id, cluster, admit } = this.#options;
     if (hello.cluster !== cluster) {
-      const [own, other] = [shown(cluster), shown(hello.cluster)];
+      const [own, other] = [sanitizeForLog(cluster), sanitizeForLog(hello.cluster)];
       throw new Error(`this is the cluster "${own}", and not "${other}"`);
     }
-    if (hello.to !== id) throw new Error(`this is node ${id}, and not ${shown(hello.to)}`);
+    if (hello.to !== id) throw new Error(`this is node ${id}, and not ${sanitizeForLog(hello.to)}`);
     admit?.(hello.from, hello.about ?? null);
   }
 
@@ -348,48 +354,51 @@ export class Callers {
    *
    * @throws Error saying why the connection is refused
    */
-  #takePlaceOf(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): Caller {
+  #registerPeer(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): InboundPeer {
     const { id, observer, isPeer, onWelcomed } = this.#options;
     const { from, life, isDurable, about } = hello;
     if (!isPeer(from)) {
-      throw new Error(`${shown(from)} is no peer of ${id}, which was not told its address`);
+      throw new Error(
+        `${sanitizeForLog(from)} is no peer of ${id}, which was not told its address`,
+      );
     }
-    const known = this.#callers.get(from);
+    const known = this.#peers.get(from);
     if (known !== undefined && known.life !== life && !isDurable) {
       throw new Error(
         `${from} has restarted, and has lost its term, vote and log: an in-memory ` +
           'node must not restart under the same name',
       );
     }
-    if (known?.socket.writable && known.earlierLives.includes(life)) {
+    if (known?.socket.writable && known.earlierIncarnations.includes(life)) {
       throw new Error(`another process goes by the name ${from}, and connected more recently`);
     }
-    const earlierLives = known?.earlierLives.filter((earlier) => earlier !== life) ?? [];
-    if (known !== undefined && known.life !== life) earlierLives.push(known.life);
-    if (earlierLives.length > maxEarlierLives) earlierLives.shift();
+    const earlierIncarnations =
+      known?.earlierIncarnations.filter((earlier) => earlier !== life) ?? [];
+    if (known !== undefined && known.life !== life) earlierIncarnations.push(known.life);
+    if (earlierIncarnations.length > maxEarlierIncarnations) earlierIncarnations.shift();
     known?.socket.destroy();
     known?.bulk?.destroy();
     const [name, token] = [interned(from), randomBytes(16).toString('hex')];
-    const caller: Caller = {
+    const inbound: InboundPeer = {
       name,
       socket,
       token,
       bulk: null,
       checkpoint,
-      changes: new GreetingChanges(),
+      changes: new HandshakeDeltas(),
       life,
-      earlierLives,
-      silentLooks: 0,
+      earlierIncarnations,
+      silentPolls: 0,
     };
-    this.#callers.set(from, caller);
+    this.#peers.set(from, inbound);
     socket.write(frame('welcome', Buffer.from(token)));
     observer.onWelcomed?.(from, about);
     onWelcomed(from);
-    return caller;
+    return inbound;
   }
 
   /** @throws Error saying why the connection is refused */
-  #take({ name, checkpoint, changes }: Caller, { kind, body }: Frame): void {
+  #handleFrame({ name, checkpoint, changes }: InboundPeer, { kind, body }: Frame): void {
     if (kind === 'message') {
       if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
     } else if (kind === 'greeting') checkpoint?.hear(Buffer.from(body).toString());
@@ -398,19 +407,19 @@ export class Callers {
   }
 
   /** Handles the arrival of any data, even a part of a long message. */
-  #heard(caller: Caller, socket: Socket, pong: Pong | null): void {
-    caller.silentLooks = 0;
+  #onData(inbound: InboundPeer, socket: Socket, pong: Pong | null): void {
+    inbound.silentPolls = 0;
     if (pong === null) return;
     // Skip the pong if the peer has not read the previous ones.
     if (socket.writable && socket.writableLength === 0) socket.write(pongFrame(pong));
-    if (pong.isSlow && caller.checkpoint?.isOpen !== false) this.#options.onSlow(caller.name);
+    if (pong.isSlow && inbound.checkpoint?.isOpen !== false) this.#options.onSlow(inbound.name);
   }
 
   /** Closes silent connections. An idle peer still sends pings; a vanished one does not. */
   #dropSilentPeers(): void {
-    for (const caller of this.#callers.values()) {
-      const silentMs = caller.silentLooks++ * pingIntervalMs;
-      if (silentMs >= 2 * this.#options.silenceMs(caller.name)) caller.socket.destroy();
+    for (const inbound of this.#peers.values()) {
+      const silentMs = inbound.silentPolls++ * pingIntervalMs;
+      if (silentMs >= 2 * this.#options.silenceMs(inbound.name)) inbound.socket.destroy();
     }
   }
 }

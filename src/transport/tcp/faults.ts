@@ -32,19 +32,19 @@ export class ConnectionFault extends Error {
   }
 }
 
-const unknownAuthority = 'is signed by an authority that is not trusted';
+const untrustedCa = 'is signed by an authority that is not trusted';
 
 /** Descriptions by node:tls error code. A code may also refer to a CA certificate in the chain. */
 const certificateFaults = new Map([
   ['CERT_HAS_EXPIRED', 'has expired'],
   ['CERT_NOT_YET_VALID', 'is not valid yet'],
-  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', unknownAuthority],
-  ['UNABLE_TO_GET_ISSUER_CERT', unknownAuthority],
-  ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', unknownAuthority],
-  ['SELF_SIGNED_CERT_IN_CHAIN', unknownAuthority],
-  ['DEPTH_ZERO_SELF_SIGNED_CERT', unknownAuthority],
+  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', untrustedCa],
+  ['UNABLE_TO_GET_ISSUER_CERT', untrustedCa],
+  ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', untrustedCa],
+  ['SELF_SIGNED_CERT_IN_CHAIN', untrustedCa],
+  ['DEPTH_ZERO_SELF_SIGNED_CERT', untrustedCa],
   // Another CA has the same name as a trusted one.
-  ['CERT_SIGNATURE_FAILURE', unknownAuthority],
+  ['CERT_SIGNATURE_FAILURE', untrustedCa],
 ]);
 
 /**
@@ -76,26 +76,26 @@ const lacksTls = /wrong version number|packet length too long|http request/;
  *
  * @param error null if the other side has closed it
  */
-export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): Error {
+export function dialFault(socket: Socket, error: NodeJS.ErrnoException | null): Error {
   if (error === null) return hungUp(socket);
   if (error instanceof FrameFault) {
     return new ConnectionFault('otherProtocol', 'the port speaks a different protocol');
   }
-  const told = messageOf(error);
+  const detail = messageOf(error);
   switch (error.code) {
     case undefined:
       return error;
     case 'ECONNREFUSED':
     case 'ENOENT':
-      return new ConnectionFault('portClosed', `the connection was refused (${told})`);
+      return new ConnectionFault('portClosed', `the connection was refused (${detail})`);
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return new ConnectionFault('nameNotFound', `the host name was not found (${told})`);
+      return new ConnectionFault('nameNotFound', `the host name was not found (${detail})`);
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
-      return new ConnectionFault('unreachable', `there is no route to the host (${told})`);
+      return new ConnectionFault('unreachable', `there is no route to the host (${detail})`);
     case 'ETIMEDOUT':
-      return new ConnectionFault('unreachable', `the attempt to connect timed out (${told})`);
+      return new ConnectionFault('unreachable', `the attempt to connect timed out (${detail})`);
     case 'ECONNRESET':
     case 'EPIPE':
       return hungUp(socket);
@@ -104,8 +104,8 @@ export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): 
   if (socket instanceof TLSSocket && error.code === String(socket.authorizationError)) {
     return new Error(`its certificate ${certificateFault(socket, 'serverAuth')}`);
   }
-  if (!told.includes('SSL routines')) return error;
-  if (lacksTls.test(told))
+  if (!detail.includes('SSL routines')) return error;
+  if (lacksTls.test(detail))
     return new ConnectionFault('portLacksTls', 'the port does not speak TLS');
   return failedHandshake(tlsFault(error));
 }

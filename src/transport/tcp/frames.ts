@@ -58,7 +58,7 @@ const kindOf = new Map(
 const lengthBytes = 4;
 
 /** The initial buffer size for a large frame that spans several chunks. */
-const firstBytes = 1024 * 1024;
+const initialBufferBytes = 1024 * 1024;
 
 export const headerBytes: number = lengthBytes + 1;
 
@@ -126,10 +126,10 @@ export class FrameReader {
   /** A longer body is refused as soon as its length is known. */
   maxBodyBytes: number;
   /** The incomplete frame. The buffer grows as data arrives, because the declared length cannot be trusted. */
-  #begun: Buffer = Buffer.alloc(0);
+  #partial: Buffer = Buffer.alloc(0);
   #bytes = 0;
   /** The total size of the incomplete frame, or `headerBytes` until its header has been read. */
-  #wholeBytes = headerBytes;
+  #frameBytes = headerBytes;
 
   constructor(maxBodyBytes: number) {
     this.maxBodyBytes = maxBodyBytes;
@@ -156,32 +156,32 @@ export class FrameReader {
         onFrame(frameIn(chunk, at - length, at));
       } else {
         at += this.#add(chunk.subarray(at));
-        if (this.#bytes === headerBytes) this.#wholeBytes = this.#lengthOf(this.#begun, 0);
-        if (this.#bytes === this.#wholeBytes) onFrame(this.#finish());
+        if (this.#bytes === headerBytes) this.#frameBytes = this.#lengthOf(this.#partial, 0);
+        if (this.#bytes === this.#frameBytes) onFrame(this.#finish());
       }
     }
   }
 
   /** Appends data to the incomplete frame, and returns the number of bytes consumed. */
   #add(data: Buffer): number {
-    const added = Math.min(data.length, this.#wholeBytes - this.#bytes);
+    const added = Math.min(data.length, this.#frameBytes - this.#bytes);
     const needed = this.#bytes + added;
-    if (needed > this.#begun.length) {
-      const bytes = Math.min(this.#wholeBytes, Math.max(2 * needed, firstBytes));
+    if (needed > this.#partial.length) {
+      const bytes = Math.min(this.#frameBytes, Math.max(2 * needed, initialBufferBytes));
       const larger = Buffer.allocUnsafe(bytes);
-      this.#begun.copy(larger, 0, 0, this.#bytes);
-      this.#begun = larger;
+      this.#partial.copy(larger, 0, 0, this.#bytes);
+      this.#partial = larger;
     }
-    data.copy(this.#begun, this.#bytes, 0, added);
+    data.copy(this.#partial, this.#bytes, 0, added);
     this.#bytes = needed;
     return added;
   }
 
   #finish(): Frame {
-    const whole = frameIn(this.#begun, 0, this.#bytes);
-    this.#begun = Buffer.alloc(0);
+    const whole = frameIn(this.#partial, 0, this.#bytes);
+    this.#partial = Buffer.alloc(0);
     this.#bytes = 0;
-    this.#wholeBytes = headerBytes;
+    this.#frameBytes = headerBytes;
     return whole;
   }
 

@@ -11,7 +11,7 @@ import {
   zoneHint,
 } from '../../common/socket-address.ts';
 import { connectUnenforced } from '../../common/tls-connect.ts';
-import { callOptions } from './call-options.ts';
+import { dialOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 /**
@@ -24,7 +24,7 @@ const oldestVersion = 2;
 /** The longest hello, and the longest answer to it, in bytes. */
 export const maxHelloBytes: number = 64 * 1024;
 
-const maxShown = 1000;
+const maxLoggedLength = 1000;
 
 export interface Hello {
   readonly protocol: 'raftwright';
@@ -54,16 +54,16 @@ export function connectTo(
   tls: TcpNetworkOptions['tls'],
   onOpen: () => void,
 ): Socket {
-  const { isPlain, ...place } = address;
-  const host = systemHost(place.host);
-  const options = { ...place, host, lookup, autoSelectFamilyAttemptTimeout: addressAttemptMs };
+  const { isPlain, ...endpoint } = address;
+  const host = systemHost(endpoint.host);
+  const options = { ...endpoint, host, lookup, autoSelectFamilyAttemptTimeout: addressAttemptMs };
   if (tls === undefined || isPlain) return connectTcp({ ...options, noDelay: true }, onOpen);
-  const secure = { ...options, ...callOptions(tls, place.host) };
+  const secure = { ...options, ...dialOptions(tls, endpoint.host) };
   const { verifier, rejectUnauthorized } = tls;
   if (!verifier || rejectUnauthorized === false) return connectTls(secure, onOpen);
   const socket = connectUnenforced(secure);
   socket.once('secureConnect', () => {
-    const reason = verifier.ofCalled(socket, place.host);
+    const reason = verifier.ofCalled(socket, endpoint.host);
     if (reason === null) onOpen();
     else socket.destroy(new Error(reason));
   });
@@ -94,7 +94,7 @@ export function parseHello(body: Uint8Array): Hello {
   if (protocol !== 'raftwright') throw new Error('the caller does not speak this protocol');
   const { oldestVersion: oldest = version } = names;
   if (!(version >= oldestVersion && oldest <= protocolVersion)) {
-    const other = shown(JSON.stringify(version));
+    const other = sanitizeForLog(JSON.stringify(version));
     throw new Error(`the caller speaks version ${other}, and this node ${protocolVersion}`);
   }
   const { cluster, from, to, life, about = '', credentials = '' } = names;
@@ -130,8 +130,8 @@ export function parseJoin(body: Uint8Array): Join {
 }
 
 /** Makes untrusted text safe to log, by truncating it and replacing control characters. */
-export function shown(text: string): string {
-  const beginning = text.length <= maxShown ? text : `${text.slice(0, maxShown)}…`;
+export function sanitizeForLog(text: string): string {
+  const beginning = text.length <= maxLoggedLength ? text : `${text.slice(0, maxLoggedLength)}…`;
   return beginning.replace(/\p{Cc}/gu, '?');
 }
 
@@ -149,19 +149,19 @@ export const plainScheme = 'tcp://';
  * @param label identifies the address in the error message
  * @throws TypeError when the address is not valid
  */
-export function parseAddress(address: string, whose = 'this'): Address {
+export function parseAddress(address: string, label = 'this'): Address {
   const unix = /^unixs?:\/\//.test(address) ? unixAddress(address) : null;
   if (unix !== null) return { ...unix, isPlain: address.startsWith('unix:') };
   const isPlain = `${address}`.startsWith(plainScheme);
-  const place = isPlain ? address.slice(plainScheme.length) : address;
+  const endpoint = isPlain ? address.slice(plainScheme.length) : address;
   const [, inBrackets, name = null, digits] =
-    /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(place) ?? [];
+    /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(endpoint) ?? [];
   const host = inBrackets === undefined ? name : ipv6Host(inBrackets);
   const port = Number(digits);
   if (host === null || port > 65_535) {
     throw new TypeError(
       'an address must be host:port, such as 10.0.0.1:7000 or [::1]:7000, ' +
-        `but ${whose} is "${address}"${zoneHint(place)}`,
+        `but ${label} is "${address}"${zoneHint(endpoint)}`,
     );
   }
   return { host, port, isPlain };

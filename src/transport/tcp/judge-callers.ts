@@ -9,30 +9,33 @@ import type { TcpNetworkOptions } from './options.ts';
 type Checks = Pick<NonNullable<TcpNetworkOptions['tls']>, 'checkCaller' | 'verifier'>;
 
 /** Resolves to the reason for rejecting a client, or to null. A check that throws rejects the client. */
-export type Verdicts = (socket: TLSSocket) => Promise<string | null>;
+export type VerifyClient = (socket: TLSSocket) => Promise<string | null>;
 
 /** @param current the checks, which change when certificates are renewed */
-export function judgeCallers(server: Server, current: () => Checks): Verdicts {
-  const verdicts = new WeakMap<TLSSocket, Promise<string | null>>();
-  const verdictOf: Verdicts = (socket) => {
-    const verdict =
-      verdicts.get(socket) ??
-      judge(socket, current()).catch(
+export function createClientVerifier(server: Server, current: () => Checks): VerifyClient {
+  const results = new WeakMap<TLSSocket, Promise<string | null>>();
+  const verify: VerifyClient = (socket) => {
+    const result =
+      results.get(socket) ??
+      checkCertificate(socket, current()).catch(
         (error) => `the certificate of the caller cannot be verified (${messageOf(error)})`,
       );
-    verdicts.set(socket, verdict);
-    return verdict;
+    results.set(socket, result);
+    return result;
   };
   // A verifier must see the socket before Node.js, which drops the intermediate CAs in versions such as 24.21
   // and 26.8. No other event has the socket before its handshake ends.
   server.on('keylog', (_line, socket) => {
-    if (!current().verifier || verdicts.has(socket)) return;
-    socket.prependOnceListener('secure', () => current().verifier && verdictOf(socket));
+    if (!current().verifier || results.has(socket)) return;
+    socket.prependOnceListener('secure', () => current().verifier && verify(socket));
   });
-  return verdictOf;
+  return verify;
 }
 
-async function judge(socket: TLSSocket, { verifier, checkCaller }: Checks): Promise<string | null> {
+async function checkCertificate(
+  socket: TLSSocket,
+  { verifier, checkCaller }: Checks,
+): Promise<string | null> {
   if (verifier) return verifier.ofCaller(socket);
   // Node.js reports a resumed TLS session as authorized even if it had no client certificate.
   if (socket.getPeerCertificate()?.raw === undefined) return 'the caller has no certificate';

@@ -185,11 +185,11 @@ export const helloTimeoutMs = 3000;
 export const maxHelloTimeoutMs = 12_000;
 
 /** How long a rejected client has to read the reason, in milliseconds. */
-export const closingMs = 1000;
+export const closeTimeoutMs = 1000;
 
 /** The ping interval, and the minimum silence after which a peer is considered dead, in milliseconds. */
 export const pingIntervalMs = 500;
 export const silenceMs = 2000;
 
 /** The maximum number of inbound connections that have not identified themselves yet. */
-export const maxStrangers = 64;
+export const maxUnidentifiedConnections = 64;

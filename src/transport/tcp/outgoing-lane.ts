@@ -12,7 +12,7 @@ const maxJoinedBytes = 64 * 1024;
 export class OutgoingLane {
   readonly socket: Socket;
   /** The number of checks in a row without any data from the peer. */
-  silentLooks = 0;
+  silentPolls = 0;
   readonly #meter: SendingMeter;
   readonly #onFlushed: () => void;
   /** The messages queued in this event loop turn. */
@@ -26,7 +26,7 @@ export class OutgoingLane {
   }
 
   /** The bytes that are still buffered in this process. */
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     return this.socket.writableLength + this.#unsentBytes;
   }
 
@@ -57,7 +57,7 @@ export class OutgoingLane {
   }
 
   /** Writes a frame of the handshake at once. */
-  tell(kind: FrameKind, body: Uint8Array): void {
+  writeFrame(kind: FrameKind, body: Uint8Array): void {
     this.#write(frame(kind, body));
   }
 

@@ -10,14 +10,21 @@ import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
-import { GreetingChanges } from '../greeting-changes.ts';
+import { HandshakeDeltas } from '../greeting-changes.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
-import { ConnectionFault, callFault, timeoutOf } from './faults.ts';
+import { ConnectionFault, dialFault, timeoutOf } from './faults.ts';
 import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
-import { type Address, connectTo, helloBody, joinBody, maxHelloBytes, shown } from './hello.ts';
 import {
-  closingMs,
+  type Address,
+  connectTo,
+  helloBody,
+  joinBody,
+  maxHelloBytes,
+  sanitizeForLog,
+} from './hello.ts';
+import {
+  closeTimeoutMs,
   firstRetryMs,
   helloTimeoutMs,
   maxClosedPortRetryMs,
@@ -62,8 +69,8 @@ export class OutgoingLink {
   #bulk: OutgoingLane | null = null;
   /** The identity check of the current connection; undefined without a gate. */
   #checkpoint: Checkpoint | undefined;
-  #hasGreeting = false;
-  #isWelcome = false;
+  #hasPeerHandshake = false;
+  #isAccepted = false;
   #isClosed = false;
   /** Messages were lost since `onLost` was last called. */
   #hasLost = false;
@@ -82,7 +89,7 @@ export class OutgoingLink {
   }
 
   get #isOpen(): boolean {
-    return this.#isWelcome && this.#checkpoint?.isOpen !== false;
+    return this.#isAccepted && this.#checkpoint?.isOpen !== false;
   }
 
   get #lanes(): OutgoingLane[] {
@@ -99,7 +106,7 @@ export class OutgoingLink {
     }
     // Cap the counted size, because a message near or above the buffer limit could otherwise never be sent.
     const countedBytes = Math.min(headerBytes + message.length, limits.maxWaitingBytes / 2);
-    if (lane.heldBytes + countedBytes > limits.maxWaitingBytes) {
+    if (lane.bufferedBytes + countedBytes > limits.maxWaitingBytes) {
       this.#hasLost = true;
       return observer.onMessageLost?.(to, 'waiting');
     }
@@ -121,8 +128,9 @@ export class OutgoingLink {
     const lanes = this.#lanes;
     for (const lane of lanes) lane.flush();
     // Send the final high-water mark, so that the peer can detect a restart from any older copy of the directory.
-    const last = this.#isWelcome && this.#hasGreeting ? this.#checkpoint?.greeting() : undefined;
-    if (last !== undefined) this.#main?.tell('greeting', Buffer.from(last));
+    const last =
+      this.#isAccepted && this.#hasPeerHandshake ? this.#checkpoint?.greeting() : undefined;
+    if (last !== undefined) this.#main?.writeFrame('greeting', Buffer.from(last));
     this.#main = null;
     this.#bulk = null;
     this.#checkpoint?.close();
@@ -132,12 +140,12 @@ export class OutgoingLink {
   #end({ socket }: OutgoingLane): Promise<void> {
     return new Promise((resolve) => {
       if (socket.destroyed) return resolve();
-      const cancel = this.#options.clock.after(closingMs, () => socket.destroy());
+      const cancel = this.#options.clock.after(closeTimeoutMs, () => socket.destroy());
       socket.on('close', () => {
         cancel();
         resolve();
       });
-      if (this.#isWelcome && socket.writableCorked === 0) socket.end(() => socket.destroy());
+      if (this.#isAccepted && socket.writableCorked === 0) socket.end(() => socket.destroy());
       else socket.destroy();
     });
   }
@@ -146,24 +154,27 @@ export class OutgoingLink {
     const { from, to, cluster, life, isDurable, about, gate, clock } = this.#options;
     const lane = this.#openLane('main', () => {
       const credentials = checkpoint?.greeting();
-      lane.tell('hello', helloBody({ cluster, from, to, life, isDurable, about, credentials }));
+      lane.writeFrame(
+        'hello',
+        helloBody({ cluster, from, to, life, isDurable, about, credentials }),
+      );
       this.#helloAtMs = clock.now();
     });
     const { socket } = lane;
-    const changes = new GreetingChanges();
+    const deltas = new HandshakeDeltas();
     const checkpoint = gate?.watch(to, {
       isOutgoing: true,
-      tell: (greeting) => {
-        if (this.#bulk === null) lane.tell('greeting', Buffer.from(greeting));
-        else lane.tell('change', changes.encode(greeting));
+      tell: (handshake) => {
+        if (this.#bulk === null) lane.writeFrame('greeting', Buffer.from(handshake));
+        else lane.writeFrame('change', deltas.encode(handshake));
       },
       refuse: (reason) => void socket.destroy(new Error(reason)),
-      onOpen: () => this.#caughtUp(),
+      onOpen: () => this.#reportLossIfWritable(),
     });
     this.#main = lane;
     this.#checkpoint = checkpoint;
-    this.#hasGreeting = false;
-    this.#isWelcome = false;
+    this.#hasPeerHandshake = false;
+    this.#isAccepted = false;
     const timeoutMs = this.#helloTimeoutMs;
     this.#cancelTimer = clock.after(timeoutMs, () => {
       // The host has accepted the connection, so the link may only be slow.
@@ -176,7 +187,7 @@ export class OutgoingLink {
   #join(token: string): void {
     const lane = this.#openLane('bulk', () => lane.socket.uncork());
     lane.socket.cork();
-    lane.tell('join', joinBody({ from: this.#options.from, token }));
+    lane.writeFrame('join', joinBody({ from: this.#options.from, token }));
     this.#bulk = lane;
   }
 
@@ -187,19 +198,19 @@ export class OutgoingLink {
       onOpen();
     });
     // Also check after each flush, because a write that the kernel accepts immediately causes no `drain`.
-    const lane = new OutgoingLane(socket, meter.lanes[name], () => this.#caughtUp());
+    const lane = new OutgoingLane(socket, meter.lanes[name], () => this.#reportLossIfWritable());
     const isCurrent = (): boolean => lane === this.#main || lane === this.#bulk;
     const reader = new FrameReader(maxHelloBytes);
     let failure: Error | null = null;
     socket.on('data', (chunk: Buffer) => {
-      lane.silentLooks = 0;
+      lane.silentPolls = 0;
       try {
-        reader.push(chunk, (received) => isCurrent() && this.#take(lane, received));
+        reader.push(chunk, (received) => isCurrent() && this.#handleFrame(lane, received));
       } catch (error) {
         socket.destroy(error as Error);
       }
     });
-    socket.on('drain', () => this.#caughtUp());
+    socket.on('drain', () => this.#reportLossIfWritable());
     socket.on('error', (error: NodeJS.ErrnoException) => {
       failure = error;
       if (gate && error.code === 'ECONNREFUSED') {
@@ -208,14 +219,14 @@ export class OutgoingLink {
     });
     socket.on('close', () => {
       if (!isCurrent()) return;
-      if (!this.#isWelcome) this.#ended(callFault(socket, failure));
+      if (!this.#isAccepted) this.#ended(dialFault(socket, failure));
       else this.#ended(failure ?? new Error('the connection was closed'));
     });
     return lane;
   }
 
   /** @throws Error when the connection must end */
-  #take(lane: OutgoingLane, { kind, body }: Frame): void {
+  #handleFrame(lane: OutgoingLane, { kind, body }: Frame): void {
     const { observer, to, meter, onAlive, onMeasured } = this.#options;
     const isMain = lane === this.#main;
     if (kind === 'pong') {
@@ -224,12 +235,12 @@ export class OutgoingLink {
       if (meter.notePong(isMain ? 'main' : 'bulk', pong)) onAlive();
       else onMeasured();
     } else if (kind === 'greeting' && isMain) {
-      this.#hasGreeting = true;
-      this.#hear(Buffer.from(body).toString());
-    } else if (kind === 'welcome' && !this.#isWelcome) {
-      this.#welcomed(lane, Buffer.from(body).toString());
+      this.#hasPeerHandshake = true;
+      this.#checkHandshake(Buffer.from(body).toString());
+    } else if (kind === 'welcome' && !this.#isAccepted) {
+      this.#onAccepted(lane, Buffer.from(body).toString());
     } else if (kind === 'refused') {
-      const reason = shown(Buffer.from(body).toString());
+      const reason = sanitizeForLog(Buffer.from(body).toString());
       // Frequent attempts would not help.
       this.#retryMs = maxRetryMs;
       if (isMain) observer.onRefused?.(to, reason);
@@ -238,10 +249,10 @@ export class OutgoingLink {
   }
 
   /** @param token lets the bulk lane join; empty if the peer does not support a bulk lane */
-  #welcomed(main: OutgoingLane, token: string): void {
+  #onAccepted(main: OutgoingLane, token: string): void {
     const { clock, observer, to, meter } = this.#options;
-    if (!this.#hasGreeting) this.#hear(null);
-    this.#isWelcome = true;
+    if (!this.#hasPeerHandshake) this.#checkHandshake(null);
+    this.#isAccepted = true;
     this.#retryMs = firstRetryMs;
     this.#helloTimeoutMs = helloTimeoutMs;
     meter.noteRoundTrip(clock.now() - this.#helloAtMs);
@@ -253,18 +264,21 @@ export class OutgoingLink {
     this.#cancelTimer();
     this.#cancelTimer = clock.every(pingIntervalMs, () => this.#keepAlive(main));
     observer.onConnected?.(to);
-    this.#caughtUp();
+    this.#reportLossIfWritable();
   }
 
   /** @throws Error when the gate refuses the dialed node */
-  #hear(greeting: string | null): void {
+  #checkHandshake(handshake: string | null): void {
     const { observer, to, address } = this.#options;
     try {
-      this.#checkpoint?.hear(greeting);
+      this.#checkpoint?.hear(handshake);
     } catch (error) {
       const { host, port } = address();
       this.#retryMs = maxRetryMs;
-      observer.onTurnedAway?.(to, `${shown(messageOf(error))} (dialed at ${host} port ${port})`);
+      observer.onTurnedAway?.(
+        to,
+        `${sanitizeForLog(messageOf(error))} (dialed at ${host} port ${port})`,
+      );
       throw error;
     }
   }
@@ -276,8 +290,8 @@ export class OutgoingLink {
   #keepAlive(main: OutgoingLane): void {
     const { clock, meter, onMeasured } = this.#options;
     const bulk = this.#bulk;
-    const mainMs = main.silentLooks++ * pingIntervalMs;
-    const bulkMs = bulk === null ? mainMs : bulk.silentLooks++ * pingIntervalMs;
+    const mainMs = main.silentPolls++ * pingIntervalMs;
+    const bulkMs = bulk === null ? mainMs : bulk.silentPolls++ * pingIntervalMs;
     if (meter.isGone(mainMs, bulkMs))
       main.socket.destroy(
         new ConnectionFault(
@@ -292,7 +306,7 @@ export class OutgoingLink {
     onMeasured();
   }
 
-  #caughtUp(): void {
+  #reportLossIfWritable(): void {
     if (!this.#hasLost || !this.#isOpen) return;
     if (this.#lanes.some(({ socket }) => socket.writableNeedDrain)) return;
     this.#hasLost = false;
@@ -306,7 +320,7 @@ export class OutgoingLink {
     this.#bulk = null;
     this.#checkpoint?.close();
     this.#hasLost = true;
-    this.#isWelcome = false;
+    this.#isAccepted = false;
     meter.restart();
     this.#cancelTimer();
     observer.onDisconnected?.(to, messageOf(cause), cause);

@@ -36,14 +36,14 @@ async function listening(t: TestContext, listener: RequestListener): Promise<num
 
 /** Asks again if a slow machine has made n1 look paused. */
 async function reachOfPeer(port: number | null): Promise<Reach | undefined> {
-  const [first = ''] = (await collector(port).ofAllNodes(new URLSearchParams(), 0)).split('\n');
+  const [first = ''] = (await collector(port).allSamples(new URLSearchParams(), 0)).split('\n');
   const reach = (JSON.parse(first) as ClusterHead).members[1]?.reach;
   return reach === 'paused' ? reachOfPeer(port) : reach;
 }
 
 test('a node rejects a samples request that names another node or run', () => {
   const answers = ['', 'node=n0&run=a', 'node=n1', 'run=b'].map((query) =>
-    collector(null).ofThisNode(new URLSearchParams(query)),
+    collector(null).localSamples(new URLSearchParams(query)),
   );
   assert.deepEqual(answers, ['own\n', 'own\n', null, null]);
 });
@@ -62,7 +62,7 @@ test('an unresponsive peer gets only one samples request at a time', async (t) =
   let requests = 0;
   const samples = collector(await listening(t, () => requests++));
   for (let count = 0; count < 3; count++) {
-    assert.match(await samples.ofAllNodes(new URLSearchParams(), 0), /"reach":"paused"/);
+    assert.match(await samples.allSamples(new URLSearchParams(), 0), /"reach":"paused"/);
   }
   while (requests === 0) await wait(10);
   assert.equal(requests, 1);
@@ -71,7 +71,7 @@ test('an unresponsive peer gets only one samples request at a time', async (t) =
 test("a dead node's missed samples are read from its file", async () => {
   const [known, ...missed] = recordedSamples.get('n1')?.slice(-4) ?? [];
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
-  const text = await samples.ofAllNodes(new URLSearchParams(`after=1,${known?.atMs}`), 0);
+  const text = await samples.allSamples(new URLSearchParams(`after=1,${known?.atMs}`), 0);
   assert.deepEqual(
     text.split('\n').flatMap((line) => parseSample(line) ?? []),
     missed,
@@ -82,7 +82,7 @@ test('a sample file is not sent again if the page already has newer samples', as
   const afterMs = (recordedSamples.get('n1')?.at(-1)?.atMs ?? 0) + 5000;
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
   assert.doesNotMatch(
-    await samples.ofAllNodes(new URLSearchParams(`after=1,${afterMs}`), 0),
+    await samples.allSamples(new URLSearchParams(`after=1,${afterMs}`), 0),
     /atMs/,
   );
 });

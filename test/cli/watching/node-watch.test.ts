@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeWatch } from '../../../src/cli/watching/node-watch.ts';
+import { StatusTracker } from '../../../src/cli/watching/node-watch.ts';
 import type { WorkloadObserver } from '../../../src/maelstrom/observer.ts';
 import type { RaftStatus, RoleChange } from '../../../src/raft/index.ts';
 
@@ -30,12 +30,12 @@ const follower = {
 } as unknown as RaftStatus;
 
 /** Creates a tracker for a node in this state, and the observer that feeds it. */
-function watching(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
-  readonly watch: NodeWatch;
+function createTracker(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
+  readonly watch: StatusTracker;
   readonly observer: WorkloadObserver;
 } {
-  const watch = new NodeWatch();
-  const observer = watch.watching({});
+  const watch = new StatusTracker();
+  const observer = watch.wrapObserver({});
   const status = { ...follower, ...state };
   const loaded: unknown[] = [{ role: { kind: 'follower' }, currentTerm: 2 }];
   observer.onLoaded?.(...(loaded as Parameters<NonNullable<WorkloadObserver['onLoaded']>>));
@@ -46,16 +46,16 @@ function watching(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
 }
 
 test('the status of a halted node includes the reason', () => {
-  const { watch } = watching({ haltReason: 'EIO: i/o error, fsync' });
+  const { watch } = createTracker({ haltReason: 'EIO: i/o error, fsync' });
   assert.equal(watch.status(['n0', 'n1'], () => null).haltReason, 'EIO: i/o error, fsync');
 });
 
 test('reading the status fails before the replica has started', () => {
-  assert.throws(() => new NodeWatch().status(['n1'], () => null), /has not started yet/);
+  assert.throws(() => new StatusTracker().status(['n1'], () => null), /has not started yet/);
 });
 
 test('the status lists current and initial members with their ports', () => {
-  const { watch } = watching();
+  const { watch } = createTracker();
   const ports = new Map(Object.entries({ n0: 65_533, n1: 12_345, n2: 65_535 }));
   const { members } = watch.status(['n0', 'n1', 'n2', 'n3'], (node) => ports.get(node) ?? null);
   assert.deepEqual(members, [
@@ -68,7 +68,7 @@ test('the status lists current and initial members with their ports', () => {
 });
 
 test('the status keeps a bounded history of role changes since startup', () => {
-  const { watch, observer } = watching();
+  const { watch, observer } = createTracker();
   const change = (term: number) =>
     ({ role: 'candidate', term, leader: null, reason: 'preVoteWon' }) as unknown as RoleChange;
   observer.onRoleChange?.(change(3));

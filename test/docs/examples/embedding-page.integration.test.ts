@@ -58,9 +58,9 @@ test('the programs in docs/library compile with strict options', {
   assert.equal(status, 0);
 });
 
-const ended = blocks.map(({ name = '' }) => name).filter((name) => name !== 'node.ts');
+const terminating = blocks.map(({ name = '' }) => name).filter((name) => name !== 'node.ts');
 
-for (const name of ended) {
+for (const name of terminating) {
   test(`${name} from docs/library runs to completion`, { timeout: hangMs }, async () => {
     const { status, stderr } = await run(process.execPath, [
       join(directory, name.replace('.ts', '.js')),

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Ended, hangMs, repositoryFile, run } from '../../support/process.ts';
 import { deepUnless } from '../../support/tiers.ts';
-import { shownIn } from './shown.ts';
+import { documentedRunsIn } from './shown.ts';
 
-const shown = shownIn('examples/README.md');
+const shown = documentedRunsIn('examples/README.md');
 
 const examples = readdirSync(repositoryFile('examples'))
   .filter((name) => name.endsWith('.ts'))

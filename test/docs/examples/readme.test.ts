@@ -12,7 +12,7 @@ import { Child, repositoryFile, run } from '../../support/process.ts';
 const sections = readFileSync(repositoryFile('README.md'), 'utf8').split(/^## /m);
 
 /** The text below a heading, and its block of code. */
-function door(heading: string): { readonly text: string; readonly code: string } {
+function readmeSection(heading: string): { readonly text: string; readonly code: string } {
   const text = sections.find((section) => section.startsWith(heading)) ?? '';
   const [, code] = /^```\w*\n([\s\S]*?)\n```/m.exec(text) ?? [];
   assert.ok(code !== undefined, `README.md has code below "${heading}"`);
@@ -38,9 +38,9 @@ function shell(t: TestContext, env: Record<string, string> = {}): (command: stri
 
 test("the README's Maelstrom command serves metrics and passes under the test harness", async (t) => {
   const port = await freePort();
-  const { code } = door('Run it under Maelstrom');
+  const { code } = readmeSection('Run it under Maelstrom');
   assert.match(code, /^make build\nmaelstrom /);
-  const bench = shell(t)(
+  const harness = shell(t)(
     code.replace('make build\nmaelstrom', 'bin/raftwright').replace('9500', `${port}`),
   );
   const get = (path: string): Promise<string> =>
@@ -53,12 +53,12 @@ test("the README's Maelstrom command serves metrics and passes under the test ha
       new RegExp(`op="${op}",code="ok"} ([3-9]|\\d\\d)`).test(metrics),
     );
   while (!hasServedAll(await get('/metrics'))) {
-    assert.equal(bench.process.exitCode, null, bench.stdout + bench.stderr);
+    assert.equal(harness.process.exitCode, null, harness.stdout + harness.stderr);
     await setTimeout(100);
   }
   assert.match(await get('/'), /<html/);
-  bench.process.kill('SIGINT');
-  const { status, stdout } = await bench.ended;
+  harness.process.kill('SIGINT');
+  const { status, stdout } = await harness.ended;
   assert.match(stdout, /^VALID: /m);
   assert.equal(status, 0);
 });
@@ -78,14 +78,14 @@ test('the first Maelstrom command of each introductory page nearly always cuts t
 
 test("the README's course command creates a skeleton that passes stage 0 and fails stage 1", async (t) => {
   const start = shell(t);
-  assert.equal((await start(door('Learn Raft').code).ended).status, 0);
+  assert.equal((await start(readmeSection('Learn Raft').code).ended).status, 0);
   const { status, stdout } = await start('bin/raftwright course check my-raft').ended;
   assert.match(stdout, /^Stage +0 .* passed[\s\S]*01-a-single-node\.md/m);
   assert.equal(status, 1);
 });
 
 test("the README's program has at most ten lines, and prints the output in its comment", async () => {
-  const { code } = door('Use it in Node.js');
+  const { code } = readmeSection('Use it in Node.js');
   assert.ok(code.split('\n').length <= 10);
   const [, output] = /console\.log\(.*\); \/\/ (.*)/.exec(code) ?? [];
   // The file must be inside the package to import it by name.
@@ -105,7 +105,7 @@ test("the README's serve command starts a store that returns the value written b
     ETCDCTL_ENDPOINTS: clients,
     ETCDCTL_COMMAND_TIMEOUT: '600',
   });
-  const { text, code } = door('Run it instead of etcd');
+  const { text, code } = readmeSection('Run it instead of etcd');
   await start(code).until(({ stderr }) => stderr.includes('ready to serve client requests'));
   const [, put = ''] = /`(bin\/raftwright ctl put .*?)`/.exec(text) ?? [];
   assert.equal((await start(put).ended).stdout, 'OK\n');

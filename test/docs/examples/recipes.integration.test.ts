@@ -19,7 +19,7 @@ const client = connect({ endpoints: [process.argv[2] ?? ''], timeoutMs: ${hangMs
 `;
 
 /** With the argument `stuck`, a report never ends. */
-const given = `${withClient}const { signal } = new AbortController();
+const preamble = `${withClient}const { signal } = new AbortController();
 async function sendReport(tick: Date): Promise<void> {
   console.log(tick.getTime() / 1000);
   if (process.argv[3] === 'stuck') await new Promise(() => {});
@@ -27,15 +27,15 @@ async function sendReport(tick: Date): Promise<void> {
 `;
 
 const programs = await compileAll('recipes', {
-  nodeCron: `${given}${nodeCron}`,
-  croner: `${given}${croner}`,
-  atLeastOnce: `${given}${atLeastOnce?.replace('sendReports, {', '$& ttlSeconds: 2,')}`,
-  flags: `${given}${flags}setInterval(() => console.log(isOn('new')), 20);`,
-  idempotency: `${given}${idempotency}
+  nodeCron: `${preamble}${nodeCron}`,
+  croner: `${preamble}${croner}`,
+  atLeastOnce: `${preamble}${atLeastOnce?.replace('sendReports, {', '$& ttlSeconds: 2,')}`,
+  flags: `${preamble}${flags}setInterval(() => console.log(isOn('new')), 20);`,
+  idempotency: `${preamble}${idempotency}
     console.log(await onlyOnce('7', async () => \`\${await onlyOnce('7', async () => 'during')}, paid\`));
     console.log(await onlyOnce('7', async () => 'after'));
     client.close();`,
-  rate: `${given}${rate}Date.now = () => 0;
+  rate: `${preamble}${rate}Date.now = () => 0;
     const answers = await Promise.all(Array.from({ length: 80 }, () => isAllowed('anna')));
     console.log(answers.filter(Boolean).length);
     client.close();`,

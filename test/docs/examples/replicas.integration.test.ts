@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
-import { shownIn } from './shown.ts';
+import { documentedRunsIn } from './shown.ts';
 
 /** Two replicas can create the cluster and bill before the third one has started. */
 const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTimeout(go, 3000));`;
@@ -11,7 +11,7 @@ const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTim
 test('the replicas example bills each period exactly once, even if a replica starts late', {
   timeout: hangMs,
 }, async () => {
-  const [shown] = shownIn('examples/replicas/README.md');
+  const [shown] = documentedRunsIn('examples/replicas/README.md');
   assert.ok(shown !== undefined);
   const program = repositoryFile(shown.command[1] ?? '');
   const { status, stdout, stderr } = await run(process.execPath, [program], {

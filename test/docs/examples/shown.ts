@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { repositoryFile } from '../../support/process.ts';
 
-export interface Shown {
+export interface DocumentedRun {
   /** The name of the program. */
   readonly name: string;
   readonly command: readonly string[];
@@ -11,7 +11,7 @@ export interface Shown {
 }
 
 /** Returns each code block that starts with a command. An ellipsis matches any text, including line breaks. */
-export function shownIn(page: string): readonly Shown[] {
+export function documentedRunsIn(page: string): readonly DocumentedRun[] {
   const text = readFileSync(repositoryFile(page), 'utf8');
   return [...text.matchAll(/```\n\$ (.*)\n([^`]*)```/g)].map(([, command = '', output = '']) => ({
     name: /examples\/(?:(?:bin|store)\/)?([a-z-]+)/.exec(command)?.[1] ?? command,

@@ -14,7 +14,7 @@ import { codeOf, compileAll } from './page-code.ts';
 const [store, cluster, replica = ''] = codeOf('in-your-program');
 
 /** Runs the replica on the loopback, with work that prints when it leads. */
-const given = `import * as real from 'raftwright/store';
+const preamble = `import * as real from 'raftwright/store';
 const [name, directory, peers] = process.argv.slice(2);
 async function startStore({ tls, ...options }: real.StoreOptions<string>) {
   const started = await real.startStore({ ...options, name, directory, peers });
@@ -32,7 +32,7 @@ async function bill(signal: AbortSignal, { fencingToken }: { fencingToken: numbe
 
 const programs = await compileAll('store', {
   tests: `${store}${cluster}`,
-  replica: `${given}${replica.replace('ttlSeconds: 10', 'ttlSeconds: 2')}`,
+  replica: `${preamble}${replica.replace('ttlSeconds: 10', 'ttlSeconds: 2')}`,
 });
 
 test('the two example tests in docs/store/in-your-program.md pass', {

@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import { needsEtcd, startEtcd } from '../../store/client/stores.ts';
 import { Members } from '../../store/server/members.ts';
 import { repositoryFile, run } from '../../support/process.ts';
-import { shownIn } from './shown.ts';
+import { documentedRunsIn } from './shown.ts';
 
-const shown = shownIn('examples/store/README.md');
+const shown = documentedRunsIn('examples/store/README.md');
 
 test('examples/store/README.md lists exactly the existing programs', () => {
   const files = readdirSync(repositoryFile('examples/store')).filter((name) => /\.ts$/.test(name));

@@ -25,7 +25,7 @@ export interface Block {
 }
 
 /** A directive in a chapter is invalid or has failed. */
-export class GuideFault extends Error {}
+export class GuideError extends Error {}
 
 /** A piece of a chapter: literal text or a generated block. */
 type Piece =
@@ -37,7 +37,7 @@ type Piece =
       readonly block: Block;
     };
 
-const form =
+const directivePattern =
   /^<!-- ([a-z]+)(?:: (.*?))?(?: with exhibit (\d+)( unjudged)?)?(?: from "([^"]+)")?(?: to "([^"]+)")? -->$/;
 
 /**
@@ -46,7 +46,7 @@ const form =
  * @param make generates the lines of a block; it is called for the blocks in order
  * @throws GuideFault naming file and line.
  */
-export async function renewBlocks(
+export async function regenerateBlocks(
   path: string,
   text: string,
   make: (block: Block) => Promise<readonly string[]>,
@@ -62,7 +62,7 @@ export async function renewBlocks(
       lines.push(comment, fence, ...(await make(block)), '```');
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new GuideFault(`${path}:${block.line}: ${comment}\n  ${reason}`, { cause: error });
+      throw new GuideError(`${path}:${block.line}: ${comment}\n  ${reason}`, { cause: error });
     }
   }
   return lines.join('\n');
@@ -86,7 +86,7 @@ function pieces(path: string, text: string): readonly Piece[] {
     const end = rows.indexOf('```', at + 2);
     const fence = rows[at + 1] ?? '';
     if (!/^```[a-z]+$/.test(fence) || end < 0) {
-      throw new GuideFault(`${place}: a block of code, with its language, has to follow:\n${row}`);
+      throw new GuideError(`${place}: a block of code, with its language, has to follow:\n${row}`);
     }
     const block = { ...parseComment(place, row), line: at + 1, lines: rows.slice(at + 2, end) };
     found.push({ kind: 'block', comment: row, fence, block });
@@ -96,8 +96,8 @@ function pieces(path: string, text: string): readonly Piece[] {
 }
 
 function parseComment(place: string, row: string): Omit<Block, 'line' | 'lines'> {
-  const [, kind, subject = '', exhibit, unjudged, from, to] = form.exec(row) ?? [];
-  if (kind === undefined) throw new GuideFault(`${place}: invalid guide directive: ${row}`);
+  const [, kind, subject = '', exhibit, unjudged, from, to] = directivePattern.exec(row) ?? [];
+  if (kind === undefined) throw new GuideError(`${place}: invalid guide directive: ${row}`);
   return {
     kind,
     subject,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readGuide } from './chapter.ts';
-import { faultsOfForm } from './form.ts';
+import { structureProblems } from './form.ts';
 import { brokenReferences } from './references.ts';
 
 const pages = readGuide();
@@ -11,7 +11,7 @@ const guide = pages.filter(({ path }) => /\/(README|\d\d-)/.test(path));
 
 for (const chapter of guide) {
   test(`${chapter.path} has the standard structure`, () => {
-    assert.deepEqual(faultsOfForm(chapter, guide), []);
+    assert.deepEqual(structureProblems(chapter, guide), []);
   });
 }
 

@@ -12,7 +12,7 @@ const lineCountMax = 300;
 const endings = ['Files', 'Exercises', 'Next'];
 
 /** @param guide README.md and all chapters, in their order */
-export function faultsOfForm(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
+export function structureProblems(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
   const { path, text } = chapter;
   const lines = text.split('\n');
   const long = lines.flatMap((line, at) =>
@@ -20,14 +20,14 @@ export function faultsOfForm(chapter: Chapter, guide: readonly Chapter[]): reado
       ? [`line ${at + 1} has ${line.length} characters`]
       : [],
   );
-  if (basename(path) === 'README.md') return [...long, ...faultsOfContents(chapter, guide)];
+  if (basename(path) === 'README.md') return [...long, ...contentsProblems(chapter, guide)];
   const { length } = text.replaceAll(/^<details>[\s\S]*?^<\/details>$/gm, '').split('\n');
   const tooMany = length > lineCountMax ? [`the chapter is too long: ${length} lines`] : [];
-  return [...long, ...tooMany, ...faultsOfSections(chapter), ...faultsOfWay(chapter, guide)];
+  return [...long, ...tooMany, ...sectionProblems(chapter), ...navigationProblems(chapter, guide)];
 }
 
 /** README.md lists the chapters, each by its title. */
-function faultsOfContents({ text }: Chapter, guide: readonly Chapter[]): readonly string[] {
+function contentsProblems({ text }: Chapter, guide: readonly Chapter[]): readonly string[] {
   const listed = linksOf(text).filter(({ file }) => /^\d\d-/.test(file));
   return guide.slice(1).flatMap(({ path, text }, at) => {
     const link = listed[at];
@@ -37,28 +37,29 @@ function faultsOfContents({ text }: Chapter, guide: readonly Chapter[]): readonl
   });
 }
 
-function faultsOfSections({ path, text }: Chapter): readonly string[] {
+function sectionProblems({ path, text }: Chapter): readonly string[] {
   const sections = sectionsOf(text);
   const number = Number(basename(path).slice(0, 2));
-  const faults: string[] = [];
-  if (!titleOf(text).startsWith(`${number}. `)) faults.push(`the title is not "# ${number}. ..."`);
+  const problems: string[] = [];
+  if (!titleOf(text).startsWith(`${number}. `))
+    problems.push(`the title is not "# ${number}. ..."`);
   const opening = (sections[0]?.lines ?? []).filter((line) => line !== '');
   const end = opening.findIndex((line) => !line.startsWith('>'));
   const question = opening.slice(0, end < 0 ? opening.length : end);
-  if (!question.at(-1)?.endsWith('?')) faults.push('below the title, "> ...?" is missing');
+  if (!question.at(-1)?.endsWith('?')) problems.push('below the title, "> ...?" is missing');
   const last = sections.filter(({ depth }) => depth === 2).slice(-endings.length);
   if (last.map(({ title }) => title).join() !== endings.join()) {
-    faults.push(`the last sections are not ${endings.join(', ')}`);
+    problems.push(`the last sections are not ${endings.join(', ')}`);
   }
-  return [...faults, ...faultsOfExercises(sections)];
+  return [...problems, ...exerciseProblems(sections)];
 }
 
-function faultsOfExercises(sections: readonly Section[]): readonly string[] {
+function exerciseProblems(sections: readonly Section[]): readonly string[] {
   const start = sections.findIndex(({ title }) => title === 'Exercises');
   const end = sections.findIndex(({ title }) => title === 'Next');
   const exercises = sections.slice(start + 1, end);
   const isCount = exercises.length >= 2 && exercises.length <= 4;
-  const faults = exercises.flatMap(({ title, lines }) => {
+  const problems = exercises.flatMap(({ title, lines }) => {
     const answer = lines.join('\n').split('<details>')[1] ?? '';
     const numbers = [
       ...answer.matchAll(
@@ -71,7 +72,9 @@ function faultsOfExercises(sections: readonly Section[]): readonly string[] {
       ...unknown.map((number) => `the museum has no exhibit ${number}`),
     ];
   });
-  return isCount ? faults : [...faults, `${exercises.length} exercises: two to four are wanted`];
+  return isCount
+    ? problems
+    : [...problems, `${exercises.length} exercises: two to four are wanted`];
 }
 
 function numberIn([, digits]: RegExpExecArray): number {
@@ -79,7 +82,7 @@ function numberIn([, digits]: RegExpExecArray): number {
 }
 
 /** "Next" must link to the next and previous chapters, or to the contents at either end. */
-function faultsOfWay(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
+function navigationProblems(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
   const at = guide.findIndex(({ path }) => path === chapter.path);
   const next = sectionsOf(chapter.text).find(({ title }) => title === 'Next');
   const files = linksOf((next?.lines ?? []).join('\n')).map(({ file }) => file);

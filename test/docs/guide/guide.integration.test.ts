@@ -7,9 +7,9 @@ import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { diffLines } from '../../scenarios/diff.ts';
 import { repositoryFile } from '../../support/process.ts';
-import { GuideFault } from './blocks.ts';
+import { GuideError } from './blocks.ts';
 import { readGuide } from './chapter.ts';
-import { renew } from './renew.ts';
+import { regenerate } from './renew.ts';
 
 /** Fails without a stack trace, because the error is in the chapter rather than in this file. */
 function failWith(message: string): never {
@@ -20,8 +20,8 @@ function failWith(message: string): never {
 
 for (const chapter of readGuide()) {
   test(`the generated blocks of ${chapter.path} are up to date`, async () => {
-    const renewed = await renew(chapter).catch((error: unknown) => {
-      if (!(error instanceof GuideFault)) throw error;
+    const renewed = await regenerate(chapter).catch((error: unknown) => {
+      if (!(error instanceof GuideError)) throw error;
       return failWith(error.message);
     });
     if (renewed === chapter.text) return;

@@ -8,49 +8,61 @@ import type { Chapter } from './chapter.ts';
 import { runnerWith } from './defect.ts';
 import { definitionOf, findDefinition } from './definition.ts';
 import { diffOf, exhibitOf } from './exhibits.ts';
-import { faultsOfForm } from './form.ts';
+import { structureProblems } from './form.ts';
 import { takePart } from './part.ts';
 import { brokenReferences } from './references.ts';
-import { renew } from './renew.ts';
+import { regenerate } from './renew.ts';
 import { fold } from './wrap.ts';
 
 /** Runs the generator on a chapter with a single block, and returns that block's new contents. */
-async function made(comment: string, ...lines: readonly string[]): Promise<readonly string[]> {
+async function generateBlock(
+  comment: string,
+  ...lines: readonly string[]
+): Promise<readonly string[]> {
   const text = [comment, '```text', ...lines, '```', ''].join('\n');
-  const renewed = await renew({ path: 'docs/learn/guide/x.md', text });
+  const renewed = await regenerate({ path: 'docs/learn/guide/x.md', text });
   return renewed.split('\n').slice(2, -2);
 }
 
 test('a play block replaces the old trace of its script with a new one', async () => {
-  const lines = await made('<!-- play -->', 'cluster n1', 'elect n1', '  what it was', 'logs');
+  const lines = await generateBlock(
+    '<!-- play -->',
+    'cluster n1',
+    'elect n1',
+    '  what it was',
+    'logs',
+  );
   assert.deepEqual(lines.slice(0, 3), [
     'cluster n1',
     'elect n1',
     '  n1 is leader of term 1, commit 1',
   ]);
   assert.equal(lines[3], 'logs');
-  assert.deepEqual(await made('<!-- play -->', ...lines), lines);
+  assert.deepEqual(await generateBlock('<!-- play -->', ...lines), lines);
 });
 
 test('a "play: on" block continues the previous script', async () => {
   const text =
     '<!-- play -->\n```text\ncluster n1\n```\n<!-- play: on -->\n```text\nelect n1\n```\n';
-  const renewed = await renew({ path: 'docs/learn/guide/x.md', text });
+  const renewed = await regenerate({ path: 'docs/learn/guide/x.md', text });
   assert.match(renewed, /on -->\n```text\nelect n1\n {2}n1 is leader of term 1, commit 1\n```\n$/);
 });
 
 test('a failed expectation in a play block is an error, unless a bug is seeded', async () => {
   const script = ['cluster n1 n2 n3', 'elect n1 by n2', 'expect n1 follower'];
-  await assert.rejects(made('<!-- play -->', ...script), /x\.md:1: .*\n.*expect n1 follower/);
+  await assert.rejects(
+    generateBlock('<!-- play -->', ...script),
+    /x\.md:1: .*\n.*expect n1 follower/,
+  );
   assert.match(
-    (await made('<!-- play with exhibit 1 -->', ...script)).join('\n'),
+    (await generateBlock('<!-- play with exhibit 1 -->', ...script)).join('\n'),
     /FAILS: n1: leader/,
   );
 });
 
 test('a scenario block with a seeded bug ends at the first safety violation', async () => {
   const comment = '<!-- scenario: guided/figure-8-d.txt with exhibit 1 from "elect n5" -->';
-  assert.deepEqual(await made(comment), [
+  assert.deepEqual(await generateBlock(comment), [
     'elect n5 by n2 n3 n4',
     '  UNSAFE: n2 commits 2@3:noop where 2@2 is committed',
   ]);
@@ -63,29 +75,43 @@ test('runnerWith rejects a seeded bug in a file that scenarios do not run', asyn
 });
 
 test('a commands block runs in the repository root and keeps files between commands', async () => {
-  const lines = await made('<!-- commands -->', '$ ls Makefile > out.txt', '$ cat out.txt', 'old');
+  const lines = await generateBlock(
+    '<!-- commands -->',
+    '$ ls Makefile > out.txt',
+    '$ cat out.txt',
+    'old',
+  );
   assert.deepEqual(lines, ['$ ls Makefile > out.txt', '$ cat out.txt', 'Makefile']);
 });
 
 test('a compare block lists the well-known bugs that the given detectors catch', async () => {
-  const lines = await made('<!-- compare -->', 'crashes, and no other', '  1 2 3');
+  const lines = await generateBlock('<!-- compare -->', 'crashes, and no other', '  1 2 3');
   assert.deepEqual(lines, ['crashes, and no other', '  44']);
-  const [, late = ''] = await made('<!-- compare -->', 'exploration, and not simulation');
+  const [, late = ''] = await generateBlock('<!-- compare -->', 'exploration, and not simulation');
   assert.ok(late.split(' ').includes('28'), late);
-  assert.deepEqual(await made('<!-- compare -->', 'crashes, and not crashes'), [
+  assert.deepEqual(await generateBlock('<!-- compare -->', 'crashes, and not crashes'), [
     'crashes, and not crashes',
     '  none',
   ]);
-  await assert.rejects(made('<!-- compare -->', 'luck, and no other'), /unknown detector "luck"/);
-  await assert.rejects(made('<!-- compare -->', 'rules alone'), /"rules alone" is neither/);
+  await assert.rejects(
+    generateBlock('<!-- compare -->', 'luck, and no other'),
+    /unknown detector "luck"/,
+  );
+  await assert.rejects(
+    generateBlock('<!-- compare -->', 'rules alone'),
+    /"rules alone" is neither/,
+  );
 });
 
 test('an invalid guide directive is rejected with its file and line', async () => {
   assert.throws(() => blocksOf('a.md', 'x\n<!-- note to myself -->'), /a\.md:2/);
   assert.throws(() => blocksOf('a.md', '<!-- play -->\n\n```text\n```'), /a block of code/);
-  await assert.rejects(made('<!-- show: it -->'), /unknown block kind "show"/);
-  await assert.rejects(made('<!-- exhibit: 9999 -->'), /no exhibit 9999/);
-  await assert.rejects(made('<!-- code: src/raft/log.ts nothing -->'), /no definition of nothing/);
+  await assert.rejects(generateBlock('<!-- show: it -->'), /unknown block kind "show"/);
+  await assert.rejects(generateBlock('<!-- exhibit: 9999 -->'), /no exhibit 9999/);
+  await assert.rejects(
+    generateBlock('<!-- code: src/raft/log.ts nothing -->'),
+    /no definition of nothing/,
+  );
 });
 
 test('takePart needs a unique start line and includes the lines indented under the end line', () => {
@@ -142,7 +168,7 @@ test('long trace lines are wrapped', () => {
   ]);
 });
 
-const sound = `# 1. Title
+const validChapter = `# 1. Title
 
 > Why?
 
@@ -180,13 +206,13 @@ const pages = (text: string): readonly Chapter[] => [
 ];
 const formOf = (text: string): readonly string[] => {
   const guide = pages(text);
-  return guide.flatMap((chapter) => faultsOfForm(chapter, guide));
+  return guide.flatMap((chapter) => structureProblems(chapter, guide));
 };
 
 test('the chapter structure check reports each missing element', () => {
-  assert.deepEqual(formOf(sound), []);
-  const without = (part: string): string => formOf(sound.replace(part, 'x')).join('\n');
-  assert.deepEqual(formOf(sound.replace('See [the log](x.md#files).', '')), []);
+  assert.deepEqual(formOf(validChapter), []);
+  const without = (part: string): string => formOf(validChapter.replace(part, 'x')).join('\n');
+  assert.deepEqual(formOf(validChapter.replace('See [the log](x.md#files).', '')), []);
   assert.match(without('# 1. Title'), /the title/);
   assert.match(without('> Why?'), /below the title/);
   assert.match(without('## Files'), /the last sections/);
@@ -196,10 +222,16 @@ test('the chapter structure check reports each missing element', () => {
     /"Two" names no seeded bug/,
   );
   assert.match(without('bug 1]'), /"One" names no seeded bug/);
-  assert.match(formOf(sound.replace('Seeded bug 1', 'Seeded bug 999')).join(), /no exhibit 999/);
+  assert.match(
+    formOf(validChapter.replace('Seeded bug 1', 'Seeded bug 999')).join(),
+    /no exhibit 999/,
+  );
   assert.match(without('[Contents](README.md)'), /does not lead to README/);
-  assert.match(formOf(sound.replace('Title', 'Other')).join(), /of the list is not "1. Other"/);
-  assert.match(formOf(`${sound}${'long '.repeat(21)}`).join(), /has 105 characters/);
+  assert.match(
+    formOf(validChapter.replace('Title', 'Other')).join(),
+    /of the list is not "1. Other"/,
+  );
+  assert.match(formOf(`${validChapter}${'long '.repeat(21)}`).join(), /has 105 characters/);
 });
 
 test('the chapter reference check reports broken links, files and names', () => {

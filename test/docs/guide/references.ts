@@ -10,15 +10,15 @@ import type { Chapter } from './chapter.ts';
 import { anchorOf, bulletsOf, type Link, linksOf, sectionsOf } from './markdown.ts';
 
 export function brokenReferences(chapter: Chapter): readonly string[] {
-  const links = linksOf(chapter.text).flatMap((link) => faultOfLink(chapter, link));
+  const links = linksOf(chapter.text).flatMap((link) => linkProblems(chapter, link));
   return [...links, ...missingFiles(chapter), ...undefinedNames(chapter)];
 }
 
-function faultOfLink({ path, text }: Chapter, { file, anchor }: Link): readonly string[] {
+function linkProblems({ path, text }: Chapter, { file, anchor }: Link): readonly string[] {
   const target = file === '' ? path : normalize(join(dirname(path), file));
   if (!existsSync(repositoryFile(target))) return [`a link to ${file}, which is not there`];
   if (anchor === null) return [];
-  if (target.endsWith('.html')) return faultOfPlace(anchor);
+  if (target.endsWith('.html')) return theatreLinkProblems(anchor);
   const page = file === '' ? text : readFileSync(repositoryFile(target), 'utf8');
   const anchors = sectionsOf(page).map(({ title }) => anchorOf(title));
   return anchors.includes(anchor)
@@ -27,7 +27,7 @@ function faultOfLink({ path, text }: Chapter, { file, anchor }: Link): readonly 
 }
 
 /** Checks that a link into the theatre page names an existing scenario. */
-function faultOfPlace(fragment: string): readonly string[] {
+function theatreLinkProblems(fragment: string): readonly string[] {
   const place = parseFragment(fragment);
   if (place === null) return [`the theatre does not know the place #${fragment}`];
   const isThere = place.kind === 'script' || existsSync(scenarioFile(place.path));

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { scenarioFile } from '../../scenarios/collection.ts';
-import { type Block, renewBlocks } from './blocks.ts';
+import { type Block, regenerateBlocks } from './blocks.ts';
 import type { Chapter } from './chapter.ts';
 import { Shell } from './commands.ts';
 import { compare } from './comparison.ts';
@@ -15,10 +15,10 @@ import { fold } from './wrap.ts';
 type Lines = readonly string[];
 
 /** @throws GuideFault when a block cannot be made. */
-export async function renew({ path, text }: Chapter): Promise<string> {
-  const maker = new Maker();
+export async function regenerate({ path, text }: Chapter): Promise<string> {
+  const maker = new BlockGenerator();
   try {
-    return await renewBlocks(path, text, async (block) => {
+    return await regenerateBlocks(path, text, async (block) => {
       const lines = takePart(await maker.make(block), partOf(block));
       return block.kind === 'exhibit' ? lines : withoutStars(lines).flatMap(fold);
     });
@@ -42,7 +42,7 @@ function partOf({ kind, part }: Block): Block['part'] {
 }
 
 /** Generates the blocks of one chapter. It keeps state, because a block may continue an earlier one. */
-class Maker {
+class BlockGenerator {
   /** The chapter's current inline script, up to this block. */
   #script: Lines = [];
   #shell: Shell | null = null;

@@ -1,6 +1,6 @@
 /** Runs scripts with or without a seeded bug, and returns them with their traces. */
 
-import { type Played, ScenarioRun } from '../../../src/lab/simulate/scenario/run.ts';
+import { ScenarioRun, type StepResult } from '../../../src/lab/simulate/scenario/run.ts';
 import { parseScript, type Step } from '../../../src/lab/simulate/scenario/script.ts';
 import { type Runner, runnerWith } from './defect.ts';
 import { exhibitOf } from './exhibits.ts';
@@ -36,20 +36,20 @@ export async function playScript(
     const { trace, isOver } = playStep(run, step, bug !== null);
     told.push(...trace.map((line) => `  ${line}`));
     if (isOver) break;
-    if (bug?.isJudged === false) run.world.judge.turnOff();
+    if (bug?.isJudged === false) run.world.checker.turnOff();
   }
   return told;
 }
 
-interface Told {
+interface StepOutput {
   readonly trace: readonly string[];
   /** Whether to skip the rest of the script. */
   readonly isOver: boolean;
 }
 
-function playStep(run: ScenarioRun, step: Step, hasBug: boolean): Told {
+function playStep(run: ScenarioRun, step: Step, hasBug: boolean): StepOutput {
   const command = [step.command, ...step.words].join(' ');
-  let played: Played;
+  let played: StepResult;
   try {
     played = run.play(step);
   } catch (error) {

@@ -16,13 +16,13 @@ import {
 import { join } from 'node:path';
 import { Child, type Ended, hangMs, repositoryFile } from '../../support/process.ts';
 
-const standIns = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
+const stubbedCommands = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
 
 /** Each stub prints its arguments, and waits until this process has done its work. */
-const prelude = standIns.map((name) => `${name}() { echo "@${name} $*"; read -r done; }`);
+const prelude = stubbedCommands.map((name) => `${name}() { echo "@${name} $*"; read -r done; }`);
 
 /** A slow machine needs longer than `etcdctl` waits by default. `member add` ignores the variables for these flags. */
-const patience = `alias etcdctl='etcdctl --dial-timeout=${hangMs}ms --command-timeout=${hangMs}ms'`;
+const longTimeoutAlias = `alias etcdctl='etcdctl --dial-timeout=${hangMs}ms --command-timeout=${hangMs}ms'`;
 
 export const isReady = ({ stderr }: Child): boolean =>
   stderr.includes('ready to serve client requests');
@@ -67,7 +67,7 @@ export class Machine {
 
   /** Starts commands in the home directory. The shell ends at the first one that fails. */
   shell(commands: string, env: Record<string, string> = {}): Child {
-    const lines = [...prelude, patience, `cd ${this.path('root')}`, this.local(commands)];
+    const lines = [...prelude, longTimeoutAlias, `cd ${this.path('root')}`, this.local(commands)];
     return new Child('sh', ['-ec', lines.join('\n')], { no_proxy: '127.0.0.1', ...env });
   }
 

@@ -154,7 +154,10 @@ test('the order of fields, commas and lines do not matter to that', () => {
     value: [['r', 1, read]],
   });
   const json = JSON.stringify([event('invoke', null), event('ok', [7])], null, 2);
-  assert.match(check('transactions.json', json).said, /read \[7\] of key 1; no transaction appended 7/);
+  assert.match(
+    check('transactions.json', json).said,
+    /read \[7\] of key 1; no transaction appended 7/,
+  );
 });
 
 test('the first fenced block of a page in Markdown is read, and lines are those of the page', () => {

@@ -153,10 +153,10 @@ test('Prometheus scrapes a node, including exemplars', without('prometheus'), as
 });
 
 /** Polls until the result is not null. */
-async function until<Found>(look: () => Promise<Found | null>): Promise<Found> {
+async function until<Found>(poll: () => Promise<Found | null>): Promise<Found> {
   const deadlineMs = performance.now() + hangMs;
   for (;;) {
-    const found = await look();
+    const found = await poll();
     if (found !== null) return found;
     assert.ok(performance.now() < deadlineMs, 'never seen');
     await setTimeout(50);

@@ -3,10 +3,15 @@
 import { type RaftMetrics, registerRaftMetrics } from '../../../src/observe/instruments/raft.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import type { Clock } from '../../../src/replica/index.ts';
-import { type Member, start, type World, type WorldOptions } from '../../replica/world.ts';
+import {
+  type Member,
+  type ReplicaCluster,
+  type ReplicaClusterOptions,
+  start,
+} from '../../replica/world.ts';
 import { Scrape } from './scrape.ts';
 
-export interface MeasuredWorld extends World {
+export interface MeasuredWorld extends ReplicaCluster {
   /** Scrapes a member. */
   scrape(member: Member): Scrape;
 }
@@ -14,10 +19,10 @@ export interface MeasuredWorld extends World {
 /** A cluster that has a leader. */
 export async function measured(
   size: number,
-  options: Omit<WorldOptions, 'observer'> = {},
+  options: Omit<ReplicaClusterOptions, 'observer'> = {},
 ): Promise<MeasuredWorld> {
   const nodes = new Map<string, { readonly registry: Registry; readonly metrics: RaftMetrics }>();
-  let world: World | null = null;
+  let world: ReplicaCluster | null = null;
   // The world creates its own clock. Until that exists, only the startup is timed, at time 0.
   const clock: Pick<Clock, 'now'> = { now: () => world?.clock.now() ?? 0 };
   world = await start(size, {

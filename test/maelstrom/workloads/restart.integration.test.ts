@@ -12,7 +12,7 @@ import { startWorkload, workloadNamed } from './workload-cluster.ts';
 
 type AnyMachine = StateMachine<unknown, unknown, unknown, unknown>;
 
-interface Kept {
+interface DurableCluster {
   readonly cluster: VirtualCluster;
   /** The serialized state of each node's machine. */
   readonly states: () => string[];
@@ -21,7 +21,7 @@ interface Kept {
 }
 
 /** A cluster whose nodes keep their stores across restarts. */
-async function startKept(name: string, snapshotEntries: number): Promise<Kept> {
+async function startDurable(name: string, snapshotEntries: number): Promise<DurableCluster> {
   const machines = new Map<string, AnyMachine>();
   const stores = new Map<string, MemoryStore<unknown>>();
   let [loaded, taken] = [0, 0];
@@ -51,7 +51,7 @@ async function startKept(name: string, snapshotEntries: number): Promise<Kept> {
   };
 }
 
-interface Story {
+interface Scenario {
   readonly name: string;
   readonly write: (position: number) => Body;
   readonly read: Body;
@@ -60,7 +60,7 @@ interface Story {
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, position) => position);
 
-const stories: readonly Story[] = [
+const scenarios: readonly Scenario[] = [
   {
     name: 'kafka',
     write: (position) =>
@@ -103,13 +103,13 @@ const stories: readonly Story[] = [
   },
 ];
 
-for (const { name, write, read, expected } of stories) {
+for (const { name, write, read, expected } of scenarios) {
   for (const [from, snapshotEntries] of [
     ['its log', 100_000],
     ['a snapshot', 5],
   ] as const) {
     test(`${name}: a killed cluster recovers from ${from}, with the same state on every node`, async () => {
-      const { cluster, states, snapshotsLoaded, snapshotsTaken } = await startKept(
+      const { cluster, states, snapshotsLoaded, snapshotsTaken } = await startDurable(
         name,
         snapshotEntries,
       );
@@ -135,7 +135,7 @@ for (const { name, write, read, expected } of stories) {
 
     if (from === 'its log') continue;
     test(`${name}: a lagging node catches up through a snapshot`, async () => {
-      const { cluster, states } = await startKept(name, snapshotEntries);
+      const { cluster, states } = await startDurable(name, snapshotEntries);
       const [away = '', other = ''] = cluster.followers;
       cluster.cutOff(away);
       for (let position = 0; position < 40; position++) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { bindNear } from '../../../src/observe/metrics/port.ts';
+import { bindWithFallback } from '../../../src/observe/metrics/port.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { serveMetrics } from '../../../src/observe/metrics/server.ts';
 import { hangMs } from '../../support/process.ts';
@@ -79,7 +79,7 @@ test('the metrics server logs a failure to accept a connection', async (t) => {
   t.after(() => server.close());
   const logged: string[] = [];
   const place = { basePort: 0, position: 0, host: '127.0.0.1' };
-  await bindNear(server, place, (line) => logged.push(line));
+  await bindWithFallback(server, place, (line) => logged.push(line));
   server.emit('error', new Error('accept ENOBUFS'));
   assert.deepEqual(logged, ['metrics: accept ENOBUFS']);
 });

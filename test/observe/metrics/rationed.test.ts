@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rationed } from '../../../src/observe/metrics/rationed.ts';
+import { rateLimited } from '../../../src/observe/metrics/rationed.ts';
 import { text } from '../../../src/observe/metrics/routes.ts';
 
 const request = { query: new URLSearchParams(), origin: '' };
 
 test('a rate-limited route rejects a flood of requests for large replies until its budget refills', async () => {
   let nowMs = 0;
-  const route = rationed(
+  const route = rateLimited(
     () => text(200, 'x'.repeat(4 * 1024 * 1024)),
     () => nowMs,
   );
@@ -19,7 +19,7 @@ test('a rate-limited route rejects a flood of requests for large replies until i
 });
 
 test('a rate-limited route limits the number of concurrent requests', async () => {
-  const route = rationed(() => new Promise(() => {}));
+  const route = rateLimited(() => new Promise(() => {}));
   for (let count = 0; count < 8; count++) void route(request);
   assert.equal((await route(request)).status, 429);
 });

@@ -29,12 +29,12 @@ function stopTime(t: TestContext): { pass(ms: number): void } {
 }
 
 /** Shortens only the named timeout, so that no other can cause the disconnect. */
-function hasty(timeout: 'requestTimeoutMs' | 'keepAliveTimeoutMs' | 'idleTimeoutMs') {
+function withShortTimeout(timeout: 'requestTimeoutMs' | 'keepAliveTimeoutMs' | 'idleTimeoutMs') {
   return { [timeout]: 100 };
 }
 
 test('the metrics server times out a client that sends its headers too slowly', async (t) => {
-  const { port } = await serve(t, { limits: hasty('requestTimeoutMs') });
+  const { port } = await serve(t, { limits: withShortTimeout('requestTimeoutMs') });
   const socket = await connectTo(port);
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n');
   const drip = setInterval(() => socket.write('X-Drip: 1\r\n'), 10);
@@ -45,7 +45,7 @@ test('the metrics server times out a client that sends its headers too slowly', 
 
 test('the metrics server disconnects a silent client by the request or the idle timeout', async (t) => {
   for (const timeout of ['requestTimeoutMs', 'idleTimeoutMs'] as const) {
-    const { port } = await serve(t, { limits: hasty(timeout) });
+    const { port } = await serve(t, { limits: withShortTimeout(timeout) });
     await readToEnd(await connectTo(port));
   }
 });
@@ -53,7 +53,7 @@ test('the metrics server disconnects a silent client by the request or the idle 
 test('the metrics server reuses a connection until the keep-alive timeout', {
   timeout: hangMs,
 }, async (t) => {
-  const { port } = await serve(t, { limits: hasty('keepAliveTimeoutMs') });
+  const { port } = await serve(t, { limits: withShortTimeout('keepAliveTimeoutMs') });
   let served = 0;
   // Retry if only one request was served, because the machine stalled past the timeout between the two.
   while (served < 2) {
@@ -84,7 +84,10 @@ function largeRegistry(): Registry {
 test('the metrics server disconnects a client that does not read its response', {
   timeout: hangMs,
 }, async (t) => {
-  const { port } = await serve(t, { registry: largeRegistry(), limits: hasty('idleTimeoutMs') });
+  const { port } = await serve(t, {
+    registry: largeRegistry(),
+    limits: withShortTimeout('idleTimeoutMs'),
+  });
   const socket = await connectTo(port);
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n');
   await once(socket, 'readable');
@@ -264,7 +267,7 @@ test('the metrics server rejects oversized headers', async (t) => {
 });
 
 test('the metrics server rejects malformed HTTP and serves the next client', async (t) => {
-  const { port, logged } = await serve(t, { limits: hasty('requestTimeoutMs') });
+  const { port, logged } = await serve(t, { limits: withShortTimeout('requestTimeoutMs') });
   const garbage: readonly (string | Buffer)[] = [
     'hello\r\n\r\n',
     'GET /livez HTTP/9.9\r\n\r\n',

@@ -9,7 +9,11 @@ import {
 import { hangMs } from '../../support/process.ts';
 
 /** Long timeouts, so that a slow machine causes no disconnects. */
-const patient = { requestTimeoutMs: hangMs, keepAliveTimeoutMs: hangMs, idleTimeoutMs: hangMs };
+const longTimeouts = {
+  requestTimeoutMs: hangMs,
+  keepAliveTimeoutMs: hangMs,
+  idleTimeoutMs: hangMs,
+};
 
 /** A server on a free port, closed when the test ends, and what it logs. */
 export async function serve(
@@ -23,7 +27,7 @@ export async function serve(
     position: 0,
     log: (line) => logged.push(line),
     ...options,
-    limits: { ...patient, ...options.limits },
+    limits: { ...longTimeouts, ...options.limits },
   });
   assert.ok(server !== null, logged.join('\n'));
   t.after(() => server.close());

@@ -12,7 +12,7 @@ import { renderClusterPage } from '../../../src/observe/pages/cluster.ts';
 import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
 import '../../lab/run/bench/patient-client.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
-import { hangMs, patience } from '../../support/process.ts';
+import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 import { someSample } from '../samples/recorded.ts';
 
 const options = { skip: withoutChromium, timeout: hangMs };
@@ -27,7 +27,7 @@ async function startCluster(t: TestContext, basePort: number): Promise<LiveClust
   const cluster = await LiveCluster.start({
     nodeCount: 3,
     latency: { meanMs: 0, distribution: 'constant' },
-    args: [...patience, '--metrics-port', String(basePort)],
+    args: [...longTimeoutFlags, '--metrics-port', String(basePort)],
   });
   t.after(() => cluster.stop());
   while (cluster.metricsPorts.length < 3) await cluster.wait(50);

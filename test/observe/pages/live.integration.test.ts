@@ -14,7 +14,7 @@ import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
 import { deepTest } from '../../support/tiers.ts';
 import '../../lab/run/bench/patient-client.ts';
-import { hangMs, patience } from '../../support/process.ts';
+import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 
 const skip = withoutChromium;
 const timeout = hangMs;
@@ -30,7 +30,7 @@ before(async () => {
   cluster = await LiveCluster.start({
     nodeCount: 3,
     latency: { meanMs: 0, distribution: 'constant' },
-    args: [...patience, '--metrics-port', String(basePort), '--metrics-targets', directory],
+    args: [...longTimeoutFlags, '--metrics-port', String(basePort), '--metrics-targets', directory],
   });
 });
 

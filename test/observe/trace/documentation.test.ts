@@ -68,7 +68,7 @@ test('reports.md documents every kind of trace event, with an example and all it
   }
 });
 
-async function benchEvents(): Promise<readonly TraceEvent[]> {
+async function harnessEvents(): Promise<readonly TraceEvent[]> {
   const run = new RunDirectory(directory, 'documentation', new Date(0));
   const trace = new BenchTrace({
     file: run.openJsonLines('trace.jsonl'),
@@ -109,7 +109,7 @@ deepTest(
     const often = { crashEveryMs: 200, downMs: 50, partitionEveryMs: 200, pauseEveryMs: 200 };
     const faults = { ...often, membershipEveryMs: 200, transferEveryMs: 200, rot: 1, loss: 0.1 };
     const { lines } = await simulatedTrace(36, { faultyMs: 1500, faults });
-    const written = [...readTrace(fileOf(lines)).events, ...(await benchEvents())];
+    const written = [...readTrace(fileOf(lines)).events, ...(await harnessEvents())];
     const shapeOf = (event: TraceEvent): string => `${event.kind}: ${fieldsOf(event)}`;
     const shapes = new Set(exampleEvents.map(shapeOf));
     for (const event of written) assert.ok(shapes.has(shapeOf(event)), shapeOf(event));
@@ -123,7 +123,7 @@ deepTest(
 );
 
 test('a trace records the end of a pause even if all paused nodes were killed', async () => {
-  const last = (await benchEvents()).at(-1);
+  const last = (await harnessEvents()).at(-1);
   assert.ok(last?.kind === 'fault');
   assert.deepEqual([last.fault, last.phase, last.nodes], ['pause', 'end', []]);
 });

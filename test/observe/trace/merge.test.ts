@@ -59,7 +59,7 @@ const sends = (timeMs: number, round: number): TraceEvent => ({
   effects: [{ kind: 'send', message: heartbeat(round) }],
 });
 
-const takesIn = (timeMs: number, round: number): TraceEvent => ({
+const receives = (timeMs: number, round: number): TraceEvent => ({
   timeMs,
   kind: 'step',
   node: 'n2',
@@ -67,7 +67,7 @@ const takesIn = (timeMs: number, round: number): TraceEvent => ({
   state,
 });
 
-const told = ({ events }: PlacedTrace): string[] =>
+const summarize = ({ events }: PlacedTrace): string[] =>
   Array.from(events, ({ event }) =>
     `${event.timeMs} ${event.kind} ${'node' in event ? event.node : ''}`.trimEnd(),
   );
@@ -75,12 +75,16 @@ const told = ({ events }: PlacedTrace): string[] =>
 test('merged traces use the time base of the harness trace, or else of the earliest one', () => {
   const one = traceOf({ about: { node: 'n1' } }, [crash(0, 'n1'), crash(40, 'n1')]);
   const two = traceOf({ startedAtMs: 1020, about: { node: 'n2' } }, [crash(5, 'n2')]);
-  assert.deepEqual(told(mergeTraces([two, one])), ['0 crash n1', '25 crash n2', '40 crash n1']);
+  assert.deepEqual(summarize(mergeTraces([two, one])), [
+    '0 crash n1',
+    '25 crash n2',
+    '40 crash n1',
+  ]);
   const bench = traceOf({ source: 'bench', startedAtMs: 1500, about: { seed: '1' } }, [
     { timeMs: -490, kind: 'receive', id: 0 },
   ]);
   const merged = mergeTraces([one, bench, two]);
-  assert.deepEqual(told(merged), [
+  assert.deepEqual(summarize(merged), [
     '-500 crash n1',
     '-490 receive',
     '-475 crash n2',
@@ -109,12 +113,12 @@ test('merging traces with clock skew keeps receives after sends, and time monoto
   ]);
   const receiver = traceOf({ about: { node: 'n2' } }, [
     crash(60, 'n2'),
-    takesIn(71, 1),
-    takesIn(72, 2),
-    takesIn(72, 1),
+    receives(71, 1),
+    receives(72, 2),
+    receives(72, 1),
     crash(80, 'n2'),
   ]);
-  assert.deepEqual(told(mergeTraces([receiver, sender])), [
+  assert.deepEqual(summarize(mergeTraces([receiver, sender])), [
     '60 crash n2',
     '100 drain n1',
     '100 step n2',
@@ -128,8 +132,8 @@ test('merging traces with clock skew keeps receives after sends, and time monoto
 
 test("merging does not wait for a message that is missing from the sender's trace", () => {
   const sender = traceOf({ about: { node: 'n1' } }, [crash(50, 'n1'), crash(5000, 'n1')]);
-  const receiver = traceOf({ about: { node: 'n2' } }, [takesIn(71, 1), crash(80, 'n2')]);
-  assert.deepEqual(told(mergeTraces([receiver, sender])), [
+  const receiver = traceOf({ about: { node: 'n2' } }, [receives(71, 1), crash(80, 'n2')]);
+  assert.deepEqual(summarize(mergeTraces([receiver, sender])), [
     '50 crash n1',
     '71 step n2',
     '80 crash n2',
@@ -150,5 +154,5 @@ test('merging reports a malformed line with the name of its trace file', () => {
   const { header } = good;
   const path = fileOf([encodeHeader(header), encodeEvent(crash(1, 'n2')), 'nonsense', '']);
   const merged = mergeTraces([good, readPlacedTrace(path)]);
-  assert.throws(() => told(merged), new RegExp(`${path}:3: not a JSON object: nonsense`));
+  assert.throws(() => summarize(merged), new RegExp(`${path}:3: not a JSON object: nonsense`));
 });

@@ -25,7 +25,7 @@ import {
   sound,
   store,
 } from '../../lab/run/bench/benching.ts';
-import { Child, type Ended, patience, run } from '../../support/process.ts';
+import { Child, type Ended, longTimeoutFlags, run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 
 function count({ events }: Trace, isMeant: (event: TraceEvent) => boolean): number {
@@ -150,12 +150,12 @@ test('a run has the harness trace even if its nodes write no traces', async () =
 });
 
 /** A node on its own, which is asked for a write and then killed. */
-async function liveOnce(
+async function runOnce(
   path: string,
   env: Record<string, string>,
   flags: readonly string[] = [],
 ): Promise<Child> {
-  const args = ['--trace', path, ...patience, ...flags];
+  const args = ['--trace', path, ...longTimeoutFlags, ...flags];
   return await askAndKill(new Child(linKv, args, env));
 }
 
@@ -180,21 +180,21 @@ deepTest(
     const path = join(base, 'trace.jsonl');
     const own = join(base, 'trace.n1.jsonl');
     const data = ['--data-dir', join(base, 'data')];
-    await liveOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
+    await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
     const first = readFileSync(own, 'utf8');
     assert.equal(startsIn(own), 1);
     assert.equal(checkTrace(readPlacedTrace(own)).breach, null);
 
     // The kill could have come in the middle of a line.
     writeFileSync(own, `${first}{"timeMs":12,"kind":"st`);
-    await liveOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
+    await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
     assert.ok(readFileSync(own, 'utf8').startsWith(first), 'what was there stays');
     assert.equal(startsIn(own), 2);
     const judgement = checkTrace(readPlacedTrace(own));
     assert.equal(judgement.breach, null, JSON.stringify(judgement.breach));
     assert.ok(judgement.hasInvariants && judgement.committed >= 3);
 
-    await liveOnce(path, { RAFTWRIGHT_RUN: 'two' }, data);
+    await runOnce(path, { RAFTWRIGHT_RUN: 'two' }, data);
     assert.equal(startsIn(own), 1);
     assert.equal(readTrace(own).header.about['run'], 'two');
   },
@@ -204,24 +204,24 @@ test('a node logs an unwritable trace file and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   const other = join(base, 'notes.n1.txt');
   writeFileSync(other, 'my notes\n');
-  const { stderr } = await liveOnce(join(base, 'notes.txt'), {});
+  const { stderr } = await runOnce(join(base, 'notes.txt'), {});
   assert.match(stderr, /notes\.n1\.txt cannot be written, no trace: .*already exists: not a trace/);
   assert.equal(
     readFileSync(other, 'utf8'),
     'my notes\n',
     'a file that is not a trace is not overwritten',
   );
-  const missing = await liveOnce(join(other, 'below', 'trace.jsonl'), {});
+  const missing = await runOnce(join(other, 'below', 'trace.jsonl'), {});
   assert.match(missing.stderr, /no trace: (ENOTDIR|EEXIST)/);
   // Where a recursive mkdir of Node.js never returns.
-  const below = await liveOnce('/proc/none/trace.jsonl', {});
+  const below = await runOnce('/proc/none/trace.jsonl', {});
   assert.match(below.stderr, /no trace: (ENOENT|EACCES)/);
 });
 
 test('a node logs a full disk while tracing and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   // No file may be longer than a few kilobytes.
-  const script = `ulimit -f 2; exec '${linKv}' ${patience.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
+  const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
   const { stderr } = await askAndKill(new Child('/bin/sh', ['-c', script]));
   assert.match(stderr, /trace\.n1\.jsonl cannot be written, no trace: EFBIG/);
   const trace = readTrace(join(base, 'trace.n1.jsonl'));
@@ -234,7 +234,7 @@ test('a node logs a full disk while tracing and keeps serving', async () => {
 
 test('--trace with a directory writes one file per node, at the selected level', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
-  await liveOnce(`${join(base, 'traces')}/`, { RAFTWRIGHT_TRACE_LEVEL: 'roles' });
+  await runOnce(`${join(base, 'traces')}/`, { RAFTWRIGHT_TRACE_LEVEL: 'roles' });
   const trace = readTrace(join(base, 'traces', 'n1.jsonl'));
   assert.equal(trace.header.level, 'roles');
   assert.equal(

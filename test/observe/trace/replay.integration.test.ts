@@ -2,7 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkTrace, type TraceJudgement } from '../../../src/lab/check/invariants/trace-check.ts';
+import {
+  checkTrace,
+  type TraceCheckResult,
+} from '../../../src/lab/check/invariants/trace-check.ts';
 import { drawPlan } from '../../../src/lab/simulate/raft/plan.ts';
 import { runPlan, simulate } from '../../../src/lab/simulate/raft/simulate.ts';
 import { simulationHeader } from '../../../src/lab/simulate/raft/trace.ts';
@@ -21,7 +24,7 @@ import {
 import { deepTest } from '../../support/tiers.ts';
 import { fileOf, simulatedTrace } from './simulated.ts';
 
-const judge = (lines: readonly string[]): TraceJudgement =>
+const checkLines = (lines: readonly string[]): TraceCheckResult =>
   checkTrace(readPlacedTrace(fileOf(lines)));
 
 deepTest('simulated runs with crashes replay identically and satisfy all invariants', async () => {
@@ -32,7 +35,7 @@ deepTest('simulated runs with crashes replay identically and satisfy all invaria
     const changes = { faultyMs: seed === 327 ? 2500 : 1000, faults };
     const { result, lines } = await simulatedTrace(seed, changes);
     assert.equal(result.verdict, 'valid');
-    const judgement = judge(lines);
+    const judgement = checkLines(lines);
     assert.equal(judgement.breach, null, `seed ${seed}`);
     assert.equal(judgement.steps, result.counts.steps);
     assert.equal(judgement.leaders, result.counts.elections);
@@ -72,7 +75,7 @@ test('a state machine violation is recorded in the trace, and the replayed cores
   assert.deepEqual(broken, [
     { timeMs: roundMs(timeMs), kind: 'broken', rule, node: violation.node, detail },
   ]);
-  assert.equal(judge(trace).breach, null, 'the cores have kept their rules');
+  assert.equal(checkLines(trace).breach, null, 'the cores have kept their rules');
 });
 
 test('a replayed core can be inspected at any event, and matches the traced state', async () => {
@@ -213,7 +216,7 @@ test('trace checking detects a tampered trace', async (t) => {
   for (const { what, change, skip = 0, rule, isAtOnce = false } of tamperings) {
     await t.test(`trace checking detects ${what}`, () => {
       const changed = tampered(lines, change, skip);
-      const { breach } = judge(changed.lines);
+      const { breach } = checkLines(changed.lines);
       assert.ok(breach !== null, 'nothing was noticed');
       assert.match(breach.rule, rule);
       const line = Number(breach.place.split(':').at(-1));

@@ -29,7 +29,7 @@ function parse(lines: readonly string[]): Logged[] {
 }
 
 /** Checks ShiViz's rules: a host's own counter grows by one per event, and no clock refers to an unknown event. */
-function demandConsistent(log: readonly Logged[]): void {
+function assertConsistent(log: readonly Logged[]): void {
   const own = new Map<string, number>();
   for (const { host, clock } of log) {
     const count = (own.get(host) ?? 0) + 1;
@@ -47,7 +47,7 @@ test("ShiViz export: a receiver's vector clock includes the sender's", async () 
   const { lines } = await simulatedTrace(5);
   const { events } = readTrace(fileOf(lines));
   const log = parse([...shivizLines(events, { hasNetwork: true, describe })]);
-  demandConsistent(log);
+  assertConsistent(log);
   const sent = new Map<number, Logged>();
   let received = 0;
   for (const entry of log) {
@@ -70,7 +70,7 @@ test('ShiViz export: without network events, messages are matched by their conte
   const { lines } = await simulatedTrace(5);
   const { events } = readTrace(fileOf(lines));
   const log = parse([...shivizLines(events, { hasNetwork: false, describe })]);
-  demandConsistent(log);
+  assertConsistent(log);
   const receipts = log.filter(({ event }) => event.includes('"kind":"receive","message"'));
   assert.ok(receipts.length > 100, String(receipts.length));
   const from = /"from":"(n\d)"/;

@@ -1,6 +1,6 @@
 /** The messages of a process that writes to a store, line by line. */
 
-import type { Ledger, Pending } from '../../../src/persistence/conformance/ledger.ts';
+import type { ExpectedWrites, Pending } from '../../../src/persistence/conformance/ledger.ts';
 import type { StoredState, StoreWrite } from '../../../src/persistence/log-store.ts';
 import type { SnapshotMeta } from '../../../src/raft/index.ts';
 
@@ -30,7 +30,7 @@ export function decodeEvent(line: string): StoreEvent {
   );
 }
 
-export interface Account {
+export interface RunSummary {
   /** The first contract violation of the process. */
   readonly fault: string | null;
   /** Why a write failed, if one did. */
@@ -39,17 +39,17 @@ export interface Account {
 }
 
 /** Records the events that a process has printed in the expected writes. */
-export function enter(ledger: Ledger, lines: readonly string[]): Account {
+export function recordEvents(expected: ExpectedWrites, lines: readonly string[]): RunSummary {
   const writes = new Map<number, Pending>();
-  const saves = new Map<number, ReturnType<Ledger['handInSnapshot']>>();
+  const saves = new Map<number, ReturnType<ExpectedWrites['submitSnapshot']>>();
   let fault: string | null = null;
   let failure: string | null = null;
   let reports = 0;
   for (const event of lines.map(decodeEvent)) {
-    if (event.kind === 'loaded') fault ??= ledger.judge(event.state);
-    else if (event.kind === 'write') writes.set(event.id, ledger.handIn(event.write));
+    if (event.kind === 'loaded') fault ??= expected.checkLoaded(event.state);
+    else if (event.kind === 'write') writes.set(event.id, expected.submit(event.write));
     else if (event.kind === 'save') {
-      saves.set(event.id, ledger.handInSnapshot(event.meta, event.data));
+      saves.set(event.id, expected.submitSnapshot(event.meta, event.data));
     } else {
       const write = writes.get(event.id);
       const saved = saves.get(event.id);
@@ -60,8 +60,8 @@ export function enter(ledger: Ledger, lines: readonly string[]): Account {
       reports++;
       if (write !== undefined) {
         if (failure !== null) fault ??= `write ${event.id} was reported durable after a failure`;
-        if (!ledger.report(write)) fault ??= `write ${event.id} was reported out of order`;
-      } else if (saved !== undefined) ledger.reportSnapshot(saved);
+        if (!expected.acknowledge(write)) fault ??= `write ${event.id} was reported out of order`;
+      } else if (saved !== undefined) expected.acknowledgeSnapshot(saved);
     }
   }
   return { fault, failure, reports };

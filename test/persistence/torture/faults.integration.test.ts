@@ -9,7 +9,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { deepUnless } from '../../support/tiers.ts';
-import { buildLibrary, type Ordeal, ordeal, scratchFolder } from './faults.ts';
+import { buildLibrary, type FaultRun, runWithFault, scratchFolder } from './faults.ts';
 
 const isTorture = process.env['TORTURE'] !== undefined;
 const folder = scratchFolder();
@@ -22,7 +22,7 @@ const undisturbed = new Map<number, Promise<readonly string[]>>();
 
 /** The calls of a run without a fault. */
 async function callsOf(seed: number): Promise<readonly string[]> {
-  const { calls, ended } = await ordeal(path, 'none 0 kill', seed);
+  const { calls, ended } = await runWithFault(path, 'none 0 kill', seed);
   assert.equal(ended.status, 0, ended.stderr);
   return calls;
 }
@@ -48,14 +48,14 @@ async function eachCall(
   call: string,
   action: string,
   step: number,
-  judge: (outcome: Ordeal, what: string) => void,
+  judge: (outcome: FaultRun, what: string) => void,
 ): Promise<void> {
   for (const seed of isTorture ? [1, 2, 3, 4, 5] : [1]) {
     const numbers = await numbersOf(call, step, seed);
     const worker = async (): Promise<void> => {
       for (let number = numbers.shift(); number !== undefined; number = numbers.shift()) {
         const fault = `${call} ${number} ${action}`;
-        const outcome = await ordeal(path, fault, seed);
+        const outcome = await runWithFault(path, fault, seed);
         // Batching depends on timing, so there may be fewer calls than in the reference run.
         const isReached = outcome.ended.status !== 0 || countOf(call, outcome.calls) >= number;
         if (!isReached) continue;
@@ -67,13 +67,13 @@ async function eachCall(
 }
 
 /** Asserts that all acknowledged writes survived, and that none was acknowledged after a failure. */
-function assertKept({ account, aftermath }: Ordeal, what: string): void {
+function assertKept({ account, aftermath }: FaultRun, what: string): void {
   assert.equal(account.fault, null, what);
   if (aftermath.kind === 'refused') assert.fail(`${what}: ${aftermath.refusal.message}`);
   assert.equal(aftermath.fault, null, what);
 }
 
-const reports = (outcome: Ordeal): string => `${outcome.ended.stderr} ${outcome.account.failure}`;
+const reports = (outcome: FaultRun): string => `${outcome.ended.stderr} ${outcome.account.failure}`;
 
 for (const action of ['kill', 'torn', 'after']) {
   // A torn write is the hardest of the three.
@@ -127,20 +127,20 @@ for (const action of ['short', 'EINTR']) {
 
 test('FileStore works when every read or write is short', { skip }, async () => {
   for (const call of ['write', 'read']) {
-    const outcome = await ordeal(path, `${call} 1+ short`);
+    const outcome = await runWithFault(path, `${call} 1+ short`);
     assert.equal(outcome.ended.status, 0, reports(outcome));
     assertKept(outcome, call);
   }
 });
 
 test('a skipped fsync loses no data if only the process exits', { skip }, async () => {
-  const outcome = await ordeal(path, 'sync 1+ lost');
+  const outcome = await runWithFault(path, 'sync 1+ lost');
   assert.equal(outcome.ended.status, 0, reports(outcome));
   assertKept(outcome, 'lies');
 });
 
 test('a full disk stops the process with a clear message', { skip }, async () => {
-  const outcome = await ordeal(path, 'write 25+ ENOSPC');
+  const outcome = await runWithFault(path, 'write 25+ ENOSPC');
   assert.equal(outcome.ended.status, 3, reports(outcome));
   assert.match(outcome.account.failure ?? '', /ENOSPC.*Nothing more is written or acknowledged/);
   assertKept(outcome, 'full');

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Ledger } from '../../../src/persistence/conformance/ledger.ts';
+import { ExpectedWrites } from '../../../src/persistence/conformance/ledger.ts';
 import { command } from '../../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../../src/persistence/file-store.ts';
 import type { StoredState } from '../../../src/persistence/log-store.ts';
@@ -12,7 +12,7 @@ import { nodeDisk } from '../../../src/persistence/node-disk.ts';
 import { StoreRefusal } from '../../../src/persistence/refusal.ts';
 import { type Ended, repositoryFile, run } from '../../support/process.ts';
 import { textFormat } from '../text-commands.ts';
-import { type Account, decodeEvent, enter } from './events.ts';
+import { decodeEvent, type RunSummary, recordEvents } from './events.ts';
 
 /** A library that makes system calls fail, or why there is none. */
 export type Library =
@@ -32,9 +32,9 @@ export function scratchFolder(): string {
   return mkdtempSync(join(tmpdir(), 'raftwright-torture-'));
 }
 
-export interface Ordeal {
+export interface FaultRun {
   readonly ended: Ended;
-  readonly account: Account;
+  readonly account: RunSummary;
   /** The system calls on the directory, in their order. */
   readonly calls: readonly string[];
   /** The result of reopening the store afterwards. */
@@ -44,7 +44,7 @@ export interface Ordeal {
 }
 
 /** Runs the writer with an injected fault, then reopens its directory without faults and checks it. */
-export async function ordeal(library: string, fault: string, seed = 1): Promise<Ordeal> {
+export async function runWithFault(library: string, fault: string, seed = 1): Promise<FaultRun> {
   const folder = scratchFolder();
   const directory = join(folder, 'data');
   const log = join(folder, 'calls');
@@ -57,8 +57,8 @@ export async function ordeal(library: string, fault: string, seed = 1): Promise<
       FAULT_LOG: log,
     });
     const lines = ended.stdout.split('\n').slice(0, -1);
-    const ledger = new Ledger();
-    const account = enter(ledger, lines);
+    const ledger = new ExpectedWrites();
+    const account = recordEvents(ledger, lines);
     const calls = existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [];
     return { ended, account, calls, aftermath: await aftermath(directory, ledger, lines) };
   } finally {
@@ -68,25 +68,25 @@ export async function ordeal(library: string, fault: string, seed = 1): Promise<
 
 async function aftermath(
   directory: string,
-  ledger: Ledger,
+  ledger: ExpectedWrites,
   lines: readonly string[],
-): Promise<Ordeal['aftermath']> {
+): Promise<FaultRun['aftermath']> {
   try {
-    const state = await lifeIn(directory, async (store, loaded) => {
-      const fault = ledger.judge(loaded);
-      if (fault !== null) return { fault, isBeginning: isBeginning(lines, loaded) };
+    const state = await withStore(directory, async (store, loaded) => {
+      const fault = ledger.checkLoaded(loaded);
+      if (fault !== null) return { fault, isBeginning: isPrefixState(lines, loaded) };
       // The store must accept a write, and still have it after a restart.
-      const entry = command(ledger.reported.lastIndex + 1, 2 ** 40);
+      const entry = command(ledger.acknowledged.lastIndex + 1, 2 ** 40);
       const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
       const write = { ...nothing, entries: [entry] };
-      const pending = ledger.handIn(write);
+      const pending = ledger.submit(write);
       const failure = await new Promise<Error | null>((done) => store.write(write, done));
       if (failure !== null) return { fault: failure.message, isBeginning: true };
-      ledger.report(pending);
+      ledger.acknowledge(pending);
       return null;
     });
     if (state !== null) return { kind: 'opened', ...state };
-    const fault = await lifeIn(directory, async (_, loaded) => ledger.judge(loaded));
+    const fault = await withStore(directory, async (_, loaded) => ledger.checkLoaded(loaded));
     return { kind: 'opened', fault, isBeginning: fault === null };
   } catch (error) {
     if (error instanceof StoreRefusal) return { kind: 'refused', refusal: error };
@@ -94,7 +94,7 @@ async function aftermath(
   }
 }
 
-async function lifeIn<Result>(
+async function withStore<Result>(
   directory: string,
   live: (store: FileStore<string>, loaded: StoredState<string>) => Promise<Result>,
 ): Promise<Result> {
@@ -113,11 +113,11 @@ async function lifeIn<Result>(
 }
 
 /** Whether the state results from some prefix of the writes, acknowledged or not. */
-function isBeginning(lines: readonly string[], loaded: StoredState<string>): boolean {
-  const ledger = new Ledger();
+function isPrefixState(lines: readonly string[], loaded: StoredState<string>): boolean {
+  const ledger = new ExpectedWrites();
   for (const event of lines.map(decodeEvent)) {
-    if (event.kind === 'write') ledger.handIn(event.write);
-    if (event.kind === 'save') ledger.handInSnapshot(event.meta, event.data);
+    if (event.kind === 'write') ledger.submit(event.write);
+    if (event.kind === 'save') ledger.submitSnapshot(event.meta, event.data);
   }
-  return ledger.judge(loaded) === null;
+  return ledger.checkLoaded(loaded) === null;
 }

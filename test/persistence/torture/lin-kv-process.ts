@@ -1,6 +1,6 @@
 /** A lin-kv node as a process, alone in its cluster, and a client that remembers all replies. */
 
-import { Child, patience, repositoryFile } from '../../support/process.ts';
+import { Child, longTimeoutFlags, repositoryFile } from '../../support/process.ts';
 
 export class KeyValueClient {
   /** By key: the greatest value that was sent, and the greatest that was acknowledged. */
@@ -46,7 +46,7 @@ export class LinKvProcess {
 
   constructor(directory: string, client: KeyValueClient, env: Record<string, string> = {}) {
     this.#client = client;
-    const args = [...patience, '--data-dir', directory];
+    const args = [...longTimeoutFlags, '--data-dir', directory];
     this.child = new Child(repositoryFile('bin/lin-kv'), args, env);
     this.child.process.stdout.on('data', () => this.#takeIn());
   }

@@ -34,19 +34,19 @@ const store = new FileStore<string>({
 let id = 0;
 let hasFailed = false;
 
-function say(event: Parameters<typeof encodeEvent>[0]): void {
+function emit(event: Parameters<typeof encodeEvent>[0]): void {
   process.stdout.write(`${encodeEvent(event)}\n`);
 }
 
 function report(of: number, failure: Error | null): void {
   hasFailed ||= failure !== null;
-  say({ kind: 'reported', id: of, failure: failure?.message ?? null });
+  emit({ kind: 'reported', id: of, failure: failure?.message ?? null });
 }
 
 function write(parts: Partial<StoreWrite<string>>): Promise<void> {
   const whole = { ...nothing, ...parts };
   const mine = ++id;
-  say({ kind: 'write', id: mine, write: whole });
+  emit({ kind: 'write', id: mine, write: whole });
   return new Promise((resolve) => {
     store.write(whole, (failure) => {
       report(mine, failure);
@@ -59,10 +59,10 @@ function save(index: number): Promise<void> {
   const mine = ++id;
   const meta = metaAt(index, term);
   const data = new TextEncoder().encode(`up to ${index} `.repeat(draw(200)));
-  say({ kind: 'save', id: mine, meta, data });
+  emit({ kind: 'save', id: mine, meta, data });
   return new Promise((resolve) => {
     store.saveSnapshot(meta, data, (failure) => {
-      say({ kind: 'reported', id: mine, failure: failure?.message ?? null });
+      emit({ kind: 'reported', id: mine, failure: failure?.message ?? null });
       if (failure === null && index > 10) store.compact(metaAt(index - 10).index);
       resolve();
     });
@@ -73,7 +73,7 @@ const state = await store.load().catch((error: Error) => {
   process.stderr.write(`${error.message}\n`);
   process.exit(4);
 });
-say({ kind: 'loaded', state });
+emit({ kind: 'loaded', state });
 let last: number = state.entries.at(-1)?.index ?? 0;
 last = Math.max(last, state.snapshot?.meta.index ?? 0);
 let term: number = state.hardState.currentTerm + 1;

@@ -12,8 +12,8 @@ export function pick<T>(random: Random, ...choices: readonly T[]): T {
 }
 
 /** Generates an array of random length, biased towards short ones. */
-export function several<T>(random: Random, most: number, make: () => T): T[] {
-  const length = nextInteger(random, 0, nextInteger(random, 0, most + 1) + 1);
+export function several<T>(random: Random, max: number, make: () => T): T[] {
+  const length = nextInteger(random, 0, nextInteger(random, 0, max + 1) + 1);
   return Array.from({ length }, make);
 }
 
@@ -71,8 +71,8 @@ export function someNumeral(random: Random): string {
   const kind = nextFraction(random);
   if (kind < 0.5) return String(nextInteger(random, -3, 10));
   if (kind < 0.9) return pick(random, ...oddNumerals);
-  const digits = (most: number): string =>
-    Array.from({ length: nextInteger(random, 1, most) }, () => nextInteger(random, 0, 10)).join('');
+  const digits = (max: number): string =>
+    Array.from({ length: nextInteger(random, 1, max) }, () => nextInteger(random, 0, 10)).join('');
   if (kind < 0.98) {
     const fraction = pick(random, '', `.${digits(20)}`);
     const exponent = pick(random, '', `e${pick(random, '', '+', '-')}${digits(3)}`);

@@ -28,7 +28,7 @@ export interface Target<Input> {
 }
 
 /** The limit on an input's CPU time, as a multiple of the reference workload. */
-const maxWorks = 40;
+const maxCpuFactor = 40;
 
 export function fuzz<Input>(target: Target<Input>): void {
   test(target.name, { timeout: 2 ** 31 - 1 }, () => run(target));
@@ -43,13 +43,13 @@ async function run<Input>(target: Target<Input>): Promise<void> {
   if (!(first >= 0 && last >= first)) throw new Error('FUZZ_SEED and FUZZ_SEEDS must be numbers');
   const watchdog = new Watchdog(name, commandFor(target, 'SEED'));
   try {
-    let saidMs = performance.now();
+    let lastProgressMs = performance.now();
     for (let seed = first; seed <= last; seed++) {
       const input = generate(createRandom(seed));
-      const fault = await watchdog.watch(seed, () => judge(target, input));
+      const fault = await watchdog.watch(seed, () => runOracle(target, input));
       if (fault !== null) throw await report(target, seed, input, fault, watchdog);
-      if (wanted !== undefined && performance.now() - saidMs > 5000) {
-        saidMs = performance.now();
+      if (wanted !== undefined && performance.now() - lastProgressMs > 5000) {
+        lastProgressMs = performance.now();
         process.stderr.write(`${name}: ${seed} of ${last} seeds\n`);
       }
     }
@@ -59,12 +59,12 @@ async function run<Input>(target: Target<Input>): Promise<void> {
 }
 
 /** Runs the oracle on an input. Returns its error, or null. */
-async function judge<Input>({ check }: Target<Input>, input: Input): Promise<Error | null> {
+async function runOracle<Input>({ check }: Target<Input>, input: Input): Promise<Error | null> {
   try {
     // Clone the input, so that the check cannot modify it before shrinking.
     const ms = await cpuMs(() => check(structuredClone(input)));
     // Measure the reference workload only for slow inputs, because most inputs are much cheaper than it.
-    const isTooLong = ms > 1000 && ms > maxWorks * (await cpuMs(work));
+    const isTooLong = ms > 1000 && ms > maxCpuFactor * (await cpuMs(work));
     return isTooLong ? new Error(`the input takes too long: ${Math.round(ms)} ms`) : null;
   } catch (error) {
     return error instanceof Error ? error : new Error(`thrown: ${String(error)}`);
@@ -79,10 +79,10 @@ async function report<Input>(
   watchdog: Watchdog,
 ): Promise<Error> {
   const small = await shrink(input, async (candidate) => {
-    const other = await watchdog.watch(seed, () => judge(target, candidate));
+    const other = await watchdog.watch(seed, () => runOracle(target, candidate));
     return other !== null && kindOf(other) === kindOf(fault);
   });
-  const last = (await judge(target, small)) ?? fault;
+  const last = (await runOracle(target, small)) ?? fault;
   const text = [
     `${target.name}, seed ${seed}: ${last.message}`,
     `input: ${describe(small)}`,

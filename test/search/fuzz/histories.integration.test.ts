@@ -63,7 +63,7 @@ function verdictsOf(history: History): readonly unknown[] {
 }
 
 /** Mutates the order or the fields of events, in ways that both formats can express. */
-function spoilt(random: Random, events: readonly Event[]): Event[] {
+function mutateEvents(random: Random, events: readonly Event[]): Event[] {
   const at = nextInteger(random, 0, events.length);
   const event = events[at];
   const other = events[nextInteger(random, 0, events.length)];
@@ -99,7 +99,7 @@ fuzz<Event[]>({
   seeds: 250,
   generate(random) {
     const events = someEvents(random);
-    return happens(random, 0.4) ? spoilt(random, events) : events;
+    return happens(random, 0.4) ? mutateEvents(random, events) : events;
   },
   check(events) {
     // Shrinking may have removed required fields.
@@ -210,7 +210,7 @@ const words = [
   ...['#:a{', '^{', '@', "'", '`', ...falseNumerals],
 ];
 
-function someSpoiltText(random: Random, text: string): string {
+function someCorruptedText(random: Random, text: string): string {
   let spoiltText = text;
   do spoiltText = mutateText(random, spoiltText, words);
   while (happens(random, 0.3));
@@ -230,7 +230,7 @@ fuzz<string>({
   name: 'a corrupted JSON history is rejected at the invalid line, or checked completely',
   file: import.meta.url,
   seeds: 250,
-  generate: (random) => someSpoiltText(random, asJsonl(someEvents(random))),
+  generate: (random) => someCorruptedText(random, asJsonl(someEvents(random))),
   check(text) {
     const lines = text.split('\n');
     const read = readJsonl(text);
@@ -279,7 +279,7 @@ fuzz<string>({
   seeds: 250,
   generate(random) {
     const text = asEdn(someEvents(random));
-    return someSpoiltText(random, happens(random, 0.3) ? `[${text}]` : text);
+    return someCorruptedText(random, happens(random, 0.3) ? `[${text}]` : text);
   },
   check(text) {
     const read = readEdn(text);

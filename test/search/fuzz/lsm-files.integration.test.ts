@@ -69,11 +69,11 @@ fuzz<Item[]>({
       assert.equal(compare(keyOf(block, at), key), 0, 'another key');
       assert.equal(compare(block.value(at), value), 0, 'another value');
       assert.equal(block.isDeletion(at), isDeletion);
-      assert.equal(block.firstFrom(key), at);
+      assert.equal(block.lowerBound(key), at);
       assert.ok(block.hasAt(at, key));
       const next = Buffer.concat([key, Buffer.of(0)]);
       const after = items.findIndex((item) => compare(item.key, next) >= 0);
-      assert.equal(block.firstFrom(next), after === -1 ? items.length : after);
+      assert.equal(block.lowerBound(next), after === -1 ? items.length : after);
     }
   },
 });
@@ -92,7 +92,7 @@ fuzz<Uint8Array>({
     for (let at = 0; at < block.count; at++) {
       const key = keyOf(block, at);
       assert.ok(block.value(at).length <= bytes.length);
-      assert.ok(block.firstFrom(key) <= block.count);
+      assert.ok(block.lowerBound(key) <= block.count);
     }
   },
 });

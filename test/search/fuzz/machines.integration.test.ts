@@ -9,24 +9,28 @@ import { RpcError } from '../../../src/maelstrom/errors.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { nextFraction, type Random } from '../../../src/raft/index.ts';
-import { type AnyKit, type DrawnMachine, drawnMachines } from '../../machine/drawn-operations.ts';
+import {
+  type AnyKit,
+  type MachineFixture,
+  machineFixtures,
+} from '../../machine/drawn-operations.ts';
 import { happens, jsonText, pick } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere, mutateBytes } from './mutators.ts';
 
-function drawnNamed(name: string): DrawnMachine {
-  const found = drawnMachines.find((drawn) => drawn.name === name);
+function drawnNamed(name: string): MachineFixture {
+  const found = machineFixtures.find((drawn) => drawn.name === name);
   assert.ok(found !== undefined, name);
   return found;
 }
 
-function commandsOf(random: Random, { draw }: DrawnMachine, count: number): unknown[] {
+function commandsOf(random: Random, { draw }: MachineFixture, count: number): unknown[] {
   const operations = Array.from({ length: count }, () => draw(() => nextFraction(random)));
   return operations.flatMap((each) => (each.kind === 'command' ? [each.command] : []));
 }
 
 /** Returns the value after a round trip through serialization. */
-function carried(value: unknown): Json {
+function roundTrip(value: unknown): Json {
   return parseJson(stringifyJson(value) ?? 'null');
 }
 
@@ -41,14 +45,14 @@ function parsedBy<T>(parse: () => T): T | null {
   }
 }
 
-interface Told {
+interface MachineInput {
   readonly machine: string;
   readonly value: unknown;
 }
 
-const names = drawnMachines.map(({ name }) => name);
+const names = machineFixtures.map(({ name }) => name);
 
-fuzz<Told>({
+fuzz<MachineInput>({
   name: 'a mutated command is rejected, or the state machine can apply it',
   file: import.meta.url,
   seeds: 1000,
@@ -59,12 +63,12 @@ fuzz<Told>({
   },
   check({ machine: name, value }) {
     const { kit } = drawnNamed(name);
-    const command = parsedBy(() => kit.parseCommand(carried(value)));
+    const command = parsedBy(() => kit.parseCommand(roundTrip(value)));
     if (command === null) return;
-    assert.deepEqual(kit.parseCommand(carried(command)), command, 'understood otherwise later');
+    assert.deepEqual(kit.parseCommand(roundTrip(command)), command, 'understood otherwise later');
     const machine = kit.create();
     const result = machine.apply(command);
-    assert.deepEqual(kit.parseResult(carried(result)), result, 'its result is none');
+    assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'its result is none');
     const bytes = kit.snapshots.encode(machine.snapshot());
     const copy = kit.snapshots.encode(restored(kit, bytes).snapshot());
     assert.deepEqual(Buffer.from(copy), Buffer.from(bytes), 'its snapshot is none');
@@ -73,7 +77,7 @@ fuzz<Told>({
   },
 });
 
-fuzz<Told>({
+fuzz<MachineInput>({
   name: 'a mutated state machine result is either rejected or valid',
   file: import.meta.url,
   seeds: 750,
@@ -82,29 +86,29 @@ fuzz<Told>({
     const { kit } = drawnNamed(machine);
     const commands = commandsOf(random, drawnNamed(machine), 5);
     const results = commands.map((command) => kit.create().apply(command));
-    return { machine, value: mutateAnywhere(random, carried(results.at(-1) ?? null)) };
+    return { machine, value: mutateAnywhere(random, roundTrip(results.at(-1) ?? null)) };
   },
   check({ machine, value }) {
     const { kit } = drawnNamed(machine);
-    const result = parsedBy(() => kit.parseResult(carried(value)));
+    const result = parsedBy(() => kit.parseResult(roundTrip(value)));
     if (result === null) return;
-    assert.deepEqual(kit.parseResult(carried(result)), result, 'understood otherwise later');
+    assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'understood otherwise later');
     assert.ok(Number.isFinite(kit.sizeOfResult(result)), 'it weighs nothing that can be counted');
   },
 });
 
-interface SpoiltSnapshot {
+interface CorruptedSnapshot {
   readonly machine: string;
   readonly bytes: Uint8Array;
 }
 
-function snapshotOf(random: Random, drawn: DrawnMachine): Uint8Array {
+function snapshotOf(random: Random, drawn: MachineFixture): Uint8Array {
   const machine = drawn.kit.create();
   for (const command of commandsOf(random, drawn, 8)) machine.apply(command);
   return drawn.kit.snapshots.encode(machine.snapshot());
 }
 
-fuzz<SpoiltSnapshot>({
+fuzz<CorruptedSnapshot>({
   name: 'a corrupted snapshot is rejected, or restores a working state machine',
   file: import.meta.url,
   seeds: 750,
@@ -204,7 +208,7 @@ fuzz<Request>({
       if (asked.kind !== 'command') {
         return void stringifyJson(request.toReply(machine.query(asked.query), body));
       }
-      const command = workload.machine.parseCommand(carried(asked.command));
+      const command = workload.machine.parseCommand(roundTrip(asked.command));
       assert.deepEqual(command, asked.command, 'other nodes understand something else');
       const reply = request.toReply(machine.apply(command), body);
       assert.ok(reply.type === `${type}_ok` || request.codes?.includes(Number(reply['code'])));

@@ -23,7 +23,7 @@ function parse(kind: PeerMessageKind, fields: Fields): Message {
 }
 
 /** Returns a message's fields after a round trip through serialization. */
-function carried(message: Message): Fields {
+function roundTrip(message: Message): Fields {
   return parseJson(stringifyJson(peerMessageFields(message))) as Fields;
 }
 
@@ -44,22 +44,22 @@ fuzz<Peer>({
   generate: (random) => somePeer(random, 3),
   check(peer) {
     const message = messageOf(peer);
-    assert.deepEqual(parse(peer.kind, carried(message)), message, 'understood as something else');
+    assert.deepEqual(parse(peer.kind, roundTrip(message)), message, 'understood as something else');
   },
 });
 
-interface Spoilt {
+interface MutatedMessage {
   readonly kind: PeerMessageKind;
   readonly fields: unknown;
 }
 
-fuzz<Spoilt>({
+fuzz<MutatedMessage>({
   name: 'a mutated peer message is either rejected or valid',
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
     const peer = somePeer(random, 3);
-    let fields: unknown = carried(messageOf(peer));
+    let fields: unknown = roundTrip(messageOf(peer));
     do fields = mutateAnywhere(random, fields);
     while (happens(random, 0.3));
     return { kind: peer.kind, fields };
@@ -80,9 +80,9 @@ fuzz<Spoilt>({
     } finally {
       neverThrows(kind, fields as Fields);
     }
-    judge(message);
-    checkSaid(carried(message), said, message.kind);
-    assert.deepEqual(parse(kind, carried(message)), message, 'accepted, but is no message');
+    checkInvariants(message);
+    assertSubset(roundTrip(message), said, message.kind);
+    assert.deepEqual(parse(kind, roundTrip(message)), message, 'accepted, but is no message');
   },
 });
 
@@ -96,7 +96,7 @@ function neverThrows(kind: PeerMessageKind, fields: Fields): void {
 }
 
 /** Asserts that every parsed field comes from the input. Extra input fields are allowed. */
-function checkSaid(understood: unknown, said: unknown, place: string): void {
+function assertSubset(understood: unknown, said: unknown, place: string): void {
   if (typeof understood !== 'object' || understood === null) {
     return assert.deepEqual(understood, said, `understood though it was not said: ${place}`);
   }
@@ -104,12 +104,12 @@ function checkSaid(understood: unknown, said: unknown, place: string): void {
   for (const [name, part] of Object.entries(understood)) {
     // Entries without a command have a known size.
     if (name === 'bytes' && !isCommand) continue;
-    checkSaid(part, (said as { readonly [name: string]: unknown })[name], name);
+    assertSubset(part, (said as { readonly [name: string]: unknown })[name], name);
   }
 }
 
 /** Checks the invariants of a message, independently of the parser. */
-function judge(message: Message): void {
+function checkInvariants(message: Message): void {
   walk(message, (name, value) => {
     if (typeof value === 'number' && name !== 'timeoutMs') {
       assert.ok(Number.isSafeInteger(value) && value >= 0, `accepted: ${name} is no count`);

@@ -27,10 +27,10 @@ import { somePeer } from './peer-grammar.ts';
 const peers = ['n2', 'n3'];
 
 /** A line of a peer or a client, or the milliseconds that pass before the next. */
-type Happening = string | number;
+type InputEvent = string | number;
 
 /** Generates partly valid input, with pauses that let the node start elections. */
-function someHappenings(random: Random, length: number): Happening[] {
+function someInputEvents(random: Random, length: number): InputEvent[] {
   return Array.from({ length }, (_, at) => {
     if (happens(random, 0.05)) return pick(random, 10, 50, 400);
     if (happens(random, 0.08)) return clientLine(random, at);
@@ -61,7 +61,7 @@ function clientLine(random: Random, at: number): string {
   return `{"src":"c1","dest":"n1","body":{${body}}}\n`;
 }
 
-function understand(kind: string, src: string, body: Fields): boolean {
+function canParse(kind: string, src: string, body: Fields): boolean {
   if (!(peerMessageKinds as readonly string[]).includes(kind)) return false;
   try {
     parsePeerMessage<unknown, unknown>(kind as PeerMessageKind, src, 'n1', body, linKvWireFormat);
@@ -72,15 +72,15 @@ function understand(kind: string, src: string, body: Fields): boolean {
 }
 
 /** Whether a peer can parse everything in a message. */
-function areUnderstood(src: string, body: Body): boolean {
+function canParseAll(src: string, body: Body): boolean {
   return parsePackets(body).every((packet) => {
     if (packet.kind === 'survey') return true;
-    return understand(packet.payload.type, src, packet.payload);
+    return canParse(packet.payload.type, src, packet.payload);
   });
 }
 
 /** How many of these lines a replica may see. */
-function countUnderstood(lines: readonly string[]): number {
+function countParsable(lines: readonly string[]): number {
   return lines.filter((line) => {
     if (Buffer.byteLength(line) > maxLineBytes + 1) return false;
     let message: { readonly src: string; readonly body: Fields };
@@ -91,11 +91,11 @@ function countUnderstood(lines: readonly string[]): number {
     }
     const { src, body } = message;
     if (!peers.includes(src) || body['in_reply_to'] !== undefined) return false;
-    return understand(String(body['type']), src, body);
+    return canParse(String(body['type']), src, body);
   }).length;
 }
 
-async function live(happenings: readonly Happening[]): Promise<FedNode> {
+async function runNode(happenings: readonly InputEvent[]): Promise<FedNode> {
   const node = await FedNode.start(['n1', ...peers]);
   for (const happening of happenings) {
     if (typeof happening === 'number') await node.clock.advance(happening);
@@ -105,16 +105,16 @@ async function live(happenings: readonly Happening[]): Promise<FedNode> {
   return node;
 }
 
-fuzz<Happening[]>({
+fuzz<InputEvent[]>({
   name: 'a node survives inconsistent messages from its peers',
   file: import.meta.url,
   seeds: 8,
-  generate: (random) => someHappenings(random, 400),
+  generate: (random) => someInputEvents(random, 400),
   async check(happenings) {
-    const node = await live(happenings);
+    const node = await runNode(happenings);
     const lines = happenings.filter((it) => typeof it === 'string');
     assert.deepEqual(node.halts, [], 'it has halted');
-    assert.equal(node.received, countUnderstood(lines), 'what is malformed reaches the replica');
+    assert.equal(node.received, countParsable(lines), 'what is malformed reaches the replica');
 
     node.streamed.send({ type: 'read', msg_id: 99, key: 1 });
     await node.finish();
@@ -127,7 +127,7 @@ fuzz<Happening[]>({
     for (const { src, dest, body } of messages) {
       if (dest.startsWith('c')) assert.notEqual(body['code'], 13, 'a handler crashed');
       else if (!peers.includes(dest)) assert.fail('it speaks to a stranger');
-      else assert.ok(isAtTheEnd || areUnderstood(src, body as Body), 'no peer understands it');
+      else assert.ok(isAtTheEnd || canParseAll(src, body as Body), 'no peer understands it');
     }
     await node.end();
   },
@@ -137,7 +137,7 @@ test('fuzzed peers drive a node into every role, and trigger every reason for dr
   const [roles, drops] = [new Set<string>(), new Set<string>()];
   let malformed = 0;
   for (let seed = 1; seed <= 30; seed++) {
-    const node = await live(someHappenings(createRandom(seed), 400));
+    const node = await runNode(someInputEvents(createRandom(seed), 400));
     for (const role of node.roles) roles.add(role);
     for (const reason of node.drops) drops.add(reason);
     malformed += node.malformed;

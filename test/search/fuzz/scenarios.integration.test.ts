@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { expectations, nodeExpectations } from '../../../src/lab/simulate/scenario/expectations.ts';
-import { ScriptFault } from '../../../src/lab/simulate/scenario/fault.ts';
+import { ScriptError } from '../../../src/lab/simulate/scenario/fault.ts';
 import { messageKinds } from '../../../src/lab/simulate/scenario/messages.ts';
 import { commands, runScenario } from '../../../src/lab/simulate/scenario/run.ts';
 import { parseScenario, type Scenario } from '../../../src/lab/simulate/scenario/script.ts';
@@ -176,12 +176,12 @@ function orFault<T>(action: () => T): T | null {
   try {
     return action();
   } catch (error) {
-    assert.ok(error instanceof ScriptFault, `refused by ${String(error)}`);
+    assert.ok(error instanceof ScriptError, `refused by ${String(error)}`);
     assert.match(error.message, /^topic\/name\.txt:[1-9]\d*: /, 'refused without a place');
     let reason: unknown = error;
     while (reason instanceof Error && reason.cause !== undefined) reason = reason.cause;
     const isMeant =
-      reason instanceof ScriptFault || (reason as Error).name === 'InvariantViolation';
+      reason instanceof ScriptError || (reason as Error).name === 'InvariantViolation';
     assert.ok(isMeant, `refused by accident: ${String(reason)}`);
     return null;
   }

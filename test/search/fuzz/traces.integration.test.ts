@@ -9,7 +9,7 @@ import { checkTrace } from '../../../src/lab/check/invariants/trace-check.ts';
 import { drawPlan } from '../../../src/lab/simulate/raft/plan.ts';
 import { runPlan } from '../../../src/lab/simulate/raft/simulate.ts';
 import { simulationHeader } from '../../../src/lab/simulate/raft/trace.ts';
-import { TraceTeller } from '../../../src/lab/simulate/shrinking/trace-words.ts';
+import { TraceFormatter } from '../../../src/lab/simulate/shrinking/trace-words.ts';
 import {
   encodeEvent,
   encodeHeader,
@@ -77,8 +77,8 @@ fuzz({
       const judgement = checkTrace(trace);
       if (judgement.breach !== null) assert.match(judgement.breach.place, /trace\.jsonl:\d+$/);
       const { events } = withoutPlaces(trace);
-      const teller = new TraceTeller({ isAll: true, hasNetwork: false });
-      for (const event of events) assert.ok(Array.isArray(teller.tell(event)));
+      const teller = new TraceFormatter({ isAll: true, hasNetwork: false });
+      for (const event of events) assert.ok(Array.isArray(teller.format(event)));
       const describe = (): string => '';
       for (const hasNetwork of [true, false]) {
         for (const line of shivizLines(events, { hasNetwork, describe })) {

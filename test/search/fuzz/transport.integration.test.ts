@@ -1,7 +1,7 @@
 /** Fuzzes a node's network input, and the encoding of state machine values. */
 
 import assert from 'node:assert/strict';
-import { type Greeting, parseGreeting } from '../../../src/identity/greeting.ts';
+import { type Handshake, parseHandshake } from '../../../src/identity/greeting.ts';
 import { mergeRecords } from '../../../src/identity/record.ts';
 import { loggedFormat } from '../../../src/library/logged-command.ts';
 import { jsonFormat } from '../../../src/machine/json-format.ts';
@@ -19,26 +19,26 @@ import { happens, jsonValue, pick, several, someText } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere, mutateBytes, oddValue, splitBytes } from './mutators.ts';
 
-interface Said {
+interface TestFrame {
   readonly kind: FrameKind;
   readonly body: string;
 }
 
-function someFrames(random: Random): Said[] {
+function someFrames(random: Random): TestFrame[] {
   return several(random, 6, () => ({
     kind: pick(random, 'hello', 'welcome', 'refused', 'greeting', 'message', 'ping', 'pong'),
     body: someText(random),
   }));
 }
 
-const streamOf = (said: readonly Said[]): Buffer =>
+const streamOf = (said: readonly TestFrame[]): Buffer =>
   Buffer.concat(said.map(({ kind, body }) => frame(kind, Buffer.from(body, 'utf16le'))));
 
 const maxBodyBytes = 1_000_000;
 
-function read(chunks: readonly Uint8Array[]): Said[] {
+function read(chunks: readonly Uint8Array[]): TestFrame[] {
   const reader = new FrameReader(maxBodyBytes);
-  const said: Said[] = [];
+  const said: TestFrame[] = [];
   for (const chunk of chunks) {
     reader.push(Buffer.from(chunk), ({ kind, body }) => {
       assert.ok(body.length <= maxBodyBytes);
@@ -48,7 +48,7 @@ function read(chunks: readonly Uint8Array[]): Said[] {
   return said;
 }
 
-fuzz<{ readonly said: readonly Said[]; readonly chunks: readonly Uint8Array[] }>({
+fuzz<{ readonly said: readonly TestFrame[]; readonly chunks: readonly Uint8Array[] }>({
   name: 'transport frames round-trip regardless of chunk boundaries',
   file: import.meta.url,
   seeds: 500,
@@ -74,7 +74,7 @@ fuzz<readonly Uint8Array[]>({
     return splitBytes(random, stream);
   },
   check(chunks) {
-    const attempt = (parts: readonly Uint8Array[]): Said[] | 'refused' => {
+    const attempt = (parts: readonly Uint8Array[]): TestFrame[] | 'refused' => {
       try {
         return read(parts);
       } catch (error) {
@@ -147,7 +147,7 @@ const binding = {
 };
 const term = { term: 2, leader: { run: 'r', firstIndex: 3 }, commitIndex: 7 };
 const record = { id: 'c', isUpgraded: false, bindings: [binding], terms: [term] };
-const greeting: Greeting = {
+const greeting: Handshake = {
   run: 'r',
   version: 1,
   directory: 'd',
@@ -172,15 +172,15 @@ fuzz<unknown>({
   seeds: 1000,
   generate: (random) => mutateAnywhere(random, greeting),
   check(value) {
-    let parsed: Greeting;
+    let parsed: Handshake;
     try {
-      parsed = parseGreeting(JSON.stringify(value) ?? '');
+      parsed = parseHandshake(JSON.stringify(value) ?? '');
     } catch (error) {
       assert.ok(error instanceof Error && !(error instanceof RangeError), String(error));
       return;
     }
     const merged = { ...parsed, cluster: mergeRecords(record, parsed.cluster ?? record) };
-    assert.deepEqual(parseGreeting(JSON.stringify(merged)), JSON.parse(JSON.stringify(merged)));
+    assert.deepEqual(parseHandshake(JSON.stringify(merged)), JSON.parse(JSON.stringify(merged)));
   },
 });
 

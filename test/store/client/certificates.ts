@@ -23,14 +23,14 @@ export interface CertificateOptions {
 }
 
 /** A CA that issues certificates. Its files are deleted after the tests. */
-export class Authority {
+export class TestCa {
   readonly #directory = mkdtempSync(join(tmpdir(), 'raftwright-certificates-'));
   readonly certFile: string = join(this.#directory, 'ca.pem');
   readonly cert: Buffer;
   readonly #keyFile = join(this.#directory, 'ca.key');
 
   /** @param issuer the parent CA. Default: self-signed */
-  constructor(issuer?: Authority) {
+  constructor(issuer?: TestCa) {
     after(() => rmSync(this.#directory, { recursive: true }));
     this.#newKey(this.#keyFile);
     const [key, cert] = [this.#keyFile, this.certFile];

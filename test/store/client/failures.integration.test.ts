@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { connect, type StoreClient, type StoreError } from '../../../src/store/client/index.ts';
-import { Watching } from '../../../src/store/client/watching.ts';
+import { WatchMultiplexer } from '../../../src/store/client/watching.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 
@@ -122,7 +122,7 @@ test('a watch on idle keys resumes on another server after a compaction', async 
   const { members, relays } = await start();
   const endpoints = endpointsOf(relays);
   const channel = new Channel(parseEndpoints(endpoints, undefined));
-  const watching = new Watching(channel, 50);
+  const watching = new WatchMultiplexer(channel, 50);
   const seen: string[] = [];
   const subscription = {
     key: 'quiet',

@@ -13,16 +13,16 @@ import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
-const patient = { timeoutMs: hangMs };
+const longTimeout = { timeoutMs: hangMs };
 
 const namesOf = async (client: StoreClient<string>): Promise<string[]> =>
-  (await client.health(patient)).members.map(({ name }) => name).sort();
+  (await client.health(longTimeout)).members.map(({ name }) => name).sort();
 
 test('health() reports the leader, and reports no majority on a partitioned leader', async () => {
-  await using cluster = await startCluster(3, patient);
+  await using cluster = await startCluster(3, longTimeout);
   const leader = await cluster.leader();
   using client = connect({ endpoints: [leader.endpoint] });
-  const well = await client.health(patient);
+  const well = await client.health(longTimeout);
   assert.deepEqual([well.hasMajority, well.error], [true, null]);
   assert.ok(well.leader !== null && well.members.includes(well.leader));
   assert.deepEqual(await namesOf(client), ['n1', 'n2', 'n3']);
@@ -34,7 +34,7 @@ test('health() reports the leader, and reports no majority on a partitioned lead
   assert.equal(sick.error?.mayHaveHappened, false);
 
   await cluster.heal();
-  assert.equal((await client.health(patient)).hasMajority, true);
+  assert.equal((await client.health(longTimeout)).hasMajority, true);
   client.close();
   const closed = await client.health();
   assert.deepEqual([closed.hasMajority, closed.members, closed.error?.code], [false, [], 1]);
@@ -44,7 +44,7 @@ test('health() tries another server if one is unresponsive', async () => {
   const [port = 0] = (await Members.start(1)).ports;
   const relays = [await Relay.start(port), await Relay.start(port)];
   using client = connect({ endpoints: relays.map(({ endpoint }) => endpoint) });
-  await client.health(patient);
+  await client.health(longTimeout);
   relays.find(({ isUsed }) => isUsed)?.fallSilent();
   while (!(await client.health()).hasMajority);
 });
@@ -54,7 +54,7 @@ test('addMember and removeMember add and remove a replica as documented', async 
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const [a = '', b = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const start = (name: string, peers: string) =>
-    startStore({ ...patient, name, peers, directory: join(directory, name), log() {} });
+    startStore({ ...longTimeout, name, peers, directory: join(directory, name), log() {} });
   await using first = await start('a', `a=${a}`);
   await first.client.put('k', 'v');
   const added = await first.client.addMember(b);
@@ -73,7 +73,7 @@ test('addMember and removeMember add and remove a replica as documented', async 
 });
 
 test('membership calls reject invalid arguments, and a store started without peers', async () => {
-  await using store = await startStore(patient);
+  await using store = await startStore(longTimeout);
   const client = store.client as unknown as {
     [name in 'health' | 'addMember' | 'removeMember']: (...args: unknown[]) => Promise<unknown>;
   };
@@ -90,8 +90,8 @@ test(
   'health() works with etcd, and reports no majority while an added second member has not started',
   needsEtcd,
   async () => {
-    using client = connect({ endpoints: [await startEtcd()], ...patient });
-    const { hasMajority, leader, members } = await client.health(patient);
+    using client = connect({ endpoints: [await startEtcd()], ...longTimeout });
+    const { hasMajority, leader, members } = await client.health(longTimeout);
     assert.deepEqual([hasMajority, members], [true, [leader]]);
     const [port] = await freePorts(1);
     const added = await client.addMember(`127.0.0.1:${port}`);
@@ -107,10 +107,17 @@ test('a membership change can be retried after a lost response, and updateMember
     (port) => `127.0.0.1:${port}`,
   );
   const start = (name: string, peers: string, more = {}) =>
-    startStore({ ...patient, name, peers, directory: join(directory, name), log() {}, ...more });
+    startStore({
+      ...longTimeout,
+      name,
+      peers,
+      directory: join(directory, name),
+      log() {},
+      ...more,
+    });
   await using first = await start('a', `a=${a}`, { listen });
   const relay = await Relay.start(Number(listen.split(':')[1]));
-  using client = connect({ endpoints: [relay.endpoint], ...patient });
+  using client = connect({ endpoints: [relay.endpoint], ...longTimeout });
 
   relay.loseAnswerTo(/MemberAdd/);
   await assert.rejects(client.addMember(b), { mayHaveHappened: true });
@@ -137,7 +144,7 @@ test('a membership change can be retried after a lost response, and updateMember
 
 test('a retried membership change may overlap with the original call', async () => {
   const [port] = (await Members.start(1)).ports;
-  using client = connect({ endpoints: [`127.0.0.1:${port}`], ...patient });
+  using client = connect({ endpoints: [`127.0.0.1:${port}`], ...longTimeout });
   const address = `127.0.0.1:${await freePorts(1)}`;
   const [one, other] = await Promise.all([client.addMember(address), client.addMember(address)]);
   assert.deepEqual(one, other);

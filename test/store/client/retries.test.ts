@@ -42,10 +42,10 @@ async function startPair(t: TestContext, error: GrpcError) {
   return connect({ endpoints: [await start('a'), await start('b')], timeoutMs: hangMs });
 }
 
-type Moving = 'a write' | 'a read' | 'the next call' | 'nothing';
+type FailoverScope = 'a write' | 'a read' | 'the next call' | 'nothing';
 
 /** For each error, the kind of call that moves to the next server. Each kind includes those after it. */
-const rules: readonly (readonly [GrpcError, Moving])[] = [
+const rules: readonly (readonly [GrpcError, FailoverScope])[] = [
   [apiError('atLearner'), 'a write'],
   // As etcd 3.4 sends it.
   [new GrpcError(codes.unavailable, apiError('atLearner').message), 'a write'],
@@ -71,15 +71,15 @@ const succeeds = (call: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
-for (const [error, moving] of rules) {
-  test(`${moving} fails over to another server after "${error.message}" with code ${error.code}`, async (t) => {
+for (const [error, scope] of rules) {
+  test(`${scope} fails over to another server after "${error.message}" with code ${error.code}`, async (t) => {
     using writer = await startPair(t, error);
-    assert.equal(await succeeds(writer.put('k', 'v')), moving === 'a write');
-    assert.equal(await succeeds(writer.put('k', 'v')), moving !== 'nothing');
+    assert.equal(await succeeds(writer.put('k', 'v')), scope === 'a write');
+    assert.equal(await succeeds(writer.put('k', 'v')), scope !== 'nothing');
     using reader = await startPair(t, error);
-    assert.equal(await succeeds(reader.get('k')), moving === 'a write' || moving === 'a read');
+    assert.equal(await succeeds(reader.get('k')), scope === 'a write' || scope === 'a read');
     using watcher = await startPair(t, error);
-    assert.equal(await succeeds(watcher.watch('k').ready), moving !== 'nothing');
+    assert.equal(await succeeds(watcher.watch('k').ready), scope !== 'nothing');
   });
 }
 

@@ -8,7 +8,7 @@ import { after, type TestContext, test } from 'node:test';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { Child } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
-import type { Authority, Certificate } from './certificates.ts';
+import type { Certificate, TestCa } from './certificates.ts';
 
 /** For tests that need etcd. */
 export const needsEtcd: { readonly skip: false | string } = {
@@ -20,7 +20,7 @@ export const needsEtcd: { readonly skip: false | string } = {
 
 export interface StoreOptions {
   /** The certificate of the server, and its CA. */
-  readonly tls?: readonly [Certificate, Authority];
+  readonly tls?: readonly [Certificate, TestCa];
   readonly flags?: readonly string[];
 }
 

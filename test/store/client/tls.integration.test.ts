@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
 import { own } from '../../transport/certificates.ts';
 import { Members } from '../server/members.ts';
-import { Authority } from './certificates.ts';
+import { TestCa } from './certificates.ts';
 import { testWithEach } from './stores.ts';
 
 type Tls = NonNullable<Parameters<typeof connect>[0]['tls']>;
@@ -23,9 +23,9 @@ async function errorOf(endpoint: string, tls?: Tls, timeoutMs = 60_000): Promise
 testWithEach(
   'a client with a certificate connects to a store that requires mutual TLS',
   async (start) => {
-    const root = new Authority();
+    const root = new TestCa();
     // Both sides trust only this CA, which is not a root.
-    const authority = new Authority(root);
+    const authority = new TestCa(root);
     const ca = authority.cert;
     const flags = ['--client-cert-auth', '--trusted-ca-file', authority.certFile];
     const url = await start({ tls: [authority.issue('server'), authority], flags });
@@ -42,7 +42,7 @@ testWithEach(
     const refusal = /requires? a different client certificate/;
     const strangers = {
       'without a certificate': {},
-      'from another CA': new Authority().issue('client'),
+      'from another CA': new TestCa().issue('client'),
       'from the parent CA': root.issue('client'),
       'signed by itself': own,
       expired: authority.issue('expired', { days: -1 }),
@@ -56,13 +56,13 @@ testWithEach(
 );
 
 testWithEach('the client error explains why a server certificate was rejected', async (start) => {
-  const authority = new Authority();
+  const authority = new TestCa();
   const ca = authority.cert;
   const server = authority.issue('server', { names: 'DNS:store.test' });
   const good = await start({ tls: [server, authority] });
   const old = await start({ tls: [authority.issue('old', { days: -1 }), authority] });
   assert.match((await errorOf(good)).message, /not issued by a CA in tls\.ca/);
-  assert.match((await errorOf(good, { ca: new Authority().cert })).message, /not issued by a CA/);
+  assert.match((await errorOf(good, { ca: new TestCa().cert })).message, /not issued by a CA/);
   assert.match(
     (await errorOf(good, { ca })).message,
     /not for the host 127\.0\.0\.1, but for DNS:store/,

@@ -16,13 +16,13 @@ import { pemOf as blockOf, certificatesIn } from '../../../src/store/x509/index.
 import { parseAddress } from '../../../src/transport/index.ts';
 import { addressOf, listening } from '../../transport/tcp-world.ts';
 import {
-  authority,
   commonName,
   der,
   has,
   host,
   type Issued,
   issue,
+  issueCa,
   leaf,
   pemOf,
   revoke,
@@ -30,8 +30,8 @@ import {
   small,
 } from '../x509/issuing.ts';
 
-const root = authority(null);
-const team = authority(root, { extensions: [has.constraints([host('team.example')])] });
+const root = issueCa(null);
+const team = issueCa(root, { extensions: [has.constraints([host('team.example')])] });
 
 const named = (...names: readonly string[]): Issued =>
   issue(team, { subject: sequence(...names.map((name) => commonName(name))) });
@@ -113,7 +113,7 @@ test('the client rejects a revoked CA, even if it is trusted and the server does
 });
 
 test('an unparsable CA in tls.ca is skipped, and named in the error if it was needed', async () => {
-  const unreadable = authority(null, { serial: small(0x80) });
+  const unreadable = issueCa(null, { serial: small(0x80) });
   assert.equal(await verdictOn(leaf(team), { ca: pemOf([unreadable, root]) }), 'accepted');
   assert.match(
     await verdictOn(leaf(unreadable), { ca: unreadable.cert }, []),
@@ -140,7 +140,7 @@ test('the client accepts a private key that is encrypted with a passphrase', () 
 });
 
 test('a client certificate without a chain is sent with its intermediate CAs from tls.ca', () => {
-  const lower = authority(team);
+  const lower = issueCa(team);
   const { cert, key } = leaf(lower);
   const { options } = readTls({ cert, key, ca: pemOf([root, team, lower]) });
   assert.deepEqual(options.cert, [cert + pemOf([lower, team])]);
@@ -187,7 +187,7 @@ test('a TRUSTED CERTIFICATE in tls.ca is trusted unless its settings exclude ser
 
 test('a distrusted intermediate CA is rejected although its root is trusted', async () => {
   const ca = root.cert + withTrust(team, reject('server'));
-  const reissued = authority(root, { subject: team.subject, keys: team.keys });
+  const reissued = issueCa(root, { subject: team.subject, keys: team.keys });
   for (const sent of [team, reissued]) {
     assert.match(await verdictOn(leaf(team), { ca }, [sent]), /exclude serverAuth/);
   }
@@ -203,8 +203,8 @@ test('an expired or unrelated crl causes a warning', async (t) => {
     assert.equal(await verdictOn(leaf(team), { crl }), 'accepted');
     return codes.splice(0);
   };
-  const foreign = revoke(authority(null), []);
-  const ofSameName = revoke(authority(null, { subject: team.subject }), []);
+  const foreign = revoke(issueCa(null), []);
+  const ofSameName = revoke(issueCa(null, { subject: team.subject }), []);
   assert.deepEqual(await warningsOf(), []);
   assert.deepEqual(await warningsOf(revoke(root, [])), []);
   assert.deepEqual(await warningsOf(foreign, revoke(team, [], 1)), []);

@@ -27,7 +27,7 @@ import {
 } from '../../../src/store/server/cluster/remedies.ts';
 import { defaults, switches } from '../../../src/store/server/config/flag-table.ts';
 import { parseMemberFlags } from '../../../src/store/server/config/flags.ts';
-import { makeRoom } from '../../../src/store/server/health/conditions.ts';
+import { quotaRemedy } from '../../../src/store/server/health/conditions.ts';
 import { remedyOf } from '../../../src/store/server/health/file-problems.ts';
 import { failureOf } from '../../../src/store/server/log/advice.ts';
 import { forProgrammer } from '../../../src/store/thread/wording.ts';
@@ -37,7 +37,7 @@ import { repositoryFile } from '../../support/process.ts';
 
 const command = 'npx raftwright ctl --endpoints http://h:1';
 
-const worded = (
+const render = (
   text: Text,
   options: StoreOptions<unknown> = {},
   endpoint: string | null = 'http://h:1',
@@ -59,18 +59,18 @@ test('messages refer to flags and etcdctl in a server, and to options and npx ra
     [phrase`${ctl} doctor`, 'raftwright ctl doctor', `${command} doctor`],
     [phrase`${raftwright} wal verify`, 'raftwright wal verify', 'npx raftwright wal verify'],
   ] as const) {
-    assert.deepEqual([`${text}`, worded(text)], [operator, programmer]);
+    assert.deepEqual([`${text}`, render(text)], [operator, programmer]);
   }
 });
 
 test('messages of an embedded member adapt to the options and flags that were passed', () => {
   const tls = { certFile: 'c', keyFile: 'k', caFile: 'a' };
   assert.equal(
-    worded(etcdctl, { tls, rootPassword: 'secret' }),
+    render(etcdctl, { tls, rootPassword: 'secret' }),
     `${command} --cacert a --cert c --key k --user root:PASSWORD`,
   );
-  assert.equal(worded(setting('cert-file'), { flags: ['--cert-file=c'] }), '--cert-file');
-  assert.match(worded(etcdctl, {}, null), /--endpoints ENDPOINT\. ENDPOINT is in store.endpoints/);
+  assert.equal(render(setting('cert-file'), { flags: ['--cert-file=c'] }), '--cert-file');
+  assert.match(render(etcdctl, {}, null), /--endpoints ENDPOINT\. ENDPOINT is in store.endpoints/);
 });
 
 function* remedies(): Iterable<Text> {
@@ -111,11 +111,11 @@ function* remedies(): Iterable<Text> {
   }
   yield failureOf(new StoreRefusal('damaged', 'd/f', 'it has changed', 'd'), 'd').text;
   yield failureOf(lostData('it is empty', flags), 'd').text;
-  yield makeRoom;
+  yield quotaRemedy;
 }
 
 test('suggested remedies are also well-formed when rendered for an embedded member', () => {
-  const all = Array.from(remedies(), (remedy) => worded(remedy));
+  const all = Array.from(remedies(), (remedy) => render(remedy));
   for (const remedy of all) {
     assert.doesNotMatch(remedy, /\b(its|an?|the|same|another|this|no|own) (the option|flags:)/);
     assert.doesNotMatch(remedy, /etcdctl|(?<!npx )raftwright|rejoinAs|^check the network/);
@@ -170,7 +170,7 @@ test('each startup failure has an error code, and user-supplied strings do not a
     ] as const) {
       const failure = failureOf(error, flags.dataDir);
       assert.equal(failure.code, code);
-      assert.ok(worded(failure.text).includes(flags.name), `${failure.text}`);
+      assert.ok(render(failure.text).includes(flags.name), `${failure.text}`);
     }
   }
 });

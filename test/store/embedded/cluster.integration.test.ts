@@ -6,7 +6,7 @@ import { connect } from '../../../src/store/client/index.ts';
 import { type ClusterMember, startCluster } from '../../../src/store/embedded/index.ts';
 import { hangMs } from '../../support/process.ts';
 
-const patient = { timeoutMs: hangMs };
+const longTimeout = { timeoutMs: hangMs };
 
 /** The value in a member's local state. */
 async function valueAt(
@@ -19,7 +19,7 @@ async function valueAt(
 }
 
 test('a test cluster survives a killed leader, which catches up when it restarts', async () => {
-  await using cluster = await startCluster(3, { ...patient, rootPassword: 'secret' });
+  await using cluster = await startCluster(3, { ...longTimeout, rootPassword: 'secret' });
   await cluster.client.put('key', 'before');
   const leader = await cluster.leader();
   await leader.kill();
@@ -31,7 +31,7 @@ test('a test cluster survives a killed leader, which catches up when it restarts
 });
 
 test('a test cluster keeps its data when all members crash and restart one by one', async () => {
-  await using cluster = await startCluster(3, patient);
+  await using cluster = await startCluster(3, longTimeout);
   await cluster.client.put('key', 'kept');
   await Promise.all(cluster.members.map((member) => member.kill()));
   await assert.rejects(cluster.leader(), /no majority/);
@@ -45,12 +45,12 @@ test('a test cluster keeps its data when all members crash and restart one by on
 });
 
 test('a partitioned test cluster member receives no writes, even after a restart, until heal()', async () => {
-  await using cluster = await startCluster(3, patient);
+  await using cluster = await startCluster(3, longTimeout);
   const former = await cluster.leader();
   await cluster.partition(former);
   const leader = await cluster.leader();
   assert.notEqual(leader, former);
-  const client = connect({ endpoints: [leader.endpoint], ...patient });
+  const client = connect({ endpoints: [leader.endpoint], ...longTimeout });
   await client.put('key', 'new').finally(() => client.close());
   assert.equal(await valueAt(former, 'key'), undefined);
   await former.restart();

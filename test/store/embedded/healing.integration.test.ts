@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
-import { changeBit, firstOf } from '../../library/damaged-site.ts';
+import { firstOf, flipBit } from '../../library/damaged-site.ts';
 import { hangMs } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-world.ts';
 
@@ -36,7 +36,7 @@ async function site(t: TestContext) {
   const [a, b, c] = [await start('a'), await start('b'), await start('c')];
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'first');
-  const damageA = (): Promise<void> => changeBit(firstOf(join(root, 'a'), '.wal'), 250);
+  const damageA = (): Promise<void> => flipBit(firstOf(join(root, 'a'), '.wal'), 250);
   return { a, b, c, root, start, stopAll, damageA, lines };
 }
 
@@ -45,7 +45,9 @@ test('an embedded member repairs corruption at the same endpoint, and its client
   const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
   assert.equal((await changes.next()).value?.value, 'first');
   await damageA();
-  await until('a sets its files aside', () => lines.some((line) => /^a: .*quarantined its damaged files/.test(line)));
+  await until('a sets its files aside', () =>
+    lines.some((line) => /^a: .*quarantined its damaged files/.test(line)),
+  );
   assert.equal(await a.client.get('key'), 'first');
   await b.client.put('key', 'second');
   assert.equal((await changes.next()).value?.value, 'second');

@@ -27,11 +27,11 @@ async function peersOf(names: readonly string[]): Promise<{ readonly [name: stri
   return Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
 }
 
-const patient = { timeoutMs: hangMs, log() {} };
+const longTimeout = { timeoutMs: hangMs, log() {} };
 
 test('embedded stores in one process are independent, and each is reachable at its endpoints', async () => {
-  await using first = await startStore({ ...patient, codec: json<number>() });
-  await using second = await startStore(patient);
+  await using first = await startStore({ ...longTimeout, codec: json<number>() });
+  await using second = await startStore(longTimeout);
   await first.client.put('n', 5);
   const other = connect({ endpoints: first.endpoints, timeoutMs: hangMs });
   assert.deepEqual([await other.get('n'), await second.client.get('n')], ['5', undefined]);
@@ -88,7 +88,7 @@ test("an embedded member responds while the host program's event loop is blocked
 });
 
 test('the directory of startStore persists data, is private, and is locked against a second store', async (t) => {
-  const options = { ...patient, directory: join(scratch(t), 'new', 'data') };
+  const options = { ...longTimeout, directory: join(scratch(t), 'new', 'data') };
   const first = await startStore(options);
   await first.client.put('kept', 'yes');
   await assert.rejects(startStore(options), {
@@ -110,7 +110,14 @@ test('three embedded members with TLS and authentication start one by one, and f
   const peers = await peersOf(['a', 'b', 'c']);
   const tls = { certFile, keyFile, caFile: certFile };
   const start = (name: string, rootPassword = 'secret') =>
-    startStore({ ...patient, name, directory: join(directory, name), peers, tls, rootPassword });
+    startStore({
+      ...longTimeout,
+      name,
+      directory: join(directory, name),
+      peers,
+      tls,
+      rootPassword,
+    });
   await using a = await start('a');
   await using b = await start('b');
   await using c = await start('c');
@@ -210,7 +217,7 @@ test('a log callback that throws or rejects causes one warning, and does not cra
   const { mock } = t.mock.method(process, 'emitWarning', () => {});
   const log = (): never => assert.fail('no disk');
   for (const failing of [log, async () => log()]) {
-    await using store = await startStore({ ...patient, log: failing });
+    await using store = await startStore({ ...longTimeout, log: failing });
     await store.client.put('k', 'v');
   }
   const warnings = mock.calls.map(({ arguments: [text] }) => text);
@@ -245,7 +252,7 @@ test("an embedded store's client works with fake timers", async (t) => {
 });
 
 test('startStore rejects peers for a directory that was created without peers', async (t) => {
-  const options = { ...patient, name: 'a', directory: scratch(t) };
+  const options = { ...longTimeout, name: 'a', directory: scratch(t) };
   const alone = await startStore(options);
   while (!isOfLoneStore(options.directory)) await alone.client.get('k');
   await alone.stop();
@@ -291,7 +298,13 @@ test('an embedded store stops even without a quorum, and with a client that neve
   const peers = await peersOf(['a', 'b', 'c']);
   // With such timers, `raftwright serve` would wait for minutes.
   const flags = ['--election-timeout=50000'];
-  const store = await startStore({ ...patient, name: 'a', directory: scratch(t), peers, flags });
+  const store = await startStore({
+    ...longTimeout,
+    name: 'a',
+    directory: scratch(t),
+    peers,
+    flags,
+  });
   const port = Number(new URL(store.endpoints[0] ?? '').port);
   const silent = createConnection({ port, host: '127.0.0.1', allowHalfOpen: true });
   t.after(() => silent.destroy());
@@ -306,9 +319,9 @@ test('an embedded store stops even without a quorum, and with a client that neve
 test("a directory's name does not affect the code of a startup error, and appears unchanged in its message", async (t) => {
   for (const name of ['a --name b', 'x is damaged: y', 'run "etcdctl defrag"', 'ENOSPC: full']) {
     const directory = join(scratch(t), name);
-    await using _holder = await startStore({ ...patient, directory });
+    await using _holder = await startStore({ ...longTimeout, directory });
     const failing = async (options: StoreOptions<string>): Promise<unknown[]> => {
-      const { code, message } = await startStore({ ...patient, ...options }).catch(
+      const { code, message } = await startStore({ ...longTimeout, ...options }).catch(
         (error) => error,
       );
       return [code, message.includes(directory)];

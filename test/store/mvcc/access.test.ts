@@ -4,7 +4,7 @@ import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { AccessControl, permissionTypes } from '../../../src/store/mvcc/access.ts';
 import { Leases } from '../../../src/store/mvcc/leases.ts';
 import { type Keys, rangeOf } from '../../../src/store/mvcc/requests.ts';
-import { Rights } from '../../../src/store/mvcc/rights.ts';
+import { Authorizer } from '../../../src/store/mvcc/rights.ts';
 
 /** A store with root, and a user who has one role. */
 function withUser(): AccessControl {
@@ -140,7 +140,7 @@ test('revoking a lease or attaching a key to it requires write permission on all
   });
   const leases = new Leases();
   leases.grant(1n, 60);
-  const rights = new Rights(access, leases, { user: 'ann', since: null });
+  const rights = new Authorizer(access, leases, { user: 'ann', since: null });
   const put = {
     key: 'own',
     value: '',

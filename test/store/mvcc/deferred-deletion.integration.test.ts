@@ -12,7 +12,7 @@ import {
   type View,
 } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
-import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
+import { runSync, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import {
   type ChangeRecord,
   oldRange,
@@ -56,12 +56,12 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
     const put = putOf(key as string, 'v'.repeat(draw(2000)));
     for (const each of [keyspace, direct]) {
       each.usesNewForms = true;
-      atOnce(each.put(put));
+      runSync(each.put(put));
     }
   }
   for (const range of [rest, drawRange(draw), drawRange(draw), drawRange(draw)]) {
-    if (keyspace.deferred.meets(range) || countIn(direct, 'live', range) === 0) continue;
-    atOnce(direct.delete({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
+    if (keyspace.deferred.overlaps(range) || countIn(direct, 'live', range) === 0) continue;
+    runSync(direct.delete({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
     keyspace.restore(direct.revision, 0);
     keyspace.deferred.add({ revision: direct.revision, position: 0 }, range);
   }
@@ -74,7 +74,7 @@ function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: 
     const key = keys[draw(keys.length)] as string;
     const put = draw(4) > 0 ? putOf(key, 'w'.repeat(draw(2000)), { prevKv: true }) : null;
     const [found, expected] = [keyspace, direct].map((each) =>
-      put ? atOnce(each.put(put)) : atOnce(each.delete({ key, rangeEnd: '', prevKv: true })),
+      put ? runSync(each.put(put)) : runSync(each.delete({ key, rangeEnd: '', prevKv: true })),
     );
     assert.deepEqual(found, expected);
   }
@@ -85,20 +85,20 @@ test('compacting during a deferred deletion gives the same state as compacting a
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
     const [keyspace, direct] = drawPair(draw);
-    atOnce(keyspace.deferred.carryOut(1));
+    runSync(keyspace.deferred.execute(1));
     writeSome(draw, keyspace, direct);
     const revision = direct.revision - draw(4);
     for (const each of [keyspace, direct]) each.compact(revision);
     const all = rangeOf('\0', '\0', { revision });
-    while (atOnce(keyspace.collect(1 + draw(3)))) {
+    while (runSync(keyspace.collect(1 + draw(3)))) {
       if (draw(3) === 0) writeSome(draw, keyspace, direct);
       assert.deepEqual(
-        atOnce(readRange(keyspace.view(), all)),
+        runSync(readRange(keyspace.view(), all)),
         rangeIn(direct, all),
         `seed ${seed}`,
       );
     }
-    while (atOnce(direct.collect()));
+    while (runSync(direct.collect()));
     const [found, expected] = [keyspace, direct].map(({ bytes, versions }) => {
       const { live, old, values, changes } = versions.view();
       const maps = [live, old, values].map((map) => map.read(everything, 1000));
@@ -111,24 +111,24 @@ test('compacting during a deferred deletion gives the same state as compacting a
 test('garbage collection continues when a command completes the deferred deletion concurrently', () => {
   const [keyspace, direct] = drawPair(() => 0);
   for (const each of [keyspace, direct]) each.compact(each.revision);
-  while (atOnce(direct.collect()));
+  while (runSync(direct.collect()));
   const finish = (): void => {
-    while (atOnce(keyspace.deferred.carryOut()));
+    while (runSync(keyspace.deferred.execute()));
   };
-  atOnce(keyspace.collect());
+  runSync(keyspace.collect());
   const steps = keyspace.collect();
   let step = steps.next();
   for (finish(); !step.done; ) step = steps.next(step.value);
   assert.equal(step.value, true);
-  while (atOnce(keyspace.collect()));
+  while (runSync(keyspace.collect()));
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
 test('concurrent steps of a deferred deletion remove each key once, and keep a key that was put again', () => {
   const [keyspace, direct] = drawPair(() => 0);
-  const waiting = keyspace.deferred.carryOut();
+  const waiting = keyspace.deferred.execute();
   const { value } = waiting.next();
-  for (const each of [keyspace, direct]) atOnce(each.put(putOf('\0', 'again')));
+  for (const each of [keyspace, direct]) runSync(each.put(putOf('\0', 'again')));
   assert.equal(waiting.next(value).done, true);
   assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
   assert.equal(keyspace.bytes, direct.bytes);
@@ -136,10 +136,10 @@ test('concurrent steps of a deferred deletion remove each key once, and keep a k
 
 test('if a deferred deletion step fails to write, a concurrent step removes its keys', (t) => {
   const [keyspace, direct] = drawPair(() => 0);
-  const waiting = keyspace.deferred.makeWay('\0');
+  const waiting = keyspace.deferred.prepareForPut('\0');
   const { value } = waiting.next();
   t.mock.method(keyspace.versions.live, 'delete', () => assert.fail('ENOSPC'), { times: 1 });
-  assert.throws(() => atOnce(keyspace.deferred.carryOut()), /ENOSPC/);
+  assert.throws(() => runSync(keyspace.deferred.execute()), /ENOSPC/);
   waiting.next(value);
   assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
 });
@@ -148,7 +148,7 @@ test('a deferred deletion stops once a snapshot has replaced the keyspace', () =
   const [keyspace] = drawPair(() => 0);
   const before = keyspace.deferred.remaining[0]?.rest;
   Object.assign(keyspace.versions, { hasEnded: true });
-  assert.equal(atOnce(keyspace.deferred.carryOut()), false);
+  assert.equal(runSync(keyspace.deferred.execute()), false);
   assert.deepEqual(keyspace.deferred.remaining[0]?.rest, before);
 });
 
@@ -158,7 +158,7 @@ test('a deferred deletion step releases its view if the pause callback fails', a
   const view = { ...keyspace.versions.view(), release };
   t.mock.method(keyspace.versions, 'view', () => view);
   const failing = (): Promise<void> => Promise.reject(new Error('EIO'));
-  await assert.rejects(stepByStep(keyspace.deferred.carryOut(), failing), /EIO/);
+  await assert.rejects(stepByStep(keyspace.deferred.execute(), failing), /EIO/);
   assert.equal(release.mock.callCount(), 1);
 });
 
@@ -166,7 +166,7 @@ test('compacted versions are garbage-collected while a later deferred deletion i
   const [keyspace] = drawPair(() => 0);
   keyspace.compact(keyspace.revision - 1);
   keyspace.deferred.add({ revision: keyspace.revision, position: 0 }, oneKey('z'));
-  atOnce(keyspace.collect());
+  runSync(keyspace.collect());
   assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
 });
 
@@ -174,12 +174,12 @@ test("keys put into a deferred deletion's range are not reported as deleted, and
   // When disk space is low, puts do not wait.
   const disk = { roomFor: () => -1, fileBytes: 0 };
   const keyspace = keyspaceInMemory(defaultThresholds, disk);
-  for (const key of ['a', 'y', 'z']) atOnce(keyspace.put(putOf(key)));
+  for (const key of ['a', 'y', 'z']) runSync(keyspace.put(putOf(key)));
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
   deferred.add({ revision: 4, position: 0 }, oneKey('0'));
   deferred.add({ revision: 5, position: 0 }, { from: 'a', to: null });
-  for (let at = 0; !deferred.isOverrun; at++) atOnce(keyspace.put(putOf(`b${at}`.padEnd(4000))));
+  for (let at = 0; !deferred.isOverrun; at++) runSync(keyspace.put(putOf(`b${at}`.padEnd(4000))));
   const { changes } = keyspace.view();
   for (const isReverse of [false, true]) {
     const found = changes.read({ from: sortable(5), to: sortable(6) }, 3, isReverse);
@@ -189,19 +189,19 @@ test("keys put into a deferred deletion's range are not reported as deleted, and
   const { live } = keyspace.view();
   assert.equal(paged(live, everything, 1000).length, countIn(keyspace, 'live') - 3);
   disk.roomFor = () => 0;
-  atOnce(keyspace.put(putOf('b')));
+  runSync(keyspace.put(putOf('b')));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
 test("puts into a deferred deletion's range first end its wait for a compaction, then each execute part of it", () => {
   const keyspace = keyspaceInMemory();
-  for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`a${at}`)));
+  for (let at = 100; at < 200; at++) runSync(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;
   keyspace.restore(revision + 1, 0);
   deferred.add({ revision: revision + 1, position: 0 }, { from: 'a', to: 'c' }, true);
   const after = (puts: number): unknown[] => {
-    for (let at = 0; at < puts; at++) atOnce(keyspace.put(putOf(`b${puts} ${at}`.padEnd(10_000))));
-    atOnce(keyspace.put(putOf('other')));
+    for (let at = 0; at < puts; at++) runSync(keyspace.put(putOf(`b${puts} ${at}`.padEnd(10_000))));
+    runSync(keyspace.put(putOf('other')));
     return [deferred.isDue, countIn(keyspace, 'live', { from: 'a', to: 'b' })];
   };
   assert.deepEqual(after(10), [false, 100]);
@@ -220,11 +220,11 @@ test('at each step of a deferred deletion, views match those after an immediate 
     do {
       writeSome(draw, keyspace, direct);
       states.push([keyspace.view(), direct.view()] as const);
-    } while (atOnce(keyspace.deferred.carryOut(1 + draw(3))));
+    } while (runSync(keyspace.deferred.execute(1 + draw(3))));
     assert.ok(keyspace.deferred.isEmpty);
     assert.equal(keyspace.bytes, direct.bytes);
     for (const [state, expected] of states) {
-      assert.deepEqual(atOnce(readHistory(state, 1)), atOnce(readHistory(expected, 1)));
+      assert.deepEqual(runSync(readHistory(state, 1)), runSync(readHistory(expected, 1)));
       const ranges = {
         live: drawRange(draw),
         old: oldRange(drawRange(draw)),

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { type History, type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../src/store/mvcc/steps.ts';
 import {
   SnapshotReader,
   snapshotParts,
@@ -17,7 +17,7 @@ import { operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
   const events: KeyEvent[] = [];
   for (let next: number | null = from; next !== null; ) {
-    const read: History = atOnce(readHistory(keyspace.view(), next));
+    const read: History = runSync(readHistory(keyspace.view(), next));
     for (const each of read.revisions) {
       assert.ok(each.events.every(({ kv }) => kv.modRevision === each.revision));
       events.push(...each.events);
@@ -36,10 +36,10 @@ test('applying the events of a revision to the previous state gives the next sta
     for (let revision = 2; revision <= 60; revision = keyspace.revision + 1) {
       const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : 'k9'];
       if (nextInteger(random, 0, 3) === 0)
-        atOnce(keyspace.delete({ key, rangeEnd, prevKv: false }));
+        runSync(keyspace.delete({ key, rangeEnd, prevKv: false }));
       else {
         const others = [key, `${key}x`].map((name) => putOf(name, `${revision}`));
-        atOnce(
+        runSync(
           keyspace.transact(
             txnOf({ success: others.map((put) => operationOf({ requestPut: put })) }),
           ),
@@ -51,7 +51,7 @@ test('applying the events of a revision to the previous state gives the next sta
     }
     keyspace.compact(nextInteger(random, 1, keyspace.revision));
     // Compacted versions are not reported, even if they are not garbage-collected yet.
-    if (seed % 2 === 0) while (atOnce(keyspace.collect()));
+    if (seed % 2 === 0) while (runSync(keyspace.collect()));
     const copy = new Keyspace(copyVersions(keyspace.versions));
     const reader = new SnapshotReader(copy);
     for (const part of snapshotParts(keyspace)) reader.add(part);
@@ -73,12 +73,12 @@ test('applying the events of a revision to the previous state gives the next sta
 
 test('a transaction that puts and deletes a key produces both events', () => {
   const keyspace = keyspaceInMemory();
-  atOnce(keyspace.put(putOf('a', 'before')));
+  runSync(keyspace.put(putOf('a', 'before')));
   const success = [
     operationOf({ requestPut: putOf('a', 'hidden') }),
     operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } }),
   ];
-  atOnce(keyspace.transact(txnOf({ success })));
+  runSync(keyspace.transact(txnOf({ success })));
   const told = allEvents(keyspace, 3).map(({ isDeletion, kv, prevKv }) => [
     isDeletion ? 'DELETE' : 'PUT',
     kv.value,
@@ -92,11 +92,11 @@ test('a transaction that puts and deletes a key produces both events', () => {
 
 test('readHistory returns a large revision whole, and a long history in parts', () => {
   const keyspace = keyspaceInMemory();
-  for (let at = 0; at < 1500; at++) atOnce(keyspace.put(putOf(`${at}`, '')));
-  atOnce(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
+  for (let at = 0; at < 1500; at++) runSync(keyspace.put(putOf(`${at}`, '')));
+  runSync(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
   const sizes: number[] = [];
   for (let next: number | null = 2; next !== null; ) {
-    const read: History = atOnce(readHistory(keyspace.view(), next));
+    const read: History = runSync(readHistory(keyspace.view(), next));
     for (const { revision, events } of read.revisions) {
       assert.equal(events.length, revision === 1502 ? 1500 : 1);
     }
@@ -113,18 +113,18 @@ test('readHistory returns a large revision whole, and a long history in parts', 
 test('ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored', () => {
   const keyspace = keyspaceInMemory();
   keyspace.leases.grant(7n, 10);
-  for (const key of ['b', 'a', 'c']) atOnce(keyspace.put({ ...putOf(key, ''), lease: 7n }));
-  atOnce(keyspace.put(putOf('c', 'no longer leased')));
-  atOnce(keyspace.expire(5, []));
-  atOnce(keyspace.expire(4, [7n]));
+  for (const key of ['b', 'a', 'c']) runSync(keyspace.put({ ...putOf(key, ''), lease: 7n }));
+  runSync(keyspace.put(putOf('c', 'no longer leased')));
+  runSync(keyspace.expire(5, []));
+  runSync(keyspace.expire(4, [7n]));
   assert.equal(keyspace.leases.size, 1);
   const { revision } = keyspace;
-  atOnce(keyspace.expire(5, [7n, 8n]));
+  runSync(keyspace.expire(5, [7n, 8n]));
   assert.equal(keyspace.revision, revision + 1);
   const told = allEvents(keyspace, revision + 1).map(({ isDeletion, kv }) => [isDeletion, kv.key]);
   assert.deepEqual(told, [
     [true, 'a'],
     [true, 'b'],
   ]);
-  assert.throws(() => atOnce(keyspace.revoke(7n)), /leaseNotFound/);
+  assert.throws(() => runSync(keyspace.revoke(7n)), /leaseNotFound/);
 });

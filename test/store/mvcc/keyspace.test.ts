@@ -12,7 +12,7 @@ import {
   RefusedRequest,
   type TxnRequest,
 } from '../../../src/store/mvcc/requests.ts';
-import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
+import { runSync, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import type { Version } from '../../../src/store/mvcc/versions.ts';
 import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import { keyspaceInMemory } from './in-memory.ts';
@@ -25,7 +25,7 @@ test('a read at an earlier revision does not scan all versions', () => {
   const keyspace = keyspaceInMemory();
   const [keys, versions] = [20, 2000];
   for (let at = 0; at < keys * versions; at++)
-    atOnce(keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`)));
+    runSync(keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`)));
   const state = keyspace.view();
   let entries = 0;
   const read: typeof state.old.read = (...asked) => {
@@ -35,7 +35,7 @@ test('a read at an earlier revision does not scan all versions', () => {
   };
   const revision = 1 + (keys * versions) / 2;
   const request = rangeOf('k', 'l', { revision });
-  const { kvs } = atOnce(readRange({ ...state, old: { ...state.old, read } }, request));
+  const { kvs } = runSync(readRange({ ...state, old: { ...state.old, read } }, request));
   assert.deepEqual(
     kvs.map(({ key, modRevision }) => [key, modRevision]),
     Array.from({ length: keys }, (_, at) => [`k${100 + at}`, revision - keys + 1 + at]),
@@ -45,15 +45,15 @@ test('a read at an earlier revision does not scan all versions', () => {
 
 test('a compaction frees the space of versions that can no longer be read', () => {
   const keyspace = keyspaceInMemory();
-  for (let times = 0; times < 1000; times++) atOnce(keyspace.put(putOf('a', `${times}`)));
-  atOnce(keyspace.delete({ key: 'a', rangeEnd: '', prevKv: false }));
-  atOnce(keyspace.put(putOf('b')));
+  for (let times = 0; times < 1000; times++) runSync(keyspace.put(putOf('a', `${times}`)));
+  runSync(keyspace.delete({ key: 'a', rangeEnd: '', prevKv: false }));
+  runSync(keyspace.put(putOf('b')));
   keyspace.compact(keyspace.revision);
-  while (atOnce(keyspace.collect()));
+  while (runSync(keyspace.collect()));
   // The changes of the compacted revision itself can still be watched.
   assert.deepEqual([countIn(keyspace, 'old'), countIn(keyspace, 'changes')], [0, 1]);
   const fresh = keyspaceInMemory();
-  atOnce(fresh.put(putOf('b')));
+  runSync(fresh.put(putOf('b')));
   assert.equal(keyspace.bytes, fresh.bytes);
   assert.equal(rangeIn(keyspace, rangeOf('a', '\0')).count, 1);
   assert.throws(() => rangeIn(keyspace, rangeOf('a', '', { revision: 5 })), refused('compacted'));
@@ -63,34 +63,34 @@ test('a compaction frees the space of versions that can no longer be read', () =
 
 test('transactions that repeatedly delete and recreate a key leak no space', () => {
   const keyspace = keyspaceInMemory();
-  atOnce(keyspace.put(putOf('b')));
+  runSync(keyspace.put(putOf('b')));
   const { bytes } = keyspace;
   const remove = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
   const within = { requestTxn: txnOf({ success: [operationOf(put)] }) };
   for (const success of [[remove, put], [remove, within], [remove, put, remove], [put]]) {
-    atOnce(keyspace.transact(txnOf({ success: success.map(operationOf) })));
+    runSync(keyspace.transact(txnOf({ success: success.map(operationOf) })));
   }
   keyspace.compact(keyspace.revision);
-  while (atOnce(keyspace.collect()));
+  while (runSync(keyspace.collect()));
   assert.equal(keyspace.bytes, bytes);
 });
 
 test('a compaction keeps a key that one transaction has deleted and put again', () => {
   for (const isReplacedMeanwhile of [false, true]) {
     const keyspace = keyspaceInMemory();
-    atOnce(keyspace.put(putOf('b', 'first')));
+    runSync(keyspace.put(putOf('b', 'first')));
     const deleteAll = { key: 'a', rangeEnd: '\0', prevKv: false };
     const success = [{ requestDeleteRange: deleteAll }, { requestPut: putOf('b', 'second') }];
-    atOnce(keyspace.transact(txnOf({ success: success.map(operationOf) })));
-    atOnce(keyspace.put(putOf('c')));
+    runSync(keyspace.transact(txnOf({ success: success.map(operationOf) })));
+    runSync(keyspace.put(putOf('c')));
     const { revision } = keyspace;
     keyspace.compact(revision);
     const before = keyspace.view();
-    atOnce(keyspace.put(putOf('b', 'third')));
+    runSync(keyspace.put(putOf('b', 'third')));
     const collector = new Collector(keyspace.versions, () => {});
     const state = isReplacedMeanwhile ? before : keyspace.view();
-    atOnce(collector.collect(state, keyspace.compactRevision, 100));
+    runSync(collector.collect(state, keyspace.compactRevision, 100));
     const { kvs } = rangeIn(keyspace, rangeOf('b', '', { revision }));
     assert.deepEqual(
       kvs.map(({ value }) => value),
@@ -101,20 +101,20 @@ test('a compaction keeps a key that one transaction has deleted and put again', 
 
 test('a compaction subtracts the size of each version once, also on a disk', () => {
   const keyspace = keyspaceInMemory();
-  atOnce(keyspace.put(putOf('a')));
+  runSync(keyspace.put(putOf('a')));
   const deleteAll = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
   for (const success of [[put, deleteAll], [put], [deleteAll, put], [deleteAll]]) {
-    atOnce(keyspace.transact(txnOf({ success: success.map(operationOf) })));
+    runSync(keyspace.transact(txnOf({ success: success.map(operationOf) })));
   }
-  atOnce(keyspace.put(putOf('c')));
+  runSync(keyspace.put(putOf('c')));
   keyspace.compact(keyspace.revision);
   const dropped: string[] = [];
   const collector = new Collector(keyspace.versions, ({ key, modRevision, version }) =>
     dropped.push(`version ${version} of ${key} at ${modRevision}`),
   );
   // A view on disk still contains entries that were dropped after it was taken.
-  while (atOnce(collector.collect(keyspace.view(), keyspace.compactRevision, 100)));
+  while (runSync(collector.collect(keyspace.view(), keyspace.compactRevision, 100)));
   assert.deepEqual(dropped, [...new Set(dropped)]);
   assert.equal(countIn(keyspace, 'old'), 0);
 });
@@ -122,19 +122,19 @@ test('a compaction subtracts the size of each version once, also on a disk', () 
 test('a compaction during a long deletion subtracts the size of each version once', async () => {
   const run = async (collect: (keyspace: Keyspace) => void): Promise<number> => {
     const keyspace = keyspaceInMemory();
-    for (let number = 0; number < 5000; number++) atOnce(keyspace.put(putOf(`k${number % 2500}`)));
+    for (let number = 0; number < 5000; number++) runSync(keyspace.put(putOf(`k${number % 2500}`)));
     keyspace.compact(keyspace.revision);
     const deletion = keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false });
     await stepByStep(deletion, () => {
       collect(keyspace);
       return null;
     });
-    while (atOnce(keyspace.collect()));
+    while (runSync(keyspace.collect()));
     return keyspace.bytes;
   };
   const expected = await run(() => {});
   const collectMuch = (keyspace: Keyspace): void => {
-    for (let times = 0; times < 20; times++) atOnce(keyspace.collect());
+    for (let times = 0; times < 20; times++) runSync(keyspace.collect());
   };
   assert.equal(await run(collectMuch), expected);
 });
@@ -142,12 +142,12 @@ test('a compaction during a long deletion subtracts the size of each version onc
 test('a keyspace view stays consistent while it is read in steps during writes', async () => {
   const keyspace = keyspaceInMemory();
   for (let number = 0; number < 10_000; number++)
-    atOnce(keyspace.put(putOf(`k${number % 5000}`, `${number}`)));
+    runSync(keyspace.put(putOf(`k${number % 5000}`, `${number}`)));
   const { revision } = keyspace;
   let pauses = 0;
   const pause = (): null => {
     pauses++;
-    atOnce(keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false }));
+    runSync(keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false }));
     return null;
   };
   const newest = await stepByStep(readRange(keyspace.view(), rangeOf('k', 'l')), pause);
@@ -159,8 +159,8 @@ test('a keyspace view stays consistent while it is read in steps during writes',
   );
   assert.deepEqual(older.kvs, newest.kvs);
   const hot = keyspaceInMemory();
-  for (let number = 0; number < 10_000; number++) atOnce(hot.put(putOf('hot', `${number}`)));
-  atOnce(hot.put(putOf('later')));
+  for (let number = 0; number < 10_000; number++) runSync(hot.put(putOf('hot', `${number}`)));
+  runSync(hot.put(putOf('later')));
   for (const revision of [2, 5001, 10_000, 10_001]) {
     const { kvs } = rangeIn(hot, rangeOf('a', '\0', { revision }));
     assert.deepEqual(
@@ -172,11 +172,11 @@ test('a keyspace view stays consistent while it is read in steps during writes',
 
 test('a txn comparison on a large range holds only if it holds for every key', () => {
   const keyspace = keyspaceInMemory();
-  for (let at = 1000; at < 3500; at++) atOnce(keyspace.put(putOf(`k${at}`)));
+  for (let at = 1000; at < 3500; at++) runSync(keyspace.put(putOf(`k${at}`)));
   const areNew = compareOf('k', { rangeEnd: 'l', target: 0, version: 1 });
-  assert.equal(atOnce(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, true);
-  atOnce(keyspace.put(putOf('k3400')));
-  assert.equal(atOnce(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, false);
+  assert.equal(runSync(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, true);
+  runSync(keyspace.put(putOf('k3400')));
+  assert.equal(runSync(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, false);
 });
 
 test('a txn is rejected if a branch writes a key twice, or if it has too many operations', () => {
@@ -217,7 +217,7 @@ test('a txn comparison on many large values reads them in steps', () => {
   const keyspace = keyspaceInMemory();
   keyspace.usesNewForms = true;
   const value = 'v'.repeat(100_000);
-  for (let at = 0; at < 100; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
+  for (let at = 0; at < 100; at++) runSync(keyspace.put(putOf(`k${at}`, value)));
   const compare = [compareOf('k', { rangeEnd: 'l', target: compareTargets.value, value })];
   const steps = keyspace.transact(txnOf({ compare }));
   let count = 0;
@@ -236,7 +236,7 @@ test('concurrent reads see none of the writes of a partly applied request', () =
     () => keyspace.transact(txnOf({ success })),
     () => keyspace.revoke(7n),
   ]) {
-    for (let at = 0; at < 9; at++) atOnce(keyspace.put(putOf(`k${at}`, 'v', { lease: 7n })));
+    for (let at = 0; at < 9; at++) runSync(keyspace.put(putOf(`k${at}`, 'v', { lease: 7n })));
     const before = rangeIn(keyspace, rangeOf('a', 'z'));
     const steps = request();
     let count = 0;

@@ -6,14 +6,14 @@ import { createRandom, nextInteger, type Random } from '../../../src/raft/index.
 import { MemoryMap } from '../../../src/store/mvcc/memory-map.ts';
 import type { KeyRange, View } from '../../../src/store/mvcc/ordered-map.ts';
 
-const someKey = (random: Random, most: number): string => {
-  const number = nextInteger(random, 0, most);
+const someKey = (random: Random, max: number): string => {
+  const number = nextInteger(random, 0, max);
   return String.fromCharCode(number >>> 8, number & 255).slice(nextInteger(random, 0, 2));
 };
 
-function someRange(random: Random, most: number): KeyRange {
-  const to = nextInteger(random, 0, 5) === 0 ? null : someKey(random, most);
-  return { from: someKey(random, most), to };
+function someRange(random: Random, max: number): KeyRange {
+  const to = nextInteger(random, 0, 5) === 0 ? null : someKey(random, max);
+  return { from: someKey(random, max), to };
 }
 
 function plainRead(map: ReadonlyMap<string, number>, { from, to }: KeyRange) {
@@ -30,13 +30,13 @@ function assertSame(view: View<number>, plain: ReadonlyMap<string, number>, rang
 }
 
 test('MemoryMap behaves like a plain map, and its views are unaffected by later writes', () => {
-  for (const most of [20, 5000]) {
-    const random = createRandom(most);
+  for (const max of [20, 5000]) {
+    const random = createRandom(max);
     const map = new MemoryMap<number>();
     const plain = new Map<string, number>();
     const views: { view: View<number>; plainThen: Map<string, number> }[] = [];
     for (let step = 0; step < 20_000; step++) {
-      const key = someKey(random, most);
+      const key = someKey(random, max);
       // The map grows, shrinks to nothing, and grows again.
       const isDeletion = nextInteger(random, 0, 10) < (step % 10_000 < 6000 ? 3 : 9);
       const value = isDeletion ? undefined : step;
@@ -46,12 +46,12 @@ test('MemoryMap behaves like a plain map, and its views are unaffected by later 
       }
       assert.equal(map.get(key), value);
       if (step % 997 === 0) views.push({ view: map.view(), plainThen: new Map(plain) });
-      if (step % 199 === 0) assertSame(map, plain, someRange(random, most));
+      if (step % 199 === 0) assertSame(map, plain, someRange(random, max));
     }
     assertSame(map, plain, { from: '', to: null });
     for (const { view, plainThen } of views) {
       assertSame(view, plainThen, { from: '', to: null });
-      assertSame(view, plainThen, someRange(random, most));
+      assertSame(view, plainThen, someRange(random, max));
       for (const [key, value] of plainThen) assert.equal(view.get(key), value);
     }
   }

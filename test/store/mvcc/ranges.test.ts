@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../src/store/mvcc/steps.ts';
 import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import { keyspaceInMemory } from './in-memory.ts';
 import { putOf, rangeOf } from './requests.ts';
@@ -9,13 +9,13 @@ import { putOf, rangeOf } from './requests.ts';
 test('a range read at a revision before a deletion skips the tombstones once, not at every step', (t) => {
   const keyspace = keyspaceInMemory({ ...defaultThresholds, firstPairs: 4, stepPairs: 4 });
   const keys = ['a', ...Array.from({ length: 50 }, (_, at) => `k${100 + at}`), 'z'];
-  for (const key of keys) atOnce(keyspace.put(putOf(key)));
+  for (const key of keys) runSync(keyspace.put(putOf(key)));
   const { revision } = keyspace;
-  atOnce(keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false }));
+  runSync(keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false }));
   const view = keyspace.view();
   const read = t.mock.method(view.live, 'read');
 
-  const { kvs } = atOnce(readRange(view, rangeOf('a', '\0', { revision })));
+  const { kvs } = runSync(readRange(view, rangeOf('a', '\0', { revision })));
 
   assert.deepEqual(
     kvs.map(({ key }) => key),

@@ -11,7 +11,7 @@ import type {
   RangeResult,
   TxnRequest,
 } from '../../../src/store/mvcc/requests.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../src/store/mvcc/steps.ts';
 import type { Views } from '../../../src/store/mvcc/versions.ts';
 
 export type TextPut = PutRequest & { readonly value: string };
@@ -76,7 +76,7 @@ export const txnOf = (more: Partial<TxnRequest>): TxnRequest => ({
 
 /** Reads a keyspace that never waits for a disk. */
 export const rangeIn = (keyspace: Keyspace, request: RangeRequest): RangeResult =>
-  atOnce(readRange(keyspace.view(), request));
+  runSync(readRange(keyspace.view(), request));
 
 /** The number of entries in one of a keyspace's maps, as they are stored. */
 export const countIn = (

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../src/store/mvcc/steps.ts';
 import { keyspaceInMemory } from './in-memory.ts';
 import { operationOf, putOf, txnOf } from './requests.ts';
 
@@ -12,20 +12,20 @@ const all = { key: '\0', rangeEnd: '\0', prevKv: false };
 function compact(keyspace: Keyspace): void {
   keyspace.compact(keyspace.revision);
   assert.ok(!keyspace.isSizeExact);
-  while (atOnce(keyspace.collect()));
+  while (runSync(keyspace.collect()));
   assert.ok(keyspace.isSizeExact);
 }
 
 test('a key-value pair uses less quota than in etcd, where 16,000 such pairs take 2 MB', () => {
   const keyspace = keyspaceInMemory();
-  atOnce(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
+  runSync(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);
 });
 
 test('a deletion does not increase the database size, and compacting it frees the deleted keys', () => {
   const keyspace = keyspaceInMemory();
-  for (let at = 0; at < 10; at++) atOnce(keyspace.put(putOf(`${at}`)));
-  atOnce(keyspace.delete(all));
+  for (let at = 0; at < 10; at++) runSync(keyspace.put(putOf(`${at}`)));
+  runSync(keyspace.delete(all));
   assert.equal(keyspace.databaseBytes, 410);
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 0);
@@ -35,12 +35,12 @@ test('a value deleted by its own transaction counts once towards the database si
   const keyspace = keyspaceInMemory();
   const put = operationOf({ requestPut: putOf('z', 'v'.repeat(1000)) });
   const request = txnOf({ success: [put, operationOf({ requestDeleteRange: all })] });
-  atOnce(keyspace.transact(request));
+  runSync(keyspace.transact(request));
   assert.equal(keyspace.databaseBytes, 1041);
   assert.ok(keyspace.bytes > 1000, 'it takes memory');
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 0);
-  atOnce(keyspace.put(putOf('a')));
+  runSync(keyspace.put(putOf('a')));
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 41);
   assert.ok(keyspace.bytes < 1000);

@@ -6,7 +6,7 @@ import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { sortTargets } from '../../../src/store/mvcc/requests.ts';
 import { sortSteps } from '../../../src/store/mvcc/sorting.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../src/store/mvcc/steps.ts';
 import { keyspaceInMemory } from './in-memory.ts';
 import { putOf, rangeOf } from './requests.ts';
 
@@ -15,16 +15,16 @@ test('sortSteps matches Array.sort, and is stable', () => {
   for (const length of [0, 1, 2000, 2001, 11_000]) {
     const items = Array.from({ length }, (_, at) => ({ at, size: nextInteger(random, 0, 100) }));
     const compare = (one: { size: number }, other: { size: number }) => other.size - one.size;
-    assert.deepEqual(atOnce(sortSteps(items, 2000, compare)), items.toSorted(compare));
+    assert.deepEqual(runSync(sortSteps(items, 2000, compare)), items.toSorted(compare));
     const texts = items.map(({ at, size }) => `${size}/${at}`);
-    assert.deepEqual(atOnce(sortSteps(texts, 2000)), texts.toSorted());
+    assert.deepEqual(runSync(sortSteps(texts, 2000)), texts.toSorted());
   }
 });
 
 test('sorting a large range yields between steps', () => {
   const keyspace = keyspaceInMemory();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
-  for (const key of keys) atOnce(keyspace.put(putOf(key, 'v')));
+  for (const key of keys) runSync(keyspace.put(putOf(key, 'v')));
   const stepsOf = (sortTarget: number): number => {
     const request = rangeOf('0', ':', { sortOrder: 2, sortTarget });
     const steps = readRange(keyspace.view(), request);

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { Hosts } from '../../../src/lab/ground/network/hosts.ts';
 import { type Link, perfectLink } from '../../../src/lab/ground/network/wire.ts';
 import { Connection } from '../../../src/lab/simulate/store/connection.ts';
-import { Dice } from '../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../src/lab/simulate/store/dice.ts';
 import { Machine, peerUrlOf } from '../../../src/lab/simulate/store/machine.ts';
 import type { DrawnThresholds } from '../../../src/lab/simulate/store/thresholds.ts';
-import { Troubles } from '../../../src/lab/simulate/store/troubles.ts';
+import { ActiveFaults } from '../../../src/lab/simulate/store/troubles.ts';
 import { World } from '../../../src/lab/simulate/store/world.ts';
 import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
@@ -26,11 +26,11 @@ export class FarCluster {
   readonly machines: Machine[] = [];
   readonly hosts: Hosts;
   readonly #options: FarOptions;
-  readonly #dice: Dice;
+  readonly #dice: Rng;
 
   private constructor(options: FarOptions) {
     this.#options = options;
-    this.#dice = new Dice(options.seed ?? 1);
+    this.#dice = new Rng(options.seed ?? 1);
     this.hosts = new Hosts(this.world.clock, this.#dice.random, 0.2, {
       linkOf: (from, to) => ({ ...perfectLink, ...options.linkOf(from, to) }),
     });
@@ -40,7 +40,9 @@ export class FarCluster {
   static async found(options: FarOptions): Promise<FarCluster> {
     const cluster = new FarCluster(options);
     for (let count = 0; count < options.size; count++) cluster.add(options.size).start();
-    await cluster.until('the founding', () => cluster.machines.every(({ life }) => life?.isReady));
+    await cluster.until('the founding', () =>
+      cluster.machines.every(({ process: life }) => life?.isReady),
+    );
     return cluster;
   }
 
@@ -54,7 +56,7 @@ export class FarCluster {
       name,
       world,
       hosts,
-      troubles: new Troubles(world.clock, 0),
+      activeFaults: new ActiveFaults(world.clock, 0),
       seed: this.#dice.seed(),
       diskMs: 1,
       flags: [`--initial-cluster=${all}`, ...flags],
@@ -72,7 +74,7 @@ export class FarCluster {
 
   /** The machines, with the leader first. */
   get byRole(): [leader: Machine, follower: Machine, ...others: Machine[]] {
-    const leads = ({ life }: Machine): number =>
+    const leads = ({ process: life }: Machine): number =>
       Number(life?.offer?.member.replica.status().role === 'leader');
     const [leader, follower, ...others] = this.machines.toSorted((a, b) => leads(b) - leads(a));
     assert.ok(leader && follower && leads(leader), 'there is a leader');
@@ -82,7 +84,7 @@ export class FarCluster {
   async until(what: string, isOver: () => boolean | undefined, ms = 60_000): Promise<void> {
     const isInTime = await this.world.until(() => isOver() === true, ms);
     assert.equal(this.world.violation, null);
-    assert.ok(isInTime, `${what} takes over ${ms} ms:\n${this.world.story.slice(-30).join('\n')}`);
+    assert.ok(isInTime, `${what} takes over ${ms} ms:\n${this.world.trace.slice(-30).join('\n')}`);
   }
 
   async pass(ms: number): Promise<void> {
@@ -93,7 +95,7 @@ export class FarCluster {
 
   /** Starts a unary call. */
   begin(machine: Machine, path: string, request: Uint8Array): Promise<Buffer> {
-    const { life } = machine;
+    const { process: life } = machine;
     assert.ok(life?.offer, `${machine.name} takes calls`);
     const connection = new Connection(life, life.offer, Number.POSITIVE_INFINITY);
     return new Promise((resolve, reject) => {
@@ -130,7 +132,7 @@ export class FarCluster {
   }
 }
 
-export function memberAt({ name, life }: Machine): Member {
+export function memberAt({ name, process: life }: Machine): Member {
   assert.ok(life?.offer, `${name} takes calls`);
   return life.offer.member;
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { realLoop } from '../../../src/replica/event-loop.ts';
 import type { KeyEvent } from '../../../src/store/mvcc/history.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../src/store/mvcc/steps.ts';
 import type { Log } from '../../../src/store/server/log/logger.ts';
 import type { MachineEvent } from '../../../src/store/server/machine/events.ts';
 import type { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
@@ -29,12 +29,12 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
 }
 
 /** Passes an event of a machine on to its hub, and collects its garbage. */
-export function tellHub(hub: WatchHub, machine: StoreMachine, { kind }: MachineEvent): void {
+export function notifyHub(hub: WatchHub, machine: StoreMachine, { kind }: MachineEvent): void {
   if (kind === 'changed') hub.changed();
   if (kind === 'compacting') hub.beforeCompaction();
   if (kind !== 'garbage') return;
   setImmediate(() => {
-    while (atOnce(machine.keyspace.collect()));
+    while (runSync(machine.keyspace.collect()));
   });
 }
 
@@ -64,7 +64,7 @@ export class WatchingClient {
       to: this.to,
       next: Math.max(last + 1, this.missedUntil),
       wants: () => 'previous',
-      likeness: `${this.from} ${this.to}`,
+      groupKey: `${this.from} ${this.to}`,
       isWanted: () => true,
       isFull: () => this.isSlow,
       deliver: (revision, events) => {

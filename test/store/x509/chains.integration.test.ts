@@ -21,12 +21,12 @@ import {
   stoppedClock as clock,
   freeAddresses,
   listening,
-  openStation,
+  openTestNode,
 } from '../../transport/tcp-world.ts';
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
-import { type Case, cases, casesOfCallers } from './chains.ts';
-import { authority, leaf, pemOf, revoke, rsa } from './issuing.ts';
+import { type Case, cases, inboundCases } from './chains.ts';
+import { issueCa, leaf, pemOf, revoke, rsa } from './issuing.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-chains-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -36,17 +36,17 @@ function written(name: string, contents: string | Buffer): string {
   return join(directory, name);
 }
 
-const root = authority(null);
+const root = issueCa(null);
 const own = leaf(root);
 const pair = { certFile: written('own.crt', own.cert), keyFile: written('own.key', own.key) };
-const ca = written('ca.crt', pemOf([root, ...casesOfCallers.flatMap(({ trusted }) => trusted)]));
-const revoked = casesOfCallers.flatMap((it) => it.revoked ?? []);
+const ca = written('ca.crt', pemOf([root, ...inboundCases.flatMap(({ trusted }) => trusted)]));
+const revoked = inboundCases.flatMap((it) => it.revoked ?? []);
 const crl = written('revoked.crl', revoke(root, revoked));
 const flags = (side: Side): string[] => [...flagsOf(side, pair, ca), `--${side}-crl-file=${crl}`];
 const settings = (side: Side) => readCertificates(filesOf(side, flags(side)));
 
 /** TLS options that send exactly this chain, however weak, and accept any peer. */
-const showing = ({ shown }: Case) =>
+const presenting = ({ shown }: Case) =>
   ({
     cert: pemOf(shown),
     key: shown[0].key,
@@ -70,10 +70,10 @@ async function compare(
 }
 
 /** Checks for each chain whether the port accepts a client that presents it. */
-async function compareCallers(port: number): Promise<void> {
+async function compareInbound(port: number): Promise<void> {
   for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] satisfies SecureVersion[]) {
-    await compare(casesOfCallers, 'clientAuth', (each) => {
-      const socket = connect({ host: '127.0.0.1', port, ...showing(each), maxVersion });
+    await compare(inboundCases, 'clientAuth', (each) => {
+      const socket = connect({ host: '127.0.0.1', port, ...presenting(each), maxVersion });
       socket.on('error', () => {}).write('GET /version HTTP/1.0\r\n\r\n');
       return new Promise((resolve) => {
         socket.on('data', () => resolve(true)).on('close', () => resolve(false));
@@ -87,7 +87,7 @@ test('the client port accepts exactly the certificate chains that etcd accepts',
     socket.once('data', () => socket.end('welcome'));
   });
   t.after(() => server.close());
-  await compareCallers(parseAddress(addressOf(await listening(server))).port);
+  await compareInbound(parseAddress(addressOf(await listening(server))).port);
 });
 
 const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1 };
@@ -97,33 +97,36 @@ function isAnswer(reply: Reply, fault: RegExp | null): boolean {
   return reply.kind === 'answer';
 }
 
-async function station(t: TestContext, tls: ReturnType<typeof settings | typeof showing>) {
+async function startPeer(t: TestContext, tls: ReturnType<typeof settings | typeof presenting>) {
   const addresses = await freeAddresses('a', 'b');
   const introduction = async (): Promise<string> => 'welcome';
-  const { links, network } = await openStation('b', addresses, { tls, clock, introduction });
+  const { links, network } = await openTestNode('b', addresses, { tls, clock, introduction });
   t.after(() => links.close());
   return { address: parseAddress(addresses['b'] ?? ''), network };
 }
 
 test('the peer port accepts the same certificate chains as etcd, and sends the reason for a rejection', async (t) => {
-  const { address } = await station(t, settings('peer'));
-  await compare(casesOfCallers, 'clientAuth', async (each) => {
-    const reply = await askNode({ ...question, address, tls: showing(each) });
+  const { address } = await startPeer(t, settings('peer'));
+  await compare(inboundCases, 'clientAuth', async (each) => {
+    const reply = await askNode({ ...question, address, tls: presenting(each) });
     return isAnswer(reply, each.faultOf('clientAuth'));
   });
 });
 
 test('a member that dials a peer accepts the same certificate chains as etcd', async (t) => {
-  const { address, network } = await station(t, { ...settings('peer'), rejectUnauthorized: false });
+  const { address, network } = await startPeer(t, {
+    ...settings('peer'),
+    rejectUnauthorized: false,
+  });
   const tls = settings('peer');
   await compare(cases, 'serverAuth', async (each) => {
-    network.renewTls(showing(each));
+    network.renewTls(presenting(each));
     return isAnswer(await askNode({ ...question, address, tls }), each.faultOf('serverAuth'));
   });
 });
 
 test('two members connect if etcd accepts both of their certificate chains', async (t) => {
-  const { address, network } = await station(t, settings('peer'));
+  const { address, network } = await startPeer(t, settings('peer'));
   const usable = cases.filter(({ faultOf }) => !faultOf('serverAuth') && !faultOf('clientAuth'));
   await compare(usable, 'serverAuth', async ({ shown, trusted }) => {
     const certFile = written('member.crt', pemOf(shown));
@@ -144,7 +147,7 @@ test('the client library accepts the servers that etcd accepts, and no others', 
   t.after(() => server.close());
   const { host, port } = parseAddress(addressOf(await listening(server)));
   await compare(cases, 'serverAuth', (each) => {
-    server.setSecureContext(showing(each));
+    server.setSecureContext(presenting(each));
     const socket = connectSecurely({ host, port }, readTls({ ca: pemOf([root, ...each.trusted]) }));
     return new Promise((resolve) => {
       socket.on('data', () => resolve(true)).on('error', () => resolve(false));
@@ -175,7 +178,7 @@ test(
   async (t) => {
     const { child, ports } = await startEtcd(t);
     await child.until(({ stderr }) => /serving client traffic securely/.test(stderr));
-    for (const port of ports) await compareCallers(port);
+    for (const port of ports) await compareInbound(port);
   },
 );
 
@@ -197,7 +200,7 @@ deepTest(
         };
       });
       const isAccepted = await new Promise<boolean>((resolve) => {
-        createServer(showing(each), () => resolve(true))
+        createServer(presenting(each), () => resolve(true))
           .on('tlsClientError', () => resolve(false))
           .emit('connection', socket);
       });
@@ -210,7 +213,7 @@ deepTest(
 test('a member or client does not send its CA, whose serial number may be in a CRL', async (t) => {
   const list = written('collision.crl', revoke(root, [leaf(root, { serial: root.serial })]));
   const tls = readCertificates(filesOf('peer', [...flags('peer'), `--peer-crl-file=${list}`]));
-  const { address } = await station(t, tls);
+  const { address } = await startPeer(t, tls);
   const { options } = readTls({ ca: root.cert, cert: own.cert, key: own.key });
   for (const outbound of [settings('peer'), { ca: options.ca, cert: options.cert, key: own.key }]) {
     assert.equal((await askNode({ ...question, address, tls: outbound })).kind, 'answer');
@@ -218,7 +221,7 @@ test('a member or client does not send its CA, whose serial number may be in a C
 });
 
 test('a CA with a 1024-bit RSA key is accepted when only TLS 1.3 cipher suites are enabled', async (t) => {
-  const weak = authority(null, { keys: rsa(1024) });
+  const weak = issueCa(null, { keys: rsa(1024) });
   const { cert, key } = leaf(weak);
   const server = createServer({ cert, key }, (socket) => socket.end('welcome'));
   t.after(() => server.close());

@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import type { Purpose } from '../../../src/store/x509/index.ts';
 import {
   address,
-  authority,
+  type CertificateSpec,
   commonName,
   critical,
   curve,
@@ -16,8 +16,8 @@ import {
   type Issued,
   identifier,
   issue,
+  issueCa,
   leaf,
-  type Order,
   rsa,
   sequence,
   small,
@@ -38,22 +38,22 @@ export interface Case extends Certificates {
 }
 
 /** A root, intermediate CAs, and a leaf, each issued from one `CertificateSpec`. All but the root are sent. */
-function line(first: Order, ...rest: readonly Order[]): Certificates {
-  const root = authority(null, first);
+function line(first: CertificateSpec, ...rest: readonly CertificateSpec[]): Certificates {
+  const root = issueCa(null, first);
   const between: Issued[] = [];
-  for (const order of rest.slice(0, -1)) between.unshift(authority(between[0] ?? root, order));
+  for (const order of rest.slice(0, -1)) between.unshift(issueCa(between[0] ?? root, order));
   return { shown: [leaf(between[0] ?? root, rest.at(-1)), ...between], trusted: [root] };
 }
 
-const of = (...extensions: readonly Extension[]): Order => ({ extensions });
+const of = (...extensions: readonly Extension[]): CertificateSpec => ({ extensions });
 const ofLeaf = (...extensions: readonly Extension[]): Certificates => line({}, { extensions });
 const under = (root: Issued): Certificates => ({ shown: [leaf(root)], trusted: [root] });
 const alone = (own: Issued): Certificates => ({ shown: [own], trusted: [own] });
-const again = ({ subject, keys }: Issued): Order => ({ subject, keys });
-const expired: Order = { days: [-9, -1] };
+const again = ({ subject, keys }: Issued): CertificateSpec => ({ subject, keys });
+const expired: CertificateSpec = { days: [-9, -1] };
 
 function through(make: (root: Issued) => Issued): Certificates {
-  const root = authority(null);
+  const root = issueCa(null);
   const between = make(root);
   return { shown: [leaf(between), between], trusted: [root] };
 }
@@ -67,16 +67,19 @@ function arranged(
     own: Issued;
   }) => Partial<Certificates>,
 ): Certificates {
-  const root = authority(null);
-  const upper = authority(root);
-  const lower = authority(upper);
+  const root = issueCa(null);
+  const upper = issueCa(root);
+  const lower = issueCa(upper);
   const own = leaf(lower);
   return { shown: [own, lower, upper], trusted: [root], ...choose({ root, upper, lower, own }) };
 }
 
-function twoRoots(first: Order, second: (earlier: Issued) => Order): Certificates {
-  const earlier = authority(null, first);
-  const later = authority(null, second(earlier));
+function twoRoots(
+  first: CertificateSpec,
+  second: (earlier: Issued) => CertificateSpec,
+): Certificates {
+  const earlier = issueCa(null, first);
+  const later = issueCa(null, second(earlier));
   return { shown: [leaf(later)], trusted: [earlier, later] };
 }
 
@@ -129,16 +132,16 @@ const accepted: { readonly [name: string]: Certificates } = {
     shown: [leaf(root, { subject: root.subject })],
   })),
   'two intermediates of one name': arranged(({ own, lower, upper }) => ({
-    shown: [own, authority(upper, { subject: lower.subject }), lower, upper],
+    shown: [own, issueCa(upper, { subject: lower.subject }), lower, upper],
   })),
   'an expired intermediate beside its successor': arranged(({ own, lower, upper }) => ({
-    shown: [own, authority(upper, { ...again(lower), ...expired }), lower, upper],
+    shown: [own, issueCa(upper, { ...again(lower), ...expired }), lower, upper],
   })),
   'an intermediate that a stranger has signed, too': arranged(({ own, lower, upper }) => ({
-    shown: [own, authority(authority(null), again(lower)), lower, upper],
+    shown: [own, issueCa(issueCa(null), again(lower)), lower, upper],
   })),
   'an expired trusted copy of an intermediate': arranged(({ root, upper }) => ({
-    trusted: [authority(root, { ...again(upper), ...expired }), root],
+    trusted: [issueCa(root, { ...again(upper), ...expired }), root],
   })),
   'the wrong order': arranged(({ own, lower, upper, root }) => ({
     shown: [own, root, upper, lower],
@@ -147,13 +150,13 @@ const accepted: { readonly [name: string]: Certificates } = {
     shown: [own, own, leaf(null, expired), lower, lower, upper],
   })),
   'a trusted intermediate': arranged(({ own, lower }) => ({ shown: [own], trusted: [lower] })),
-  'a trusted intermediate with SHA-1': under(authority(authority(null), { hash: 'sha1' })),
-  'a trusted leaf': alone(leaf(authority(null))),
+  'a trusted intermediate with SHA-1': under(issueCa(issueCa(null), { hash: 'sha1' })),
+  'a trusted leaf': alone(leaf(issueCa(null))),
   'a trusted leaf that signs itself': alone(leaf(null, of(has.noAuthority(), has.usage('sign')))),
   'a root of version 1': under(issue(null, { version: 1 })),
   'a root with SHA-1': line({ hash: 'sha1' }, {}),
   'a path length that is enough': line(of(has.authority(1)), of(has.authority(0)), {}),
-  'twelve intermediates': line({}, ...Array<Order>(13).fill({})),
+  'twelve intermediates': line({}, ...Array<CertificateSpec>(13).fill({})),
   'an unknown extension': ofLeaf(has.unknown()),
   'known critical extensions': ofLeaf(
     ...[has.names(loopback), has.purposes('any'), has.policies('1.2.3')].map(critical),
@@ -201,13 +204,13 @@ const accepted: { readonly [name: string]: Certificates } = {
   'a malformed nsCertType of a CA': line({}, of(has.unknown('2.16.840.1.113730.1.1')), {}),
   'an intermediate with an empty key usage': line({}, of(has.usage()), {}),
   'a root of version 2': under(issue(null, { version: 2 })),
-  'a trusted intermediate of version 1': under(issue(authority(null), { version: 1 })),
+  'a trusted intermediate of version 1': under(issue(issueCa(null), { version: 1 })),
   'a trusted intermediate below an expired trusted root': arranged(({ root, upper }) => ({
-    trusted: [authority(null, { ...again(root), ...expired }), upper],
+    trusted: [issueCa(null, { ...again(root), ...expired }), upper],
   })),
   'trusted CAs that sign each other': arranged(({ own, lower, upper }) => ({
     shown: [own],
-    trusted: [lower, authority(lower, again(upper))],
+    trusted: [lower, issueCa(lower, again(upper))],
   })),
   'a required policy': line(
     {},
@@ -223,7 +226,7 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   'a forged root': [
     notTrusted,
     arranged(({ root }) => {
-      const forged = authority(null, { subject: root.subject });
+      const forged = issueCa(null, { subject: root.subject });
       return { shown: [leaf(forged), forged] };
     }),
   ],
@@ -238,13 +241,13 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   ],
   'CAs that sign each other': [
     notTrusted,
-    arranged(({ own, lower, upper }) => ({ shown: [own, lower, authority(lower, again(upper))] })),
+    arranged(({ own, lower, upper }) => ({ shown: [own, lower, issueCa(lower, again(upper))] })),
   ],
   'very many issuers of one name': [
     /too many candidate issuers/,
     arranged(({ own, lower, upper, root }) => {
       const namesakes = Array.from({ length: 101 }, () =>
-        authority(root, { subject: lower.subject }),
+        issueCa(root, { subject: lower.subject }),
       );
       return { shown: [own, ...namesakes, lower, upper] };
     }),
@@ -366,7 +369,7 @@ const revocations: readonly (readonly [string, RegExp | null, Certificates])[] =
 ];
 
 /** The cases for inbound connections. etcd applies CRLs only there, and a version 1 leaf cannot name a dialled host. */
-export const casesOfCallers: readonly Case[] = [
+export const inboundCases: readonly Case[] = [
   ...cases,
   ...revocations.map(([name, fault, it]) => ({ name, ...it, faultOf: () => fault })),
   { name: 'a leaf of version 1', ...line({}, { version: 1 }), faultOf: () => null },

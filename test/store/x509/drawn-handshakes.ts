@@ -1,9 +1,9 @@
 /** Generates random files for both sides of a handshake: chains, host names, and hand-edited PEM. */
 
-import type { Dice } from '../../../src/lab/simulate/store/dice.ts';
+import type { Rng } from '../../../src/lab/simulate/store/dice.ts';
 import {
   address,
-  authority,
+  type CertificateSpec,
   commonName,
   critical,
   type Extension,
@@ -11,8 +11,8 @@ import {
   host,
   type Issued,
   issue,
+  issueCa,
   leaf,
-  type Order,
   revoke,
   sequence,
 } from './issuing.ts';
@@ -118,11 +118,11 @@ const edits: readonly ((block: string) => string)[] = [
   lines((all) => all.slice(0, -1)),
 ];
 
-const plainRoot = authority(null);
+const plainRoot = issueCa(null);
 const plain = leaf(plainRoot);
-const stranger = authority(null);
+const unrelatedCa = issueCa(null);
 
-function drawOrder(dice: Dice, extensions: readonly Extension[]): Order {
+function randomSpec(rng: Rng, extensions: readonly Extension[]): CertificateSpec {
   const odd = [
     has.purposes('server'),
     has.purposes('client'),
@@ -133,49 +133,49 @@ function drawOrder(dice: Dice, extensions: readonly Extension[]): Order {
     critical(has.unknown()),
   ];
   return {
-    extensions: [...extensions, ...(dice.chance(0.15) ? [dice.one(odd)] : [])],
-    ...(dice.chance(0.02) && { days: [-9, -1] }),
+    extensions: [...extensions, ...(rng.chance(0.15) ? [rng.pick(odd)] : [])],
+    ...(rng.chance(0.02) && { days: [-9, -1] }),
   };
 }
 
-function drawAuthority(dice: Dice, issuer: Issued | null): Issued {
-  const some = dice.some(1 + dice.below(2), () => dice.one(constraints));
-  const limits = [has.constraints(some), has.constraints([], some), has.authority(dice.below(2))];
-  const order = drawOrder(dice, dice.chance(0.35) ? [dice.one(limits)] : []);
-  return authority(issuer, { ...order, hash: dice.chance(0.03) ? 'sha1' : 'sha256' });
+function randomCa(rng: Rng, issuer: Issued | null): Issued {
+  const some = rng.some(1 + rng.below(2), () => rng.pick(constraints));
+  const limits = [has.constraints(some), has.constraints([], some), has.authority(rng.below(2))];
+  const order = randomSpec(rng, rng.chance(0.35) ? [rng.pick(limits)] : []);
+  return issueCa(issuer, { ...order, hash: rng.chance(0.03) ? 'sha1' : 'sha256' });
 }
 
 /** @param drawn the side with a random chain and files. The other side verifies it, and has a plain certificate */
-export function drawHandshake(dice: Dice, drawn: 'server' | 'client'): Handshake {
+export function randomHandshake(rng: Rng, drawn: 'server' | 'client'): Handshake {
   const fileOf = (blocks: readonly string[]): string =>
-    blocks.map((block) => (dice.chance(0.12) ? dice.one(edits)(block) : block)).join('');
+    blocks.map((block) => (rng.chance(0.12) ? rng.pick(edits)(block) : block)).join('');
   const certsOf = (all: readonly Issued[]): string[] => all.map(({ cert }) => cert);
   const maybe = <Item>(probability: number, item: Item): Item[] =>
-    dice.chance(probability) ? [item] : [];
+    rng.chance(probability) ? [item] : [];
 
-  const root = drawAuthority(dice, null);
+  const root = randomCa(rng, null);
   const between: Issued[] = [];
-  for (let left = dice.below(3); left > 0; left--)
-    between.unshift(drawAuthority(dice, between[0] ?? root));
-  const [called, ...fitting] = dice.one(targets);
+  for (let left = rng.below(3); left > 0; left--)
+    between.unshift(randomCa(rng, between[0] ?? root));
+  const [called, ...fitting] = rng.pick(targets);
   const names = [
-    ...maybe(0.85, dice.one(fitting)),
-    ...maybe(0.3, host(dice.one([...hosts, ...patterns]))),
+    ...maybe(0.85, rng.pick(fitting)),
+    ...maybe(0.3, host(rng.pick([...hosts, ...patterns]))),
   ];
   const own = issue(between[0] ?? root, {
-    ...drawOrder(dice, names.length > 0 ? [has.names(...names)] : []),
+    ...randomSpec(rng, names.length > 0 ? [has.names(...names)] : []),
     subject: sequence(commonName(called)),
   });
-  const further = [...between, ...maybe(0.2, root), ...maybe(0.1, stranger)];
-  if (dice.chance(0.2)) further.reverse();
-  const trusted = dice.chance(0.8) ? root : dice.one([own, ...between]);
-  const isOneFile = dice.chance(0.2);
+  const further = [...between, ...maybe(0.2, root), ...maybe(0.1, unrelatedCa)];
+  if (rng.chance(0.2)) further.reverse();
+  const trusted = rng.chance(0.8) ? root : rng.pick([own, ...between]);
+  const isOneFile = rng.chance(0.2);
   const cert = fileOf([...certsOf([own, ...further]), ...(isOneFile ? [own.key] : [])]);
   const judged = { cert, key: isOneFile ? cert : fileOf([own.key]), ca: plainRoot.cert };
-  const ca = fileOf(certsOf([...maybe(0.5, stranger), trusted, ...maybe(0.5, plainRoot)]));
+  const ca = fileOf(certsOf([...maybe(0.5, unrelatedCa), trusted, ...maybe(0.5, plainRoot)]));
   const judging = { cert: plain.cert, key: plain.key, ca };
   if (drawn === 'server') return { server: judged, client: judging, host: called };
   // etcd applies a CRL only to inbound connections.
-  const crl = revoke(root, [plain, ...maybe(0.15, dice.one([own, ...between]))]);
+  const crl = revoke(root, [plain, ...maybe(0.15, rng.pick([own, ...between]))]);
   return { server: { ...judging, crl }, client: judged, host: '127.0.0.1' };
 }

@@ -10,9 +10,9 @@ import {
   pemOf,
   revokedIn,
 } from '../../../src/store/x509/index.ts';
-import { authority, leaf, revoke } from './issuing.ts';
+import { issueCa, leaf, revoke } from './issuing.ts';
 
-const [old, current] = [authority(null), authority(null)];
+const [old, current] = [issueCa(null), issueCa(null)];
 
 const found = (contents: string): string[] =>
   certificatesIn(contents).map(({ x509 }) => String(x509));

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { inspect } from 'node:util';
-import { Dice } from '../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../src/lab/simulate/store/dice.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
@@ -19,7 +19,7 @@ import { connectTo } from '../../../src/transport/tcp/hello.ts';
 import { isDeep } from '../../support/tiers.ts';
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
-import { drawHandshake, type Files, type Handshake } from './drawn-handshakes.ts';
+import { type Files, type Handshake, randomHandshake } from './drawn-handshakes.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -106,7 +106,7 @@ for (const drawn of ['server', 'client'] as const) {
       const go = startGo();
       let accepted = 0;
       for (let seed = first; seed < first + count; seed++) {
-        const handshake = drawHandshake(new Dice(seed), drawn);
+        const handshake = randomHandshake(new Rng(seed), drawn);
         const outcomes = await outcomesOf(go, handshake);
         const good = Object.values(outcomes).filter((it) => it === 'ok').length;
         const details = inspect({ seed, host: handshake.host, outcomes });

@@ -115,7 +115,7 @@ export function rsa(modulusLength: number): Keys {
 
 type Hash = 'sha1' | 'sha224' | 'sha256' | 'sha512';
 
-export interface Order {
+export interface CertificateSpec {
   /** Default: a unique name. */
   readonly subject?: Buffer;
   /** Default: the subject of its issuer. */
@@ -146,7 +146,7 @@ export interface Issued {
   readonly key: string;
 }
 
-function algorithmOf(key: KeyObject, { hash = 'sha256', saltBytes }: Order): Buffer {
+function algorithmOf(key: KeyObject, { hash = 'sha256', saltBytes }: CertificateSpec): Buffer {
   if (saltBytes !== undefined) {
     const sha256 = sequence(identifier('2.16.840.1.101.3.4.2.1'));
     const mask = sequence(identifier('1.2.840.113549.1.1.8'), sha256);
@@ -166,18 +166,18 @@ function time(days: number, zone = 'Z'): Buffer {
   return der(0x18, text.replace(/\.\d+|[-:TZ]/g, ''), zone);
 }
 
-function signed(contents: Buffer, key: KeyObject, order: Order): Buffer {
-  const { hash = 'sha256', saltBytes: saltLength } = order;
+function signed(contents: Buffer, key: KeyObject, spec: CertificateSpec): Buffer {
+  const { hash = 'sha256', saltBytes: saltLength } = spec;
   const pss = saltLength !== undefined && { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength };
   const isEdwards = key.asymmetricKeyType?.startsWith('ed');
   const signature = sign(isEdwards ? null : hash, contents, { key, ...pss });
-  return sequence(contents, algorithmOf(key, order), der(0x03, Buffer.of(0), signature));
+  return sequence(contents, algorithmOf(key, spec), der(0x03, Buffer.of(0), signature));
 }
 
 let count = 0;
 
 /** @param issuer null for a self-signed certificate */
-export function issue(issuer: Issued | null, order: Order = {}): Issued {
+export function issue(issuer: Issued | null, spec: CertificateSpec = {}): Issued {
   const name = `number ${++count}`;
   const {
     subject = sequence(commonName(name)),
@@ -186,36 +186,36 @@ export function issue(issuer: Issued | null, order: Order = {}): Issued {
     version = 3,
     days = [-1, 400],
     edit = (contents) => contents,
-  } = order;
+  } = spec;
   const { privateKey } = issuer?.keys ?? keys;
-  const extensions = [...new Map(order.extensions?.map((it) => [it.id, it])).values()].map((it) =>
+  const extensions = [...new Map(spec.extensions?.map((it) => [it.id, it])).values()].map((it) =>
     sequence(identifier(it.id), ...(it.isCritical ? [yes] : []), der(0x04, it.value)),
   );
   const contents = sequence(
     ...(version > 1 ? [der(0xa0, small(version - 1))] : []),
     serial,
-    algorithmOf(privateKey, order),
-    order.issuerName ?? issuer?.subject ?? subject,
-    sequence(...days.map((day) => time(day, order.zone))),
+    algorithmOf(privateKey, spec),
+    spec.issuerName ?? issuer?.subject ?? subject,
+    sequence(...days.map((day) => time(day, spec.zone))),
     subject,
     keys.publicKey.export({ type: 'spki', format: 'der' }),
     ...(version === 3 && extensions.length > 0 ? [der(0xa3, sequence(...extensions))] : []),
   );
-  const base64 = signed(edit(contents), privateKey, order).toString('base64');
+  const base64 = signed(edit(contents), privateKey, spec).toString('base64');
   const lines = base64.match(/.{1,64}/g)?.join('\n');
   const cert = `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
   const key = String(keys.privateKey.export({ type: 'pkcs8', format: 'pem' }));
   return { subject, keys, serial, cert, key };
 }
 
-export const authority = (issuer: Issued | null, order: Order = {}): Issued =>
-  issue(issuer, { ...order, extensions: [has.authority(), ...(order.extensions ?? [])] });
+export const issueCa = (issuer: Issued | null, spec: CertificateSpec = {}): Issued =>
+  issue(issuer, { ...spec, extensions: [has.authority(), ...(spec.extensions ?? [])] });
 
 /** Issues a leaf certificate for 127.0.0.1. */
-export const leaf = (issuer: Issued | null, order: Order = {}): Issued =>
+export const leaf = (issuer: Issued | null, spec: CertificateSpec = {}): Issued =>
   issue(issuer, {
-    ...order,
-    extensions: [has.names(address(127, 0, 0, 1)), ...(order.extensions ?? [])],
+    ...spec,
+    extensions: [has.names(address(127, 0, 0, 1)), ...(spec.extensions ?? [])],
   });
 
 /** A revocation list, as DER. It expires after `days`, if they are given. */

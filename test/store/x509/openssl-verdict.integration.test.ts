@@ -20,20 +20,20 @@ import {
   stoppedClock as clock,
   freeAddresses,
   listening,
-  openStation,
+  openTestNode,
 } from '../../transport/tcp-world.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
 import {
   address,
-  authority,
+  type CertificateSpec,
   commonName,
   critical,
   der,
   has,
   host,
   type Issued,
+  issueCa,
   leaf,
-  type Order,
   pemOf,
   sequence,
 } from './issuing.ts';
@@ -61,8 +61,8 @@ const load = (file: string) => import(pathToFileURL(join(directory, file)).href)
 const { readCertificates }: typeof Certificates = await load('store/server/tls/certificates.js');
 const { connectSecurely }: typeof Trusting = await load('store/client/tls-connect.js');
 
-const root = authority(null);
-const intermediate = authority(authority(null));
+const root = issueCa(null);
+const intermediate = issueCa(issueCa(null));
 const ca = pemOf([root, intermediate]);
 const own = leaf(root);
 const pair = { certFile: written('own.crt', own.cert), keyFile: written('own.key', own.key) };
@@ -71,11 +71,11 @@ const settings = (side: Side) => readCertificates(filesOf(side, flagsOf(side, pa
 
 type Chain = readonly [Issued, ...Issued[]];
 
-const below = (issuer: Issued, order: Order): Chain => [leaf(issuer, order), issuer];
-const expired: Order = { days: [-9, -1] };
+const below = (issuer: Issued, order: CertificateSpec): Chain => [leaf(issuer, order), issuer];
+const expired: CertificateSpec = { days: [-9, -1] };
 
 /** Issues a chain from a CA, or a self-signed one. `order` applies to its top certificate. */
-type Shape = (issuer: Issued | null, order?: Order) => Chain;
+type Shape = (issuer: Issued | null, order?: CertificateSpec) => Chain;
 
 const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
 
@@ -87,33 +87,33 @@ const shapes: { readonly [name: string]: Shape } = {
     leaf(issuer, { ...order, extensions: [has.issuerSerial(5)] }),
   ],
   'subject constraint': (issuer, order) =>
-    below(authority(issuer, { ...order, extensions: [onlySubject] }), {}),
+    below(issueCa(issuer, { ...order, extensions: [onlySubject] }), {}),
 };
 
 const valid = new Map<string, Chain>();
 const invalid = new Map<string, Chain>();
 for (const [name, shape] of Object.entries(shapes)) {
-  const foreign = authority(null);
+  const foreign = issueCa(null);
   invalid.set(`${name}, self-signed`, shape(null));
   invalid.set(`${name}, foreign`, shape(foreign));
   invalid.set(`${name}, foreign with its root`, [...shape(foreign), foreign]);
   for (const [kind, trusted] of Object.entries({ root, intermediate })) {
     const title = `${name}, trusted ${kind}`;
-    const forged = authority(null, { subject: trusted.subject });
+    const forged = issueCa(null, { subject: trusted.subject });
     const via = (issuer: Issued): Chain => [...shape(issuer), issuer];
-    const last = authority(trusted, { extensions: [has.authority(0)] });
+    const last = issueCa(trusted, { extensions: [has.authority(0)] });
     valid.set(title, shape(trusted));
     invalid.set(`${title}, expired`, shape(trusted, expired));
     invalid.set(`${title}, not valid yet`, shape(trusted, { days: [1, 9] }));
-    invalid.set(`${title}, expired CA`, via(authority(trusted, expired)));
+    invalid.set(`${title}, expired CA`, via(issueCa(trusted, expired)));
     invalid.set(`${title}, forged signature`, shape(forged));
     invalid.set(`${title}, forged CA`, via(forged));
     invalid.set(`${title}, foreign with the trusted CA`, [...shape(foreign), trusted]);
     invalid.set(`${title}, issued by a leaf`, via(leaf(trusted)));
-    invalid.set(`${title}, too long`, [...via(authority(last)), last]);
+    invalid.set(`${title}, too long`, [...via(issueCa(last)), last]);
   }
 }
-const constrained = authority(root, { extensions: [has.constraints([host('example.org')])] });
+const constrained = issueCa(root, { extensions: [has.constraints([host('example.org')])] });
 const otherHost = has.names(address(127, 0, 0, 1), host('example.com'));
 invalid.set('forbidden host', below(constrained, { extensions: [otherHost] }));
 invalid.set('critical extension', [leaf(root, { extensions: [critical(has.unknown())] })]);
@@ -163,7 +163,7 @@ test('the client port rejects untrusted chains if the verifier accepts all', asy
 test('the peer port rejects untrusted chains if the verifier accepts all', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const introduction = async (): Promise<string> => 'welcome';
-  const { links } = await openStation('b', addresses, {
+  const { links } = await openTestNode('b', addresses, {
     tls: settings('peer'),
     clock,
     introduction,

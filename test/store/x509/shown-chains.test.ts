@@ -2,19 +2,24 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { type Chain, certificatesIn, type Fault, verify } from '../../../src/store/x509/index.ts';
-import { ShownChains } from '../../../src/store/x509/shown-chains.ts';
-import { authority, der, type Issued, leaf } from './issuing.ts';
+import {
+  type Chain,
+  certificatesIn,
+  type VerifyFailure,
+  verify,
+} from '../../../src/store/x509/index.ts';
+import { PeerChains } from '../../../src/store/x509/shown-chains.ts';
+import { der, type Issued, issueCa, leaf } from './issuing.ts';
 
-const root = authority(null);
-const between = authority(root);
-const demands = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
-const judge = (chain: Chain): Fault | null =>
-  verify(chain, { ...demands, nowMs: Date.now() }).fault;
+const root = issueCa(null);
+const between = issueCa(root);
+const verifyOptions = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
+const check = (chain: Chain): VerifyFailure | null =>
+  verify(chain, { ...verifyOptions, nowMs: Date.now() }).fault;
 
 /** Sockets of a Node.js that leaks intermediate certificates, or of one that does not. */
-function world(isLosing: boolean) {
-  const chains = new ShownChains(100_000);
+function fakeSockets(isLeaking: boolean) {
+  const chains = new PeerChains(100_000);
   const counts = { lost: 0 };
   const linked = ([first, ...rest]: readonly Issued[]): object | undefined =>
     first &&
@@ -28,19 +33,19 @@ function world(isLosing: boolean) {
       getPeerCertificate: () => linked(kept.slice(0, path)) ?? {},
       getPeerX509Certificate() {
         const chain = linked(kept);
-        if (isLosing) counts.lost += kept.slice(1).length;
-        if (isLosing) kept = kept.slice(0, 1);
+        if (isLeaking) counts.lost += kept.slice(1).length;
+        if (isLeaking) kept = kept.slice(0, 1);
         return chain;
       },
     };
-    return chains.faultOf(socket as unknown as TLSSocket, judge)?.text ?? null;
+    return chains.faultOf(socket as unknown as TLSSocket, check)?.text ?? null;
   };
   return { call, counts };
 }
 
 test('clients cannot make Node.js leak unbounded memory through certificate chains', () => {
-  const { call, counts } = world(true);
-  const stranger = authority(null);
+  const { call, counts } = fakeSockets(true);
+  const stranger = issueCa(null);
   const unusual = (): Issued[] => [leaf(between), stranger, between];
   const [usual, early, late] = [leaf(between), unusual(), unusual()];
   assert.equal(call(early, 1), null);
@@ -58,12 +63,12 @@ test('clients cannot make Node.js leak unbounded memory through certificate chai
 });
 
 test('the whole peer certificate chain is always read on a Node.js version that does not leak', () => {
-  const { call } = world(false);
+  const { call } = fakeSockets(false);
   for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
 });
 
 test("a certificate that embeds another's PEM in an extension cannot impersonate it", () => {
-  const { call } = world(true);
+  const { call } = fakeSockets(true);
   const extensions = [{ id: '1.2.3.4', value: der(0x04, `\n${leaf(root).cert}`) }];
   const forged = leaf(null, { extensions });
   // Repeat, because the way in which chains are read depends on how much memory has leaked.

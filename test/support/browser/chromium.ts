@@ -12,7 +12,7 @@ import type { Readable, Writable } from 'node:stream';
 import { hangMs } from '../process.ts';
 
 /** How long to wait for a page. There are several tests in a file. */
-const patienceMs = hangMs / 4;
+const pageTimeoutMs = hangMs / 4;
 
 interface Reply {
   readonly id?: number;
@@ -156,7 +156,7 @@ function within<T>(
   return new Promise((resolve, reject) => {
     const limit = setTimeout(
       () => reject(new Error(`${what}: no answer from Chromium`)),
-      patienceMs,
+      pageTimeoutMs,
     );
     start(
       (value) => {
@@ -247,7 +247,7 @@ export class Page {
   /** Waits until an expression is true; a function is called for each attempt. */
   async until(expression: string | (() => string)): Promise<void> {
     const now = typeof expression === 'string' ? () => expression : expression;
-    for (let waitedMs = 0; waitedMs < patienceMs; waitedMs += 20) {
+    for (let waitedMs = 0; waitedMs < pageTimeoutMs; waitedMs += 20) {
       const answer = this.evaluate<boolean>(`Boolean(${now()})`);
       if (await answer.catch(falseIfGone)) return;
       await new Promise((resolve) => setTimeout(resolve, 20));

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
-import { hangMs, patience } from '../../support/process.ts';
+import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 import '../../lab/run/bench/patient-client.ts';
 import { expressions } from './dashboard.ts';
@@ -22,7 +22,7 @@ before(async () => {
   cluster = await LiveCluster.start({
     nodeCount: 3,
     latency: { meanMs: 0, distribution: 'constant' },
-    args: [...patience, '--metrics-port', '0', '--metrics-targets', prometheus.targets],
+    args: [...longTimeoutFlags, '--metrics-port', '0', '--metrics-targets', prometheus.targets],
   });
 });
 

@@ -20,7 +20,7 @@ async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<numb
  *
  * @param link between the leader and its majority
  */
-export async function calmly(
+export async function withStableLeader(
   t: TestContext,
   cluster: Cluster,
   { roundTripMs = 0 }: Link,

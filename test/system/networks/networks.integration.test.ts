@@ -8,7 +8,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { earlierVersion, releases } from '../../store/server/earlier-version.ts';
 import { hangMs } from '../../support/process.ts';
 import { isDeep } from '../../support/tiers.ts';
-import { calmly } from './calm.ts';
+import { withStableLeader } from './calm.ts';
 import { Cluster, eventually, ownStore } from './cluster.ts';
 import { alarmsOf, askDoctor, namesSlowLink, showsRoundTrips } from './doctor.ts';
 import { type Link, whyNoEmulator } from './emulator.ts';
@@ -50,13 +50,15 @@ function onEach(title: string, usual: readonly (readonly [number, Network])[], b
 const withoutElection =
   (steps: (cluster: Cluster, link: Link) => Promise<void>): Body =>
   (t, size, link) =>
-    Cluster.with({ size, link }, (cluster) => calmly(t, cluster, link, () => steps(cluster, link)));
+    Cluster.with({ size, link }, (cluster) =>
+      withStableLeader(t, cluster, link, () => steps(cluster, link)),
+    );
 
 const catchesUp =
   (by: 'entries' | 'snapshot'): Body =>
   (t, size, link) =>
     Cluster.with({ size, link: {}, flags: by === 'snapshot' ? shortLog : [] }, (cluster) =>
-      calmly(t, cluster, {}, async () => {
+      withStableLeader(t, cluster, {}, async () => {
         const missingBytes = 2_000_000;
         const settle = by === 'snapshot' ? settleSnapshots : undefined;
         await measureLink(cluster, link);
@@ -72,7 +74,7 @@ const release = await earlierVersion(releases['0.3.0']);
 /** Member 1 runs 0.3.0, which is not tuned for these networks. It must follow without disrupting the others. */
 const mixed: Body = (t, size, link) =>
   Cluster.with({ size, link, programs: [ownStore, [release, 'serve']] }, (cluster) =>
-    calmly(t, cluster, link, async () => {
+    withStableLeader(t, cluster, link, async () => {
       await cluster.client(2).put('key', 'written');
       assert.equal(await cluster.client(1).get('key'), 'written');
       for (const doctor of [undefined, release]) {

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest, deepUnless, isDeep } from '../../support/tiers.ts';
-import { installInto, pack, runInstalledBench, temporaryDirectory } from './packed.ts';
+import { installInto, pack, runInstalledHarness, temporaryDirectory } from './packed.ts';
 
 const directory = temporaryDirectory();
 installInto(directory, pack());
@@ -176,5 +176,5 @@ deepTest('the installed commands run, and the installed node passes a test run',
   assert.match(runNode(bin('raftwright'), '--version'), /^raftwright \d+\.\d+\.\d+$/m);
   for (const name of ['lin-kv', 'raft-node'])
     assert.match(runNode(bin(name), '--help'), /--data-dir/);
-  assert.match(runInstalledBench(directory), /\nVALID: the history is linearizable/);
+  assert.match(runInstalledHarness(directory), /\nVALID: the history is linearizable/);
 });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
-import { npm, pack, runInstalledBench, temporaryDirectory } from './packed.ts';
+import { npm, pack, runInstalledHarness, temporaryDirectory } from './packed.ts';
 
 function git(directory: string, ...args: readonly string[]): string {
   const identity = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
@@ -36,7 +36,7 @@ test("the README's install command works in a fresh clone, and the installed nod
   execFileSync('sh', ['-c', `${command} --offline --no-audit`], { cwd: repository });
   const consumer = join(project, 'my-app');
 
-  assert.match(runInstalledBench(consumer), /\nVALID: the history is linearizable/);
+  assert.match(runInstalledHarness(consumer), /\nVALID: the history is linearizable/);
 });
 
 deepTest(

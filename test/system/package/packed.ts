@@ -74,7 +74,7 @@ export function installInto(directory: string, tarball: Tarball): void {
 }
 
 /** Runs the installed node under the installed test harness, long enough for a verdict, and returns the output. */
-export function runInstalledBench(directory: string): string {
+export function runInstalledHarness(directory: string): string {
   const bin = (name: string): string => join('node_modules', '.bin', name);
   for (let seconds = 1; ; seconds *= 2) {
     const flags = ['--node-count', '1', '--rate', '500', '--time-limit', `${seconds}`];

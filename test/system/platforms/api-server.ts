@@ -12,7 +12,7 @@ import { text } from 'node:stream/consumers';
 import { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
-import { Authority } from '../../store/client/certificates.ts';
+import { TestCa } from '../../store/client/certificates.ts';
 import { Child, hangMs, repositoryFile } from '../../support/process.ts';
 import { temporaryDirectory } from '../package/packed.ts';
 
@@ -35,7 +35,7 @@ export interface Change {
 const token = 'secret';
 
 export class ApiServer {
-  readonly #authority = new Authority();
+  readonly #authority = new TestCa();
   readonly #port: number;
   readonly #child: Child;
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { parseAllDocuments } from 'yaml';
-import { Authority } from '../../store/client/certificates.ts';
+import { TestCa } from '../../store/client/certificates.ts';
 import { Members } from '../../store/server/members.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { until } from '../../transport/tcp-world.ts';
@@ -104,7 +104,7 @@ async function writeDuringKills(api: ApiServer, members: Members): Promise<strin
 }
 
 deepTest('Kubernetes runs on the store', async (t) => {
-  const authority = new Authority();
+  const authority = new TestCa();
   const [own, client] = [
     authority.issue('member'),
     authority.issue('client', { usage: 'clientAuth' }),

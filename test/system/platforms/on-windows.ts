@@ -14,14 +14,14 @@ import { startNode, TcpNetwork } from '../../../src/library/index.ts';
 import { nodeDisk } from '../../../src/persistence/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { Sum } from '../../library/cluster.ts';
-import { changeBit, firstOf } from '../../library/damaged-site.ts';
+import { firstOf, flipBit } from '../../library/damaged-site.ts';
 import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-world.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright Zoë '));
 after(() => rmSync(root, { recursive: true }));
 
-const patient = { timeoutMs: hangMs, log() {} };
+const longTimeoutOptions = { timeoutMs: hangMs, log() {} };
 const raftwright = (...args: string[]) =>
   run(process.execPath, [repositoryFile('bin/raftwright'), ...args]);
 
@@ -60,7 +60,7 @@ test('a file is replaced when its reader has closed it', async () => {
 });
 
 test('a data directory is locked by one store at a time, and a kill releases the lock', async () => {
-  const options = { ...patient, directory: join(root, 'one', 'data') };
+  const options = { ...longTimeoutOptions, directory: join(root, 'one', 'data') };
   const other = new Child(
     process.execPath,
     programOf(`const { client } = await startStore(${JSON.stringify(options)});
@@ -82,12 +82,17 @@ test('a store with its keys on disk takes backups that can be restored', async (
   const [directory, backups] = [join(root, 'tables'), join(root, 'backups')];
   const flags = ['--keys-in-memory-bytes=0', '--memtable-bytes=16K', '--snapshot-count=20'];
   {
-    await using store = await startStore({ ...patient, directory, flags });
+    await using store = await startStore({ ...longTimeoutOptions, directory, flags });
     for (let at = 0; at < 300; at++) await store.client.put(`k${at % 100}`, `${at}`.repeat(300));
   }
   {
     const schedule = { directory: backups, intervalMs: 100 };
-    await using _ = await startStore({ ...patient, directory, flags, backups: schedule });
+    await using _ = await startStore({
+      ...longTimeoutOptions,
+      directory,
+      flags,
+      backups: schedule,
+    });
     await until('a backup is there', () => readdirSync(root).includes('backups'));
     await until('it is whole', () => readdirSync(backups).some((name) => name.endsWith('.db')));
   }
@@ -95,7 +100,7 @@ test('a store with its keys on disk takes backups that can be restored', async (
     const restored = `${source} restored`;
     const { status, stderr } = await raftwright('restore', source, '--data-dir', restored);
     assert.equal(status, 0, stderr);
-    await using store = await startStore({ ...patient, directory: restored });
+    await using store = await startStore({ ...longTimeoutOptions, directory: restored });
     assert.equal(await store.client.get('k99'), '299'.repeat(300));
   }
 });
@@ -105,19 +110,28 @@ test('a member repairs a corrupt log from its peers', async () => {
   const lines: string[] = [];
   const log = ({ msg }: { readonly msg: string }): void => void lines.push(msg);
   const start = (name: string) =>
-    startStore({ ...patient, name, peers, log, flags: ['--rejoin'], directory: join(root, name) });
+    startStore({
+      ...longTimeoutOptions,
+      name,
+      peers,
+      log,
+      flags: ['--rejoin'],
+      directory: join(root, name),
+    });
   await using a = await start('a');
   await using b = await start('b');
   await using c = await start('c');
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'kept');
-  await changeBit(firstOf(join(root, 'a'), '.wal'), 250);
-  await until('a sets its files aside', () => lines.some((line) => /quarantined its damaged files/.test(line)));
+  await flipBit(firstOf(join(root, 'a'), '.wal'), 250);
+  await until('a sets its files aside', () =>
+    lines.some((line) => /quarantined its damaged files/.test(line)),
+  );
   assert.equal(await a.client.get('key'), 'kept');
 });
 
 test('temporary stores start and stop, and a program can exit without stopping one', async () => {
-  await using cluster = await startCluster(3, patient);
+  await using cluster = await startCluster(3, longTimeoutOptions);
   await cluster.client.put('key', 'value');
   await assert.rejects(startStore({ listen: 'unix://store' }), /does not support on Windows/);
   const exiting = programOf('await startStore(); process.exit();');

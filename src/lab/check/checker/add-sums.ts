@@ -12,7 +12,7 @@ export interface Sums {
   readonly positive: number;
 }
 
-const nothing: Sums = { count: 0, sum: 0, negative: 0, positive: 0 };
+const emptySums: Sums = { count: 0, sum: 0, negative: 0, positive: 0 };
 
 export class AddSums {
   /** In the order of invocations. */
@@ -27,36 +27,36 @@ export class AddSums {
   /** @param adds in the order of invocations, without failed ones */
   constructor(adds: readonly CounterAdd[]) {
     this.#adds = adds;
-    this.#untilInvoked = running(adds);
+    this.#untilInvoked = prefixSums(adds);
     const isCertain = (add: CounterAdd): boolean => endRank(add) < Number.POSITIVE_INFINITY;
     this.#ended = adds.filter(isCertain).sort((a, b) => endRank(a) - endRank(b));
-    this.#untilEnded = running(this.#ended);
+    this.#untilEnded = prefixSums(this.#ended);
     this.#uncertain = adds.filter((add) => !isCertain(add));
   }
 
   /** The sums of the adds that were invoked before this rank. */
   invokedBefore(rank: number): Sums {
-    return this.#untilInvoked[this.#placeInvoked(rank)] ?? nothing;
+    return this.#untilInvoked[this.#placeInvoked(rank)] ?? emptySums;
   }
 
   /** The sums of the adds that were acknowledged before this rank. */
   endedBefore(rank: number): Sums {
-    return this.#untilEnded[this.#placeEnded(rank)] ?? nothing;
+    return this.#untilEnded[this.#placeEnded(rank)] ?? emptySums;
   }
 
   /** The sums of the adds that were invoked after one rank and acknowledged before another. */
   within(after: number, before: number): Sums {
     const invoked = this.#adds.slice(this.#placeInvoked(after), this.#placeInvoked(before));
-    return running(invoked.filter((add) => endRank(add) < before)).at(-1) ?? nothing;
+    return prefixSums(invoked.filter((add) => endRank(add) < before)).at(-1) ?? emptySums;
   }
 
   /**
    * The adds that were invoked before one rank and not acknowledged before another; null when
    * there are more than `max`.
    */
-  open(invokedBefore: number, notEndedBefore: number, most: number): readonly CounterAdd[] | null {
+  open(invokedBefore: number, notEndedBefore: number, max: number): readonly CounterAdd[] | null {
     const all = this.invokedBefore(invokedBefore).count - this.endedBefore(notEndedBefore).count;
-    if (all > most) return null;
+    if (all > max) return null;
     const open = this.#uncertain.filter(({ invoked }) => invoked.rank < invokedBefore);
     for (let at = this.#placeEnded(notEndedBefore); open.length < all; at++) {
       const add = this.#ended[at];
@@ -67,18 +67,18 @@ export class AddSums {
   }
 
   #placeInvoked(rank: number): number {
-    return placeOf(this.#adds, ({ invoked }) => invoked.rank < rank);
+    return partitionPoint(this.#adds, ({ invoked }) => invoked.rank < rank);
   }
 
   #placeEnded(rank: number): number {
-    return placeOf(this.#ended, (add) => endRank(add) < rank);
+    return partitionPoint(this.#ended, (add) => endRank(add) < rank);
   }
 }
 
 /** Sums of the first 0, 1, 2, … adds. */
-function running(adds: readonly CounterAdd[]): Sums[] {
-  const sums = [nothing];
-  let last = nothing;
+function prefixSums(adds: readonly CounterAdd[]): Sums[] {
+  const sums = [emptySums];
+  let last = emptySums;
   for (const { delta } of adds) {
     last = {
       count: last.count + 1,
@@ -92,9 +92,12 @@ function running(adds: readonly CounterAdd[]): Sums[] {
 }
 
 /** Binary search: counts the adds that satisfy `predicate`, which must form a prefix of the array. */
-function placeOf(adds: readonly CounterAdd[], isSo: (add: CounterAdd) => boolean): number {
+function partitionPoint(
+  adds: readonly CounterAdd[],
+  predicate: (add: CounterAdd) => boolean,
+): number {
   return firstAbove(adds.length, (at) => {
     const add = adds[at];
-    return add === undefined || !isSo(add);
+    return add === undefined || !predicate(add);
   });
 }

@@ -1,6 +1,6 @@
 /** Decides whether a history is linearizable. */
 
-import { checkOptionalsOf, type OptionKinds, shown } from '../../../common/options.ts';
+import { checkOptionalsOf, describeValue, type OptionKinds } from '../../../common/options.ts';
 import type { Contents, History, KeyHistory, Operation, Outcome } from './history.ts';
 import { orderingOf } from './ordering.ts';
 import {
@@ -111,7 +111,7 @@ export interface Placement {
 export function checkHistory(history: History, options: CheckOptions = {}): CheckResult {
   if (typeof history?.keys?.map !== 'function') {
     throw new TypeError(
-      `checkHistory needs { keys }, as returned by readHistory, but got ${shown(history)}`,
+      `checkHistory needs { keys }, as returned by readHistory, but got ${describeValue(history)}`,
     );
   }
   checkOptionalsOf('checkHistory', options, optionKinds);
@@ -173,7 +173,7 @@ function counterexampleOf(
       .filter((it) => !step.admits(it))
       .map(contentsOf),
     concurrent: earlier.filter((it) => it !== operation && endOf(it) > operation.invoked.rank),
-    refused: earlier.filter((it) => wasRefused(it) && bringsAbout(it, operation)),
+    refused: earlier.filter((it) => wasRefused(it) && producesValueFor(it, operation)),
   };
 }
 
@@ -206,7 +206,7 @@ function wasRefused({ outcome, observation }: Operation): boolean {
 }
 
 /** Whether an operation, if it happens, produces the value that another one saw. */
-function bringsAbout(it: Operation, other: Operation): boolean {
+function producesValueFor(it: Operation, other: Operation): boolean {
   if (it.f === 'read' || other.f === 'write' || other.outcome !== 'ok') return false;
   const seen = other.f === 'cas' ? other.from : other.value;
   return (it.f === 'cas' ? it.to : it.value) === seen;

@@ -1,12 +1,12 @@
 /** Configurations: the search states of a partial linearization, and their dominance relation. */
 
 import { initialState, type State } from './register.ts';
-import type { Flight } from './segments.ts';
+import type { InFlightStep } from './segments.ts';
 
 /** A linked list of the linearized writes and cas steps, newest first. */
 export interface Trail {
   readonly before: Trail | undefined;
-  readonly flight: Flight;
+  readonly flight: InFlightStep;
   /**
    * Whether the step was appended after all others, or inserted before the latest write: see
    * `explore.ts`.

@@ -96,10 +96,10 @@ export function whyNot(operation: Operation, possible: readonly Contents[]): str
   const shown = possible.slice(0, maxValues).map(showContents);
   const more = possible.length - shown.length;
   const held = more > 0 ? `${shown.join(', ')} or ${more} other values` : shown.join(' or ');
-  return `${sightOf(operation)}; when it completed, the register can only have held ${held}.`;
+  return `${describeObservation(operation)}; when it completed, the register can only have held ${held}.`;
 }
 
-function sightOf(operation: Operation): string {
+function describeObservation(operation: Operation): string {
   if (operation.f === 'read') {
     return operation.outcome === 'ok'
       ? `It returned ${showValue(operation.value)}`

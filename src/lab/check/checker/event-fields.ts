@@ -55,8 +55,8 @@ export function fieldWord<Word extends string>(
 ): Word {
   const form = fields.get(name);
   if (form === undefined || form.kind === 'nil') throw new MalformedHistory(line, `no :${name}`);
-  const said = plainWord(wordIn(form) ?? '');
-  const word = words.find((it) => it === said);
+  const actual = plainWord(wordIn(form) ?? '');
+  const word = words.find((it) => it === actual);
   if (word !== undefined) return word;
   const choice = words.map((it) => `:${it}`).join(', ');
   throw new MalformedHistory(line, `:${name} is ${showEdn(form)}, not one of ${choice}`);

@@ -41,12 +41,12 @@ import type { Configuration } from './configuration.ts';
 import { Frontier } from './frontier.ts';
 import type { Group, InFlight } from './inflight.ts';
 import { isPending, type State } from './register.ts';
-import type { Flight, HistorySegment } from './segments.ts';
+import type { HistorySegment, InFlightStep } from './segments.ts';
 
-const ever = Number.POSITIVE_INFINITY;
+const unbounded = Number.POSITIVE_INFINITY;
 
 /** The limits of the search within a segment. */
-export interface Effort {
+export interface SearchLimits {
   /** The maximum number of pending steps that an order may use in one segment. */
   readonly pendingMax: number;
   /**
@@ -58,7 +58,7 @@ export interface Effort {
 }
 
 /** Counts the configurations created, against a limit. */
-export class Meter {
+export class SearchBudget {
   readonly limit: number;
   count = 0;
 
@@ -87,13 +87,13 @@ export class Exploration {
   readonly found: Frontier = new Frontier();
   private readonly inFlight: InFlight;
   private readonly rank: number;
-  private readonly completes: Flight;
-  private readonly effort: Effort;
-  private meter: Meter = new Meter(0);
+  private readonly completes: InFlightStep;
+  private readonly effort: SearchLimits;
+  private meter: SearchBudget = new SearchBudget(0);
   private loops: Map<State, ReadonlySet<State>> | undefined;
   private goalStates: ReadonlySet<State> | undefined;
 
-  constructor(inFlight: InFlight, segment: HistorySegment, effort: Effort) {
+  constructor(inFlight: InFlight, segment: HistorySegment, effort: SearchLimits) {
     this.inFlight = inFlight;
     this.rank = segment.rank;
     this.completes = segment.completes;
@@ -103,16 +103,16 @@ export class Exploration {
   /**
    * Adds the successors of a configuration to `found`, shortest paths first. Stops early if the budget is exhausted.
    */
-  from(configuration: Configuration, meter: Meter): void {
+  from(configuration: Configuration, meter: SearchBudget): void {
     this.meter = meter;
-    const start = this.loosened(configuration);
+    const start = this.collapseLoop(configuration);
     const { step, bit } = this.completes;
     const done = (start.done & bit) !== 0n;
     const fitsShadow = step.invoked < start.shadow;
     if ((start.spent & bit) !== 0n) {
       this.found.add(start);
     } else if (step.kind === 'write') {
-      if (fitsShadow) this.slipIn(start, this.completes);
+      if (fitsShadow) this.insertInShadow(start, this.completes);
       else if (done) this.found.add(start);
       for (const it of this.chain(start, this.openRoute(start, undefined))) {
         if (!it.idle) this.found.add(this.begin(it, this.completes));
@@ -122,10 +122,10 @@ export class Exploration {
     } else {
       this.reach(start);
       if (!fitsShadow) return;
-      const room = { before: start.shadow, costMax: start.cost + this.effort.pendingMax };
+      const limits = { before: start.shadow, costMax: start.cost + this.effort.pendingMax };
       for (const group of this.writesTowardsGoal()) {
-        const write = firstLeft(group, start, room);
-        if (write !== undefined) this.slipIn(start, write);
+        const write = firstUnused(group, start, limits);
+        if (write !== undefined) this.insertInShadow(start, write);
       }
     }
   }
@@ -140,7 +140,7 @@ export class Exploration {
       if ((it.done & bit) !== 0n) this.found.add(it);
       if ((it.done & bit) !== 0n || it.idle) continue;
       for (const group of writes) {
-        const write = firstLeft(group, it, onward);
+        const write = firstUnused(group, it, onward);
         if (write === undefined) continue;
         for (const last of this.chain(this.begin(it, write), onward)) {
           if ((last.done & bit) !== 0n) this.found.add(last);
@@ -150,7 +150,7 @@ export class Exploration {
   }
 
   /** Tries to insert the completing step before the latest write ("in the shadow"), in an epoch that `write` starts. */
-  private slipIn(start: Configuration, write: Flight): void {
+  private insertInShadow(start: Configuration, write: InFlightStep): void {
     const route = {
       before: start.shadow,
       costMax: start.cost + this.effort.pendingMax,
@@ -159,8 +159,8 @@ export class Exploration {
     const first = this.move(start, write, route.before);
     for (const it of this.chain(first, route)) {
       // An epoch that contains only the completing write is useful, even though no step observes it.
-      const inVain = it.idle && !(it === first && write === this.completes);
-      if ((it.done & this.completes.bit) !== 0n && !inVain) {
+      const isUseless = it.idle && !(it === first && write === this.completes);
+      if ((it.done & this.completes.bit) !== 0n && !isUseless) {
         this.found.add({ ...it, state: start.state });
       }
     }
@@ -169,7 +169,7 @@ export class Exploration {
   /** Returns all configurations reachable by cas steps, including `start`, in breadth-first order. */
   private chain(start: Configuration, route: Route): readonly Configuration[] {
     const { bit, step } = this.completes;
-    const open = route.before === ever;
+    const open = route.before === unbounded;
     const reached = [start];
     const seen = new Frontier();
     seen.add(start);
@@ -190,19 +190,19 @@ export class Exploration {
   }
 
   /** Appends a write, which starts a new epoch. All other in-flight writes can be inserted just before it. */
-  private begin(before: Configuration, write: Flight): Configuration {
-    const { state, done, spent, cost, idle, trail } = this.move(before, write, ever);
+  private begin(before: Configuration, write: InFlightStep): Configuration {
+    const { state, done, spent, cost, idle, trail } = this.move(before, write, unbounded);
     const slipped = done | this.inFlight.dueWrites;
     return { state, done: slipped, spent, shadow: this.rank, cost, idle, trail };
   }
 
-  private move(from: Configuration, flight: Flight, before: number): Configuration {
+  private move(from: Configuration, flight: InFlightStep, before: number): Configuration {
     this.meter.count += 1;
     const { step, bit } = flight;
     const pending = isPending(step);
     const result = step.result ?? from.state;
     const settled = this.inFlight.settled(result, before) | (pending ? 0n : bit);
-    const open = before === ever;
+    const open = before === unbounded;
     const after = {
       state: result,
       done: from.done | settled,
@@ -212,7 +212,7 @@ export class Exploration {
       idle: false,
       trail: { before: from.trail, flight, place: open ? 'open' : 'shadow', rank: this.rank },
     } satisfies Configuration;
-    const { state, done, spent, shadow, cost, trail } = open ? this.loosened(after) : after;
+    const { state, done, spent, shadow, cost, trail } = open ? this.collapseLoop(after) : after;
     const idle = (done & ~from.done & ~this.inFlight.dueWrites) === 0n;
     return { state, done, spent, shadow, cost, idle, trail };
   }
@@ -221,14 +221,14 @@ export class Exploration {
    * Collapses a cycle of states when pending steps are reusable. The states of the cycle are then equivalent, so every
    * step that one of them satisfies is marked done. So are all in-flight writes.
    */
-  private loosened(it: Configuration): Configuration {
+  private collapseLoop(it: Configuration): Configuration {
     if (!this.effort.reusePending) return it;
     const loop = this.loop(it.state);
     if (loop.size === 1) return it;
     let { state, done } = it;
     for (const other of loop) {
       state = Math.min(state, other);
-      done |= this.inFlight.settled(other, ever);
+      done |= this.inFlight.settled(other, unbounded);
     }
     return { ...it, state, done: done | this.inFlight.dueWrites, shadow: this.rank };
   }
@@ -262,32 +262,37 @@ export class Exploration {
   }
 
   private openRoute({ cost }: Configuration, towards: ReadonlySet<State> | undefined): Route {
-    return { before: ever, costMax: cost + this.effort.pendingMax, towards };
+    return { before: unbounded, costMax: cost + this.effort.pendingMax, towards };
   }
 }
 
-type Room = Pick<Route, 'before' | 'costMax'>;
+type StepLimits = Pick<Route, 'before' | 'costMax'>;
 
 /** Returns the first unused step of a group that meets the limits. */
-function firstLeft(group: Group, it: Configuration, room: Room, from = 0): Flight | undefined {
+function firstUnused(
+  group: Group,
+  it: Configuration,
+  limits: StepLimits,
+  from = 0,
+): InFlightStep | undefined {
   return group.flights.find(
     ({ step, bit }) =>
       (it.spent & bit) === 0n &&
-      step.invoked < room.before &&
+      step.invoked < limits.before &&
       step.invoked >= from &&
-      (!isPending(step) || it.cost < room.costMax),
+      (!isPending(step) || it.cost < limits.costMax),
   );
 }
 
 /** Returns the cas steps of a group that are worth trying. The best choice is always among them. */
-function choices(group: Group, it: Configuration, room: Room): readonly Flight[] {
-  const first = firstLeft(group, it, room);
+function choices(group: Group, it: Configuration, limits: StepLimits): readonly InFlightStep[] {
+  const first = firstUnused(group, it, limits);
   if (first === undefined) return [];
   // When inserting, eligible steps differ only in their completion time. When appending, it may be better to save a
   // step that could still be inserted before the latest write.
-  if (room.before !== ever || first.step.invoked >= it.shadow) return [first];
-  const misfit = firstLeft(group, it, room, it.shadow);
-  if (misfit === undefined) return [first];
+  if (limits.before !== unbounded || first.step.invoked >= it.shadow) return [first];
+  const notInsertable = firstUnused(group, it, limits, it.shadow);
+  if (notInsertable === undefined) return [first];
   // Pending steps never complete, so use the one that cannot be inserted, and save the other.
-  return isPending(first.step) ? [misfit] : [first, misfit];
+  return isPending(first.step) ? [notInsertable] : [first, notInsertable];
 }

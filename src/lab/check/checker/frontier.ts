@@ -7,14 +7,14 @@ import type { State } from './register.ts';
  * The maximum number of dominance comparisons per configuration, which keeps the work linear instead of quadratic.
  * Keeping a dominated configuration costs time, but does not affect correctness.
  */
-const maxRivals = 128;
+const maxComparisons = 128;
 
 /** The number of bits of a bitset that fit into a small integer. */
 const lowBits = 30;
 
 /** A set of configurations of one segment. It drops those that it finds covered by another. */
 export class Frontier {
-  readonly #byState = new Map<State, Rivals>();
+  readonly #byState = new Map<State, StateBucket>();
 
   get all(): readonly Configuration[] {
     const [first, ...others] = this.#byState.values();
@@ -24,17 +24,17 @@ export class Frontier {
 
   /** Adds a configuration unless it is a duplicate or dominated. Returns whether it was added. */
   add(configuration: Configuration): boolean {
-    let rivals = this.#byState.get(configuration.state);
-    if (rivals === undefined) {
-      rivals = new Rivals();
-      this.#byState.set(configuration.state, rivals);
+    let bucket = this.#byState.get(configuration.state);
+    if (bucket === undefined) {
+      bucket = new StateBucket();
+      this.#byState.set(configuration.state, bucket);
     }
-    return rivals.add(configuration);
+    return bucket.add(configuration);
   }
 }
 
 /** The configurations of one state. */
-class Rivals {
+class StateBucket {
   readonly all: Configuration[] = [];
   /**
    * The low bits of `done` and `spent` for the first `maxComparisons` configurations. In-flight steps use low bits, so
@@ -48,14 +48,14 @@ class Rivals {
   add(configuration: Configuration): boolean {
     const done = lowOf(configuration.done);
     const spent = lowOf(configuration.spent);
-    const count = Math.min(this.all.length, maxRivals);
+    const count = Math.min(this.all.length, maxComparisons);
     for (let at = 0; at < count; at += 1) {
       if ((~(this.#done[at] ?? 0) & done) !== 0 || (~spent & (this.#spent[at] ?? 0)) !== 0)
         continue;
-      const rival = this.all[at];
-      if (rival !== undefined && covers(rival, configuration)) return false;
+      const other = this.all[at];
+      if (other !== undefined && covers(other, configuration)) return false;
     }
-    if (count === maxRivals) return this.#addToOthers(configuration);
+    if (count === maxComparisons) return this.#addToOthers(configuration);
     this.#removeCovered(configuration, done, spent);
     this.all.push(configuration);
     this.#done.push(done);
@@ -65,14 +65,14 @@ class Rivals {
 
   #removeCovered(configuration: Configuration, done: number, spent: number): void {
     let kept = 0;
-    for (const [at, rival] of this.all.entries()) {
-      const rivalDone = this.#done[at] ?? 0;
-      const rivalSpent = this.#spent[at] ?? 0;
-      const mayBeCovered = (~done & rivalDone) === 0 && (~rivalSpent & spent) === 0;
-      if (mayBeCovered && covers(configuration, rival)) continue;
-      this.all[kept] = rival;
-      this.#done[kept] = rivalDone;
-      this.#spent[kept] = rivalSpent;
+    for (const [at, other] of this.all.entries()) {
+      const otherDone = this.#done[at] ?? 0;
+      const otherSpent = this.#spent[at] ?? 0;
+      const mayBeCovered = (~done & otherDone) === 0 && (~otherSpent & spent) === 0;
+      if (mayBeCovered && covers(configuration, other)) continue;
+      this.all[kept] = other;
+      this.#done[kept] = otherDone;
+      this.#spent[kept] = otherSpent;
       kept += 1;
     }
     if (kept === this.all.length) return;

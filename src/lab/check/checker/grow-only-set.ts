@@ -148,9 +148,9 @@ export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
 }
 
 function elementOf(elements: Map<string, Element>, element: string): Element {
-  const there = elements.get(element);
-  if (there !== undefined) return there;
-  const made: Element = {
+  const existing = elements.get(element);
+  if (existing !== undefined) return existing;
+  const created: Element = {
     element,
     adds: [],
     knownRank: Number.POSITIVE_INFINITY,
@@ -162,8 +162,8 @@ function elementOf(elements: Map<string, Element>, element: string): Element {
     missingIn: [],
     presentIn: [],
   };
-  elements.set(element, made);
-  return made;
+  elements.set(element, created);
+  return created;
 }
 
 function noteAdd(it: Element, add: SetAdd): void {

@@ -1,7 +1,7 @@
 /** The steps in flight at one time of a search: invoked, and neither completed nor expired. */
 
 import { isPending, type State, type Step } from './register.ts';
-import type { Flight } from './segments.ts';
+import type { InFlightStep } from './segments.ts';
 
 /**
  * Steps with the same effect: first those that complete first, then the pending ones in order of
@@ -10,12 +10,12 @@ import type { Flight } from './segments.ts';
 export interface Group {
   readonly step: Step;
   readonly result: State;
-  readonly flights: readonly Flight[];
+  readonly flights: readonly InFlightStep[];
 }
 
 export class InFlight {
-  private readonly due = new Set<Flight>();
-  private readonly pending = new Set<Flight>();
+  private readonly due = new Set<InFlightStep>();
+  private readonly pending = new Set<InFlightStep>();
   private readonly writesByGroup = new Map<number, Group>();
   private readonly casByGroup = new Map<number, Group>();
   /** Caches the result of `settled` for each state. Cleared when a step enters or leaves. */
@@ -23,7 +23,7 @@ export class InFlight {
   private writeBits = 0n;
 
   /** The steps that will complete, in order of invocation. */
-  get completing(): Iterable<Flight> {
+  get completing(): Iterable<InFlightStep> {
     return this.due;
   }
 
@@ -44,7 +44,7 @@ export class InFlight {
     return this.casByGroup.values();
   }
 
-  enter(flight: Flight): void {
+  enter(flight: InFlightStep): void {
     const { step, bit } = flight;
     this.settledBy.clear();
     (isPending(step) ? this.pending : this.due).add(flight);
@@ -60,7 +60,7 @@ export class InFlight {
     groups.set(step.group, { step, result, flights: flights.toSpliced(at, 0, flight) });
   }
 
-  leave(flight: Flight): void {
+  leave(flight: InFlightStep): void {
     const { step, bit } = flight;
     this.settledBy.clear();
     this.due.delete(flight);
@@ -90,14 +90,14 @@ export class InFlight {
    * Normalizes a rank to the lowest one that splits the in-flight steps in the same way, so that equivalent
    * configurations compare as equal.
    */
-  leastRank(rank: number): number {
-    let least = 0;
+  normalizeRank(rank: number): number {
+    let min = 0;
     for (const flights of [this.due, this.pending]) {
       for (const { step } of flights) {
-        if (step.invoked < rank) least = Math.max(least, step.invoked + 1);
+        if (step.invoked < rank) min = Math.max(min, step.invoked + 1);
       }
     }
-    return least;
+    return min;
   }
 
   /** Returns `goals`, and all states from which in-flight cas steps can reach one of them. */
@@ -152,7 +152,11 @@ function reachable(
  * observations that accept the state, and writes of the same value. Excludes cas steps, which change the state, and
  * pending steps, which need not happen.
  */
-export function settledAmong(flights: Iterable<Flight>, state: State, before: number): bigint {
+export function settledAmong(
+  flights: Iterable<InFlightStep>,
+  state: State,
+  before: number,
+): bigint {
   let bits = 0n;
   for (const { step, bit } of flights) {
     if (step.invoked >= before || isPending(step)) continue;

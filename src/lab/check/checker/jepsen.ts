@@ -6,7 +6,7 @@ import { canonicalEdn, type Edn } from './edn.ts';
 import { type EdnEvent, readEdnEvents } from './edn-events.ts';
 import { fieldNumber, fieldsOf, fieldWord, processIn, showEdn, wordIn } from './event-fields.ts';
 import { type History, MalformedHistory, type Value } from './history.ts';
-import { demandOperations, type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
+import { type EventValue, type HistoryEvent, Pairing, requireOperations } from './pairing.ts';
 
 /** A client event whose value has not been interpreted yet. */
 interface Op extends Omit<HistoryEvent, 'key' | 'value'> {
@@ -28,7 +28,7 @@ interface Op extends Omit<HistoryEvent, 'key' | 'value'> {
  * @throws MalformedHistory on anything else, naming the line.
  */
 export function readJepsenHistory(text: string): History {
-  return demandOperations(historyOfOps(readEdnEvents(text), new Clients()));
+  return requireOperations(historyOfOps(readEdnEvents(text), new Clients()));
 }
 
 /** @throws MalformedHistory if the events are not a well-formed register history */

@@ -6,7 +6,7 @@ import { plainWord } from './event-fields.ts';
 import { type History, MalformedHistory, type Value } from './history.ts';
 import type { JsonEvent } from './json-events.ts';
 import { canonicalLosslessJson, type LosslessJson, parseLosslessJson } from './lossless-json.ts';
-import { demandOperations, type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
+import { type EventValue, type HistoryEvent, Pairing, requireOperations } from './pairing.ts';
 
 type Members = ReadonlyMap<string, LosslessJson>;
 
@@ -25,7 +25,7 @@ type Members = ReadonlyMap<string, LosslessJson>;
  * @throws MalformedHistory on anything else, naming the line.
  */
 export function readJsonlHistory(lines: Iterable<string>): History {
-  return demandOperations(historyOfJson(eventsOfLines(lines), new Clients()));
+  return requireOperations(historyOfJson(eventsOfLines(lines), new Clients()));
 }
 
 function* eventsOfLines(lines: Iterable<string>): Generator<JsonEvent, void, undefined> {

@@ -97,11 +97,11 @@ class JsonReader {
 
   end(): void {
     this.next();
-    if (this.at < this.text.length) throw this.fault('more text after the value');
+    if (this.at < this.text.length) throw this.syntaxError('more text after the value');
   }
 
   value(depth: number): LosslessJson {
-    if (depth > maxDepth) throw this.fault(`nested deeper than ${maxDepth}`);
+    if (depth > maxDepth) throw this.syntaxError(`nested deeper than ${maxDepth}`);
     const first = this.next();
     switch (first) {
       case code.quote:
@@ -123,7 +123,7 @@ class JsonReader {
     for (;;) {
       items.push(this.value(depth + 1));
       if (this.skip(code.closeBracket)) return items;
-      if (!this.skip(code.comma)) throw this.fault('"," or "]" is missing');
+      if (!this.skip(code.comma)) throw this.syntaxError('"," or "]" is missing');
     }
   }
 
@@ -132,18 +132,18 @@ class JsonReader {
     this.at += 1;
     if (this.skip(code.closeBrace)) return members;
     for (;;) {
-      if (this.next() !== code.quote) throw this.fault('the name of a member is missing');
+      if (this.next() !== code.quote) throw this.syntaxError('the name of a member is missing');
       const start = this.at;
       const name = this.string();
       if (members.has(name)) {
         const quoted = this.text.slice(start, this.at);
         this.at = start;
-        throw this.fault(`member ${quoted} appears twice`);
+        throw this.syntaxError(`member ${quoted} appears twice`);
       }
-      if (!this.skip(code.colon)) throw this.fault('":" is missing');
+      if (!this.skip(code.colon)) throw this.syntaxError('":" is missing');
       members.set(name, this.value(depth + 1));
       if (this.skip(code.closeBrace)) return members;
-      if (!this.skip(code.comma)) throw this.fault('"," or "}" is missing');
+      if (!this.skip(code.comma)) throw this.syntaxError('"," or "}" is missing');
     }
   }
 
@@ -185,7 +185,7 @@ class JsonReader {
       return String(JSON.parse(quoted));
     } catch {
       this.at = start;
-      throw this.fault('a string with a bad escape or control character');
+      throw this.syntaxError('a string with a bad escape or control character');
     }
   }
 
@@ -197,7 +197,7 @@ class JsonReader {
       end > start &&
       end - start <= plainDigitsMax &&
       (this.text.charCodeAt(start) !== code.zero || end === start + 1) &&
-      !goesOnNumber(this.text.charCodeAt(end));
+      !continuesNumber(this.text.charCodeAt(end));
     if (!isPlain) return canonicalDecimal(this.match(numberPattern));
     this.at = end;
     return this.text.slice(start, end);
@@ -205,7 +205,7 @@ class JsonReader {
 
   private word(): LosslessJson {
     const isThere = this.at < this.text.length && !']},:'.includes(this.text.charAt(this.at));
-    if (!isThere) throw this.fault('a value is missing');
+    if (!isThere) throw this.syntaxError('a value is missing');
     const word = this.match(wordPattern);
     return word === 'null' ? { kind: 'null' } : { kind: 'boolean', value: word === 'true' };
   }
@@ -213,12 +213,12 @@ class JsonReader {
   private match(pattern: RegExp): string {
     pattern.lastIndex = this.at;
     const match = pattern.exec(this.text);
-    if (match === null) throw this.fault('not JSON');
+    if (match === null) throw this.syntaxError('not JSON');
     this.at = pattern.lastIndex;
     return match[0];
   }
 
-  private fault(problem: string): SyntaxError {
+  private syntaxError(problem: string): SyntaxError {
     return new SyntaxError(`${problem}, at column ${this.at + 1}`);
   }
 }
@@ -228,6 +228,6 @@ function isDigit(unit: number): boolean {
 }
 
 /** Whether this character continues an integer with a fraction or an exponent. */
-function goesOnNumber(unit: number): boolean {
+function continuesNumber(unit: number): boolean {
   return unit === code.point || unit === code.smallE || unit === code.largeE;
 }

@@ -50,7 +50,7 @@ const defaultMaxWork = 400_000;
 const configurationsPerOperation = 100;
 
 /** The maximum number of writes to try as the start of the minimized history. */
-const maxBeginnings = 200;
+const maxStartWrites = 200;
 
 /** Shrinks `history` to a small part that is not linearizable. `counterexample` must come from checking it. */
 export function minimize(
@@ -80,8 +80,8 @@ class Minimizer {
   }
 
   run(): MinimalPart {
-    const inQuestion = this.#inQuestion();
-    if (this.#begins(inQuestion) || this.#accepts(inQuestion)) {
+    const relevant = this.#relevantOperations();
+    if (this.#trimPrefix(relevant) || this.#tryCandidate(relevant)) {
       for (let before = -1; before !== this.#part.length && this.#workLeft > 0; ) {
         before = this.#part.length;
         this.#leaveOut((it) => isObservation(it));
@@ -104,7 +104,7 @@ class Minimizer {
   }
 
   /** The operations invoked before the impossible one completed, as they were known then. */
-  #inQuestion(): readonly Operation[] {
+  #relevantOperations(): readonly Operation[] {
     const endRank = this.#endRank;
     return this.#whole.operations.flatMap((it): Operation[] => {
       if (it.invoked.rank > endRank) return [];
@@ -123,14 +123,14 @@ class Minimizer {
   }
 
   /** Drops the history before the latest write for which the rest stays invalid. Returns whether it found one. */
-  #begins(inQuestion: readonly Operation[]): boolean {
+  #trimPrefix(relevant: readonly Operation[]): boolean {
     const { operation } = this.#original;
-    const writes = inQuestion.filter(
+    const writes = relevant.filter(
       ({ f, outcome, completed }) =>
         f === 'write' && outcome === 'ok' && (completed?.rank ?? 0) < operation.invoked.rank,
     );
-    for (const write of writes.slice(-maxBeginnings).reverse()) {
-      if (!this.#accepts(beginningWith(write, inQuestion))) continue;
+    for (const write of writes.slice(-maxStartWrites).reverse()) {
+      if (!this.#tryCandidate(beginningWith(write, relevant))) continue;
       this.#overwrites = write;
       return true;
     }
@@ -154,31 +154,31 @@ class Minimizer {
         it.completed !== undefined &&
         it.completed.rank < from,
     );
-    const isThere = this.#part.some((it) => leavesBehind(it) === seen);
+    const isThere = this.#part.some((it) => writtenValue(it) === seen);
     if (source === undefined || isThere) return;
     const more = [source, ...this.#part].sort((a, b) => a.invoked.rank - b.invoked.rank);
-    this.#accepts(more);
+    this.#tryCandidate(more);
   }
 
   /** Leaves out operations in large pieces first, then one by one. */
-  #leaveOut(mayGo: (it: Operation, rest: readonly Operation[]) => boolean): void {
+  #leaveOut(isRemovable: (it: Operation, rest: readonly Operation[]) => boolean): void {
     const spared = [this.#original.operation.id, this.#overwrites?.id];
     const isSpared = ({ id }: Operation): boolean => spared.includes(id);
     const candidates = (): readonly Operation[] =>
-      this.#part.filter((it) => !isSpared(it) && mayGo(it, this.#part));
+      this.#part.filter((it) => !isSpared(it) && isRemovable(it, this.#part));
     for (let size = Math.ceil(candidates().length / 2); size >= 1; size = Math.floor(size / 2)) {
       let at = 0;
       for (;;) {
         const piece = new Set(candidates().slice(at, at + size));
         if (piece.size === 0 || this.#workLeft <= 0) break;
         const rest = this.#part.filter((it) => !piece.has(it));
-        if (!this.#accepts(rest)) at += size;
+        if (!this.#tryCandidate(rest)) at += size;
       }
     }
   }
 
   /** Adopts a candidate if it is still not linearizable. Returns whether it did. */
-  #accepts(operations: readonly Operation[]): boolean {
+  #tryCandidate(operations: readonly Operation[]): boolean {
     if (this.#workLeft <= 0 || operations.length === 0) return false;
     this.#workLeft -= operations.length;
     const maxConfigurations = configurationsPerOperation * operations.length + 1000;
@@ -202,7 +202,7 @@ function isPending({ outcome }: Operation): boolean {
 }
 
 /** The value of the register after an operation that changes it. */
-function leavesBehind(it: Operation): Value | undefined {
+function writtenValue(it: Operation): Value | undefined {
   return it.f === 'write' ? it.value : it.f === 'cas' ? it.to : undefined;
 }
 
@@ -215,7 +215,7 @@ function sees(it: Operation, value: Value | undefined): boolean {
 
 /** Whether another operation may have observed the value that this one writes. */
 function isSeen(it: Operation, rest: readonly Operation[]): boolean {
-  const left = leavesBehind(it);
+  const left = writtenValue(it);
   return rest.some((other) => other !== it && sees(other, left));
 }
 
@@ -228,7 +228,7 @@ function mayMatter(operations: readonly Operation[]): ReadonlySet<Operation> {
   const next = operations.filter((it) => !isPending(it));
   for (let it = next.pop(); it !== undefined; it = next.pop()) {
     for (const other of operations) {
-      if (found.has(other) || isObservation(other) || !sees(it, leavesBehind(other))) continue;
+      if (found.has(other) || isObservation(other) || !sees(it, writtenValue(other))) continue;
       found.add(other);
       next.push(other);
     }

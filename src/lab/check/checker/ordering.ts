@@ -3,9 +3,9 @@
 import type { Configuration, Trail } from './configuration.ts';
 import { settledAmong } from './inflight.ts';
 import { initialState, isPending, type State, type Step } from './register.ts';
-import type { Flight, HistorySegment } from './segments.ts';
+import type { HistorySegment, InFlightStep } from './segments.ts';
 
-const ever = Number.POSITIVE_INFINITY;
+const unbounded = Number.POSITIVE_INFINITY;
 
 /**
  * Reconstructs the order that led to a configuration: all steps that completed in the segments, and those that the
@@ -39,17 +39,17 @@ function movesOf(trail: Trail | undefined): readonly Trail[] {
 
 class Replay {
   /** The steps that the search linearized explicitly. */
-  private readonly moved: ReadonlySet<Flight>;
+  private readonly moved: ReadonlySet<InFlightStep>;
   private readonly lastRank: number;
   /** The last epoch is the current one. Inserted epochs go directly before it: see `explore.ts`. */
   private readonly epochs: Step[][] = [[]];
-  private slipped: Step[] = [];
+  private inserted: Step[] = [];
   private state: State = initialState;
-  private slippedState: State = initialState;
+  private insertedState: State = initialState;
   private shadow = 0;
-  private readonly waiting = new Set<Flight>();
+  private readonly waiting = new Set<InFlightStep>();
 
-  constructor(moved: ReadonlySet<Flight>, lastRank: number) {
+  constructor(moved: ReadonlySet<InFlightStep>, lastRank: number) {
     this.moved = moved;
     this.lastRank = lastRank;
   }
@@ -58,12 +58,12 @@ class Replay {
     return this.epochs.flat();
   }
 
-  arrive(arrivals: readonly Flight[]): void {
+  arrive(arrivals: readonly InFlightStep[]): void {
     for (const flight of arrivals) {
       const matters = flight.step.completed <= this.lastRank && !this.moved.has(flight);
       if (matters) this.waiting.add(flight);
     }
-    this.settle(this.present, this.state, ever);
+    this.settle(this.currentEpoch, this.state, unbounded);
   }
 
   move({ flight: { step }, place, rank }: Trail): void {
@@ -71,27 +71,27 @@ class Replay {
     const begins = step.kind === 'write';
     if (place === 'open') {
       if (begins) this.begin(rank);
-      this.present.push(step);
+      this.currentEpoch.push(step);
       this.state = step.result;
-      this.settle(this.present, this.state, ever);
+      this.settle(this.currentEpoch, this.state, unbounded);
     } else {
-      if (begins) this.slipped = this.slipIn();
-      this.slipped.push(step);
-      this.slippedState = step.result;
-      this.settle(this.slipped, this.slippedState, this.shadow);
+      if (begins) this.inserted = this.insertEpoch();
+      this.inserted.push(step);
+      this.insertedState = step.result;
+      this.settle(this.inserted, this.insertedState, this.shadow);
     }
   }
 
-  complete(flight: Flight): void {
+  complete(flight: InFlightStep): void {
     if (this.waiting.has(flight)) {
       throw new Error(`the step completed at ${flight.step.completed} has no place in the order`);
     }
   }
 
-  private get present(): Step[] {
-    const present = this.epochs.at(-1);
-    if (present === undefined) throw new Error('the list of epochs is empty');
-    return present;
+  private get currentEpoch(): Step[] {
+    const currentEpoch = this.epochs.at(-1);
+    if (currentEpoch === undefined) throw new Error('the list of epochs is empty');
+    return currentEpoch;
   }
 
   /** Starts an epoch, and inserts the unobserved in-flight writes just before it. */
@@ -100,12 +100,12 @@ class Replay {
     this.shadow = rank;
     for (const flight of this.waiting) {
       if (flight.step.kind !== 'write') continue;
-      this.slipIn().push(flight.step);
+      this.insertEpoch().push(flight.step);
       this.waiting.delete(flight);
     }
   }
 
-  private slipIn(): Step[] {
+  private insertEpoch(): Step[] {
     const epoch: Step[] = [];
     this.epochs.splice(-1, 0, epoch);
     return epoch;

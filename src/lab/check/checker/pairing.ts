@@ -51,7 +51,7 @@ interface Ending {
 }
 
 /** An operation that may not have ended yet. */
-type Begun = Ending &
+type OpenOperation = Ending &
   (
     | (Omit<ReadOperation, keyof Ending | 'value'> & { value: Value })
     | Omit<WriteOperation, keyof Ending>
@@ -60,7 +60,7 @@ type Begun = Ending &
 
 interface Running {
   readonly asked: HistoryEvent;
-  readonly operation: Begun;
+  readonly operation: OpenOperation;
 }
 
 /**
@@ -90,7 +90,7 @@ export class Pairing {
    * operations.
    */
   finish(): History {
-    return demandOperations(this.finishAny());
+    return requireOperations(this.finishAny());
   }
 
   /** Like `finish`, but returns a history without keys if there are no operations. */
@@ -118,7 +118,7 @@ export class Pairing {
       operations = [];
       this.keys.set(event.key, operations);
     }
-    const operation = begun(event, invoked, operations.length);
+    const operation = openOperation(event, invoked, operations.length);
     operations.push(operation);
     this.running.set(event.process, { asked: event, operation });
   }
@@ -167,13 +167,17 @@ export class Pairing {
 }
 
 /** @throws MalformedHistory if the history has no operations */
-export function demandOperations(history: History): History {
+export function requireOperations(history: History): History {
   if (history.keys.length > 0) return history;
   throw new MalformedHistory(undefined, 'no operations');
 }
 
 /** Creates an `open` operation from an invocation. */
-function begun({ process, f, value }: HistoryEvent, invoked: Moment, id: number): Begun {
+function openOperation(
+  { process, f, value }: HistoryEvent,
+  invoked: Moment,
+  id: number,
+): OpenOperation {
   const completed = undefined;
   const outcome = 'open';
   const observation = undefined;

@@ -36,9 +36,9 @@ export function isReachable({ ranges }: ReachableSums, sum: number): boolean {
 
 /** Returns the range from the minimum to the maximum sum. */
 function boundsOf(ranges: readonly Range[], optional: readonly number[]): Range {
-  const least = optional.reduce((sum, number) => sum + Math.min(0, number), 0);
-  const greatest = optional.reduce((sum, number) => sum + Math.max(0, number), 0);
-  return { from: (ranges[0]?.from ?? 0) + least, to: (ranges.at(-1)?.to ?? 0) + greatest };
+  const min = optional.reduce((sum, number) => sum + Math.min(0, number), 0);
+  const max = optional.reduce((sum, number) => sum + Math.max(0, number), 0);
+  return { from: (ranges[0]?.from ?? 0) + min, to: (ranges.at(-1)?.to ?? 0) + max };
 }
 
 /** Returns the union of two sorted lists of ranges. */

@@ -1,7 +1,7 @@
 /** Proves from nearby history alone that a segment cannot be linearized. */
 
 import { initialConfiguration } from './configuration.ts';
-import type { Meter } from './explore.ts';
+import type { SearchBudget } from './explore.ts';
 import { initialState, type State, type Step } from './register.ts';
 import { type HistorySegment, inFlightAt, scheduleOf } from './segments.ts';
 import { Walk } from './walk.ts';
@@ -12,7 +12,7 @@ export interface Attempt {
   readonly segmentsBefore: number;
   /** See `SearchLimits`. */
   readonly reusePending: boolean;
-  readonly meter: Meter;
+  readonly meter: SearchBudget;
 }
 
 /**
@@ -43,8 +43,8 @@ export function refute(
   const excerpt = scheduleOf(steps).segments;
   const end = excerpt.findIndex((it) => it.completes.step === completes?.step);
   const walk = new Walk(excerpt, 0, starts, true, meter);
-  const ever = Number.POSITIVE_INFINITY;
-  const pace = { pendingMax: ever, reusePending, width: ever };
+  const unbounded = Number.POSITIVE_INFINITY;
+  const pace = { pendingMax: unbounded, reusePending, width: unbounded };
   while (walk.at <= end) {
     if (walk.step(pace)) continue;
     return walk.at === end && walk.complete ? walk.possible : undefined;

@@ -74,17 +74,17 @@ export function registerOf(operations: readonly Operation[], rules: RegisterRule
 }
 
 /** The states in which a read can return a value, or a cas from that value can succeed. */
-type Sight = Pick<Step, 'sees' | 'admits'>;
+type Precondition = Pick<Step, 'sees' | 'admits'>;
 
 /** A write works with any current value. */
-const anything: Sight = { sees: [], admits: () => true };
+const anything: Precondition = { sees: [], admits: () => true };
 
 /** Assigns small integer IDs to a register's values and to the effects of its steps. */
 class States {
   readonly contents: Contents[] = [];
   readonly absent: State;
   private readonly states = new Map<Value, State>();
-  private readonly sights = new Map<Value, Sight>();
+  private readonly sights = new Map<Value, Precondition>();
   private readonly groups = new Map<string, number>();
 
   constructor(initialValue: Value | undefined) {
@@ -104,13 +104,13 @@ class States {
   }
 
   /** The states in which a read returns this value, or a cas from it succeeds. */
-  sightOf(value: Value): Sight {
-    let sight = this.sights.get(value);
-    if (sight === undefined) {
-      sight = sightOf(value === null ? [this.absent, this.of(null)] : [this.of(value)]);
-      this.sights.set(value, sight);
+  sightOf(value: Value): Precondition {
+    let precondition = this.sights.get(value);
+    if (precondition === undefined) {
+      precondition = sightOf(value === null ? [this.absent, this.of(null)] : [this.of(value)]);
+      this.sights.set(value, precondition);
     }
-    return sight;
+    return precondition;
   }
 
   group(from: State | undefined, to: State): number {
@@ -121,7 +121,7 @@ class States {
   }
 }
 
-function sightOf(sees: readonly State[]): Sight {
+function sightOf(sees: readonly State[]): Precondition {
   return { sees, admits: (state) => sees.includes(state) };
 }
 
@@ -140,14 +140,14 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
       return toStep(operation, 'write', anything, result, group);
     }
     case 'cas': {
-      const sight = states.sightOf(operation.from);
+      const precondition = states.sightOf(operation.from);
       // A cas from a value to itself is read-only; from null to null it may turn absent into null.
       if (operation.from === operation.to && operation.from !== null) {
-        return outcome === 'ok' ? observationOf(operation, sight) : undefined;
+        return outcome === 'ok' ? observationOf(operation, precondition) : undefined;
       }
       const result = states.of(operation.to);
       const group = states.group(states.of(operation.from), result);
-      return toStep(operation, 'cas', sight, result, group);
+      return toStep(operation, 'cas', precondition, result, group);
     }
   }
 }
@@ -163,14 +163,14 @@ function failureOf(operation: Operation, states: States): Step | undefined {
   return observationOf(operation, { sees: 'any', admits });
 }
 
-function observationOf(operation: Operation, sight: Sight): Step {
-  return toStep(operation, 'observation', sight, undefined, -1);
+function observationOf(operation: Operation, precondition: Precondition): Step {
+  return toStep(operation, 'observation', precondition, undefined, -1);
 }
 
 function toStep(
   operation: Operation,
   kind: Step['kind'],
-  { sees, admits }: Sight,
+  { sees, admits }: Precondition,
   result: State | undefined,
   group: number,
 ): Step {

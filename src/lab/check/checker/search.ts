@@ -14,11 +14,11 @@
  */
 
 import { type Configuration, initialConfiguration } from './configuration.ts';
-import { Meter } from './explore.ts';
+import { SearchBudget } from './explore.ts';
 import { refute } from './refute.ts';
 import type { State } from './register.ts';
 import type { HistorySegment } from './segments.ts';
-import { type Pace, Walk } from './walk.ts';
+import { Walk, type WalkLimits } from './walk.ts';
 
 export type Finding =
   | { readonly kind: 'ordered'; readonly configurations: number }
@@ -83,7 +83,7 @@ export function search(
   configurationsMax: number,
   tuning: Tuning = defaultTuning,
 ): Finding {
-  return new Search(segments, new Meter(configurationsMax), tuning).run();
+  return new Search(segments, new SearchBudget(configurationsMax), tuning).run();
 }
 
 interface SavedFrontier {
@@ -95,7 +95,7 @@ const beginning: SavedFrontier = { frontier: [initialConfiguration], complete: t
 
 class Search {
   private readonly segments: readonly HistorySegment[];
-  private readonly meter: Meter;
+  private readonly meter: SearchBudget;
   private readonly tuning: Tuning;
   private readonly savedFrontiers: SavedFrontier[] = [];
   private level = 0;
@@ -103,7 +103,7 @@ class Search {
   private furthest = 0;
   private walk: Walk;
 
-  constructor(segments: readonly HistorySegment[], meter: Meter, tuning: Tuning) {
+  constructor(segments: readonly HistorySegment[], meter: SearchBudget, tuning: Tuning) {
     this.segments = segments;
     this.meter = meter;
     this.tuning = tuning;
@@ -119,13 +119,13 @@ class Search {
         return { kind: 'ordered', configurations: this.meter.count };
       }
       this.savedFrontiers[at] = this.saveFrontier();
-      if (!this.leavesNothingOut && at > this.furthest + this.vicinity) this.level = 0;
+      if (!this.isExhaustive && at > this.furthest + this.vicinity) this.level = 0;
       if (this.walk.step(this.pace())) continue;
 
       if (this.meter.exhausted) {
         return { kind: 'exhausted', segment, configurations: this.meter.count };
       }
-      if (!this.leavesNothingOut && at > this.furthest) this.level = 0;
+      if (!this.isExhaustive && at > this.furthest) this.level = 0;
       this.furthest = Math.max(this.furthest, at);
       const possible = this.walk.complete ? this.walk.possible : this.refuteNearby(at);
       if (possible !== undefined) {
@@ -136,7 +136,7 @@ class Search {
     }
   }
 
-  private get leavesNothingOut(): boolean {
+  private get isExhaustive(): boolean {
     return this.level === this.tuning.levels;
   }
 
@@ -144,10 +144,10 @@ class Search {
     return this.tuning.vicinity * this.tuning.vicinityFactor ** this.level;
   }
 
-  private pace(): Pace {
-    if (this.leavesNothingOut) {
-      const ever = Number.POSITIVE_INFINITY;
-      return { width: ever, pendingMax: ever, reusePending: false };
+  private pace(): WalkLimits {
+    if (this.isExhaustive) {
+      const unbounded = Number.POSITIVE_INFINITY;
+      return { width: unbounded, pendingMax: unbounded, reusePending: false };
     }
     const width = this.tuning.width * this.tuning.widthFactor ** this.level;
     return { width, pendingMax: this.level, reusePending: false };
@@ -166,7 +166,7 @@ class Search {
     for (const reusePending of [true, false]) {
       for (const segmentsBefore of [0, vicinity / 16, vicinity / 4, vicinity, this.vicinity]) {
         const left = this.meter.limit - this.meter.count;
-        const meter = new Meter(Math.min(left, refutation * refutationFactor ** this.level));
+        const meter = new SearchBudget(Math.min(left, refutation * refutationFactor ** this.level));
         const possible = refute(this.segments, stuck, { segmentsBefore, reusePending, meter });
         this.meter.count += meter.count;
         if (possible !== undefined) return possible;
@@ -179,7 +179,7 @@ class Search {
   private retry(stuck: number): void {
     const back = Math.max(0, stuck - Math.ceil(this.vicinity));
     this.level += 1;
-    this.walk = this.leavesNothingOut
+    this.walk = this.isExhaustive
       ? this.walkFrom(0, beginning)
       : this.walkFrom(back, this.savedFrontiers[back] ?? beginning);
   }

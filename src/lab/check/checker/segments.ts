@@ -7,7 +7,7 @@ import { addToGroup } from '../../ground/collections.ts';
 import { isPending, type State, type Step } from './register.ts';
 
 /** A step, with its bit in the bitsets of in-flight steps. */
-export interface Flight {
+export interface InFlightStep {
   readonly step: Step;
   /** One bit. Steps that are never in flight together may share a bit. */
   readonly bit: bigint;
@@ -18,10 +18,10 @@ export interface HistorySegment {
   /** Rank of the completion. */
   readonly rank: number;
   /** Steps invoked since the segment before, in order. */
-  readonly arrivals: readonly Flight[];
-  readonly completes: Flight;
+  readonly arrivals: readonly InFlightStep[];
+  readonly completes: InFlightStep;
   /** Pending steps whose effect is invisible after this segment. */
-  readonly expired: readonly Flight[];
+  readonly expired: readonly InFlightStep[];
 }
 
 /** The segments of a register, in order. */
@@ -36,13 +36,13 @@ export interface Schedule {
 
 /** Cuts steps, in order of invocation, into segments. */
 export function scheduleOf(steps: readonly Step[]): Schedule {
-  const lastSightOf = lastSights(steps);
-  const places = new Places();
-  const flights = new Map<Step, Flight>();
-  const expiring = new Map<number, Flight[]>();
+  const lastObservationOf = lastObservations(steps);
+  const bits = new BitAllocator();
+  const flights = new Map<Step, InFlightStep>();
+  const expiring = new Map<number, InFlightStep[]>();
   const unseen: Step[] = [];
   const segments: HistorySegment[] = [];
-  let arrivals: Flight[] = [];
+  let arrivals: InFlightStep[] = [];
   for (const { step, rank } of eventsOf(steps)) {
     if (rank === step.completed) {
       const completes = flights.get(step);
@@ -50,26 +50,29 @@ export function scheduleOf(steps: readonly Step[]): Schedule {
       const expired = expiring.get(rank) ?? [];
       segments.push({ rank, arrivals, completes, expired });
       arrivals = [];
-      for (const flight of [completes, ...expired]) places.give(flight.bit);
+      for (const flight of [completes, ...expired]) bits.release(flight.bit);
       continue;
     }
-    const lastSight = isPending(step) ? lastSightOf(step) : step.completed;
-    if (lastSight < rank) {
+    const lastObservation = isPending(step) ? lastObservationOf(step) : step.completed;
+    if (lastObservation < rank) {
       unseen.push(step);
       continue;
     }
-    const flight = { step, bit: places.take() };
+    const flight = { step, bit: bits.take() };
     flights.set(step, flight);
     arrivals.push(flight);
     if (!isPending(step)) continue;
-    addToGroup(expiring, lastSight, flight);
+    addToGroup(expiring, lastObservation, flight);
   }
   return { segments, unseen };
 }
 
 /** The steps in flight before a segment, in order of invocation. */
-export function inFlightAt(segments: readonly HistorySegment[], at: number): ReadonlySet<Flight> {
-  const flights = new Set<Flight>();
+export function inFlightAt(
+  segments: readonly HistorySegment[],
+  at: number,
+): ReadonlySet<InFlightStep> {
+  const flights = new Set<InFlightStep>();
   for (const { arrivals, completes, expired } of segments.slice(0, at)) {
     for (const flight of arrivals) flights.add(flight);
     for (const flight of [completes, ...expired]) flights.delete(flight);
@@ -87,18 +90,18 @@ function eventsOf(steps: readonly Step[]): readonly { step: Step; rank: number }
  * Returns a function that gives an upper bound on the last rank at which a step's effect can be observed, or -1 if it
  * never can. The observer is a completed step, either directly or through a chain of pending cas steps.
  */
-function lastSights(steps: readonly Step[]): (step: Step) => number {
+function lastObservations(steps: readonly Step[]): (step: Step) => number {
   const sights = new Map<State, number>();
   const sightOf = ({ result }: Step): number =>
     result === undefined ? -1 : (sights.get(result) ?? -1);
   const see = (states: Iterable<State>, rank: number): boolean => {
-    let news = false;
+    let hasChanged = false;
     for (const state of states) {
       if ((sights.get(state) ?? -1) >= rank) continue;
       sights.set(state, rank);
-      news = true;
+      hasChanged = true;
     }
-    return news;
+    return hasChanged;
   };
   let sightOfAny = -1;
   for (const { sees, completed } of steps.filter((it) => !isPending(it))) {
@@ -110,17 +113,17 @@ function lastSights(steps: readonly Step[]): (step: Step) => number {
     chain.flatMap(({ result }) => result ?? []),
     sightOfAny,
   );
-  for (let news = true; news; ) {
-    news = false;
+  for (let hasChanged = true; hasChanged; ) {
+    hasChanged = false;
     for (const step of chain) {
-      if (step.sees !== 'any') news = see(step.sees, sightOf(step)) || news;
+      if (step.sees !== 'any') hasChanged = see(step.sees, sightOf(step)) || hasChanged;
     }
   }
   return (step) => Math.max(sightOf(step), sightOfAny);
 }
 
 /** Allocates bits, reusing freed ones first so that the bitsets stay small. */
-class Places {
+class BitAllocator {
   private readonly free: bigint[] = [];
   private next = 1n;
 
@@ -132,7 +135,7 @@ class Places {
     return fresh;
   }
 
-  give(bit: bigint): void {
+  release(bit: bigint): void {
     this.free.push(bit);
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Configuration } from './configuration.ts';
 import type { State } from './register.ts';
-import type { Flight } from './segments.ts';
+import type { InFlightStep } from './segments.ts';
 
 /** The number of upcoming completions that the heuristic considers. */
 const horizon = 32;
@@ -19,7 +19,7 @@ const horizon = 32;
 export function mostPromising(
   configurations: readonly Configuration[],
   count: number,
-  completing: Iterable<Flight>,
+  completing: Iterable<InFlightStep>,
 ): readonly Configuration[] {
   if (configurations.length <= count) return configurations;
   const next = [...completing]
@@ -36,7 +36,7 @@ export function mostPromising(
   return rated.slice(0, count).map(({ it }) => it);
 }
 
-function urgencyOf({ done }: Configuration, next: readonly Flight[]): number {
+function urgencyOf({ done }: Configuration, next: readonly InFlightStep[]): number {
   let urgency = 0;
   let segments = 0;
   for (const { bit } of next) {

@@ -40,7 +40,7 @@ export type SetDisorder =
   /** The read contains an element whose add began after the read had completed. */
   | { readonly kind: 'early'; readonly add: SetAdd; readonly read: SetRead };
 
-interface Levelled {
+interface CallWithLevel {
   readonly call: Call;
   readonly level: number;
   /** Whether the element was already added. If so, `level` is only a lower bound. */
@@ -58,7 +58,7 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
   const chain = reads
     .map((read) => ({ read, size: new Set(read.elements).size }))
     .sort((a, b) => a.size - b.size);
-  const apart = findApart(chain.map(({ read }) => read));
+  const apart = findIncomparableReads(chain.map(({ read }) => read));
   if (apart !== null) return apart;
   const firstWith = new Map<string, SetRead>();
   const levelOf = new Map<SetRead, number>();
@@ -73,7 +73,7 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
       if (!firstWith.has(element)) firstWith.set(element, read);
     }
   }
-  const calls: Levelled[] = reads.map((read) => ({
+  const calls: CallWithLevel[] = reads.map((read) => ({
     call: read,
     level: levelOf.get(read) ?? 0,
     isRepeated: false,
@@ -89,11 +89,11 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
     const level = first === undefined ? Number.POSITIVE_INFINITY : first - 1;
     calls.push({ call: add, level, isRepeated, what: { kind: 'add', add } });
   }
-  return findTurned(calls, firstWith);
+  return findInversion(calls, firstWith);
 }
 
 /** @param chain reads from the smallest to the largest */
-function findApart(chain: readonly SetRead[]): SetDisorder | null {
+function findIncomparableReads(chain: readonly SetRead[]): SetDisorder | null {
   for (const [place, larger] of chain.entries()) {
     const smaller = chain[place - 1];
     if (smaller === undefined) continue;
@@ -114,15 +114,15 @@ function findApart(chain: readonly SetRead[]): SetDisorder | null {
 }
 
 /** Finds an operation that completed before another one with a lower level began. */
-function findTurned(
-  calls: readonly Levelled[],
+function findInversion(
+  calls: readonly CallWithLevel[],
   firstWith: ReadonlyMap<string, SetRead>,
 ): SetDisorder | null {
   const ends = calls
     .filter(({ call }) => endRank(call) < Number.POSITIVE_INFINITY)
     .sort((a, b) => endRank(a.call) - endRank(b.call));
   let ended = 0;
-  let highest: Levelled | undefined;
+  let highest: CallWithLevel | undefined;
   for (const it of calls.toSorted((a, b) => a.call.invoked.rank - b.call.invoked.rank)) {
     for (let end = ends[ended]; end !== undefined; end = ends[ended]) {
       if (endRank(end.call) > it.call.invoked.rank) break;
@@ -136,8 +136,8 @@ function findTurned(
 }
 
 function explain(
-  { what: before }: Levelled,
-  { what: after }: Levelled,
+  { what: before }: CallWithLevel,
+  { what: after }: CallWithLevel,
   firstWith: ReadonlyMap<string, SetRead>,
 ): SetDisorder {
   if (before.kind === 'add' && after.kind === 'read') {

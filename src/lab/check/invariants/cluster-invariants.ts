@@ -64,7 +64,7 @@ export class ClusterInvariants {
       () =>
         `it has ${view.currentTerm}/${view.votedFor}, saved ${disk.currentTerm}/${disk.votedFor}`,
     );
-    this.#lookAtLog(node, view);
+    this.#checkLog(node, view);
     const last = node.entryAt(node.lastIndex);
     this.#expect(
       node.lastIndex === Math.max(disk.lastIndex, node.baseIndex) &&
@@ -84,32 +84,33 @@ export class ClusterInvariants {
   durable(name: string, write: StoreWrite<unknown>): void {
     const { disk } = this.#node(name);
     disk.note(write);
-    const hasNews = write.entries.length > 0 && disk.lastIndex > this.#committed.entries.length;
-    if (hasNews) this.#noteDurableQuorum();
+    const hasNewEntries =
+      write.entries.length > 0 && disk.lastIndex > this.#committed.entries.length;
+    if (hasNewEntries) this.#noteDurableQuorum();
   }
 
   stepped(name: string, input: Input<unknown>, view: RaftView): void {
     const node = this.#node(name);
     if (input.kind === 'read') node.reads.set(input.requestId, this.#knownCommit);
     const lastBefore = node.lastIndex;
-    this.#lookAtLog(node, view);
+    this.#checkLog(node, view);
     if (input.kind === 'propose') {
       const entry = node.lastCommandAfter(lastBefore);
       if (entry !== undefined) node.proposals.set(input.requestId, entry);
     }
-    this.#lookAtRole(node, view);
-    this.#lookAtCommit(node, view);
+    this.#checkRole(node, view);
+    this.#checkCommit(node, view);
   }
 
   drained(name: string, effects: readonly Effect<unknown>[], view: RaftView): void {
     const node = this.#node(name);
-    this.#lookAtLog(node, view);
-    this.#lookAtRole(node, view);
-    this.#lookAtCommit(node, view);
-    for (const effect of effects) this.#lookAtEffect(node, effect);
+    this.#checkLog(node, view);
+    this.#checkRole(node, view);
+    this.#checkCommit(node, view);
+    for (const effect of effects) this.#checkEffect(node, effect);
   }
 
-  #lookAtEffect(node: NodeWatch, effect: Effect<unknown>): void {
+  #checkEffect(node: NodeWatch, effect: Effect<unknown>): void {
     switch (effect.kind) {
       case 'apply':
         for (const { index } of effect.entries) {
@@ -137,13 +138,13 @@ export class ClusterInvariants {
         );
         break;
       case 'readReady': {
-        const floor = node.reads.get(effect.requestId) ?? 0;
+        const minIndex = node.reads.get(effect.requestId) ?? 0;
         node.reads.delete(effect.requestId);
         this.#expect(
-          effect.index >= floor,
+          effect.index >= minIndex,
           'a read sees what was committed before it',
           node,
-          () => `read index ${effect.index}, committed ${floor}`,
+          () => `read index ${effect.index}, committed ${minIndex}`,
         );
         this.#expect(node.appliedIndex >= effect.index, 'a read waits until it is applied', node);
         break;
@@ -236,7 +237,7 @@ export class ClusterInvariants {
     );
   }
 
-  #lookAtLog(node: NodeWatch, view: RaftView): void {
+  #checkLog(node: NodeWatch, view: RaftView): void {
     const baseBefore = node.baseIndex;
     const { removed, added } = node.lookAtLog(view);
     if (removed !== null) {
@@ -250,12 +251,12 @@ export class ClusterInvariants {
       this.#expect(!isLeader, 'a leader never deletes from its log', node);
     }
     for (const entry of added) this.#committed.register(entry, this.#termBefore(node, view, entry));
-    const isMembershipOpen =
+    const mayHaveNewMembership =
       node.baseIndex !== baseBefore ||
       (removed !== null && removed.index <= node.membership.index) ||
       added.some(({ kind }) => kind === 'membership') ||
       node.membership.membership === null;
-    if (isMembershipOpen) this.#lookAtMembership(node, view);
+    if (mayHaveNewMembership) this.#checkMembership(node, view);
   }
 
   #termBefore(node: NodeWatch, view: RaftView, { index }: LogEntry): number {
@@ -264,7 +265,7 @@ export class ClusterInvariants {
   }
 
   /** Checks that the active membership is the last one in the log, or else the snapshot's, or else the initial one. */
-  #lookAtMembership(node: NodeWatch, view: RaftView): void {
+  #checkMembership(node: NodeWatch, view: RaftView): void {
     const actual = view.memberships.at(-1);
     if (actual === undefined) return;
     const entry = node.findMembership() ?? this.#committed.membershipAt(node.baseIndex);
@@ -281,7 +282,7 @@ export class ClusterInvariants {
     );
   }
 
-  #lookAtRole(node: NodeWatch, view: RaftView): void {
+  #checkRole(node: NodeWatch, view: RaftView): void {
     const term = view.currentTerm;
     this.#expect(term >= node.term, 'terms never decrease', node);
     const isLeader = view.role.kind === 'leader';
@@ -317,7 +318,7 @@ export class ClusterInvariants {
     );
   }
 
-  #lookAtCommit(node: NodeWatch, view: RaftView): void {
+  #checkCommit(node: NodeWatch, view: RaftView): void {
     const { commitIndex } = view;
     if (commitIndex === node.commitIndex) return;
     this.#expect(commitIndex > node.commitIndex, 'the commit index never decreases', node);

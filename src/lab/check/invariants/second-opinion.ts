@@ -10,7 +10,7 @@ import {
 } from '../specification/specification.ts';
 import type { OnBroken } from './cluster-invariants.ts';
 
-export class SecondOpinion {
+export class SpecificationChecker {
   /** Null after a violation, because later results have no meaning. */
   #specification: Specification | null;
   readonly #onBroken: OnBroken;

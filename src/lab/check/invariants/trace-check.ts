@@ -18,10 +18,10 @@ import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, PersistEffect } from '../../../raft/index.ts';
 import { ClusterInvariants } from './cluster-invariants.ts';
 import { DurableLog } from './durable-log.ts';
-import { SecondOpinion } from './second-opinion.ts';
+import { SpecificationChecker } from './second-opinion.ts';
 
 /** A rule violation, or a divergence between a replayed core and the trace. */
-export interface TraceBreach {
+export interface TraceViolation {
   /** `FILE:LINE` of the event. */
   readonly place: string;
   readonly timeMs: number;
@@ -31,9 +31,9 @@ export interface TraceBreach {
   readonly detail: string;
 }
 
-export interface TraceJudgement {
+export interface TraceCheckResult {
   /** The first violation; later ones may only be its consequences. */
-  readonly breach: TraceBreach | null;
+  readonly breach: TraceViolation | null;
   readonly steps: number;
   readonly drains: number;
   readonly starts: number;
@@ -56,17 +56,17 @@ export interface TraceJudgement {
 export function checkTrace(
   trace: PlacedTrace,
   { isWhole = true }: { readonly isWhole?: boolean } = {},
-): TraceJudgement {
+): TraceCheckResult {
   return new TraceCheck(trace, isWhole).run();
 }
 
 /** The maximum index of a snapshot from before the trace. The specification needs memory for every index up to it. */
-const maxBelievedIndex = 20_000_000;
+const maxInitialSnapshotIndex = 20_000_000;
 
 type EventOf<K extends NodeEvent['kind']> = Extract<NodeEvent, { readonly kind: K }>;
 
 /** The replay state of one node, which may be running or down. */
-interface Watched {
+interface ReplayedNode {
   replay: CoreReplay | null;
   /** The content of its disk, as far as the trace shows. */
   readonly disk: DurableLog;
@@ -76,15 +76,15 @@ interface Watched {
 
 class TraceCheck {
   readonly #trace: PlacedTrace;
-  readonly #nodes = new Map<string, Watched>();
+  readonly #nodes = new Map<string, ReplayedNode>();
   readonly #allInvariants: ClusterInvariants;
   /** Null until the initial membership of the nodes is known. */
-  #specification: SecondOpinion | null = null;
+  #specification: SpecificationChecker | null = null;
   /** Whether the trace has `durable` events. */
   readonly #hasDurableEvents: boolean;
   readonly #isWhole: boolean;
   #hasInvariants: boolean;
-  #found: Omit<TraceBreach, 'place' | 'timeMs'> | null = null;
+  #found: Omit<TraceViolation, 'place' | 'timeMs'> | null = null;
   #steps = 0;
   #drains = 0;
   #starts = 0;
@@ -100,15 +100,15 @@ class TraceCheck {
     );
   }
 
-  run(): TraceJudgement {
-    let breach: TraceBreach | null = null;
+  run(): TraceCheckResult {
+    let breach: TraceViolation | null = null;
     for (const { event, place } of this.#trace.events) {
       if (event.kind === 'start' && event.core === null) {
         throw new TraceFault(
           `${place}: ${event.node} recorded only role changes, not a full trace`,
         );
       }
-      this.#take(event);
+      this.#process(event);
       if (this.#found === null) continue;
       breach = { place, timeMs: event.timeMs, ...this.#found };
       break;
@@ -129,14 +129,14 @@ class TraceCheck {
     return this.#hasInvariants ? this.#allInvariants : null;
   }
 
-  #broken(by: TraceBreach['by'], rule: string, node: string, detail: string): void {
+  #broken(by: TraceViolation['by'], rule: string, node: string, detail: string): void {
     // The detail repeats the node and the rule; remove them.
     this.#found ??= { by, rule, node, detail: detail.replace(`${node}: ${rule}`, '').trim() };
   }
 
-  #take(event: PlacedEvent['event']): void {
+  #process(event: PlacedEvent['event']): void {
     try {
-      this.#judge(event);
+      this.#checkEvent(event);
     } catch (error) {
       const node = 'node' in event ? (event.node ?? '') : '';
       if (error instanceof TraceFault) throw error;
@@ -145,7 +145,7 @@ class TraceCheck {
     }
   }
 
-  #judge(event: PlacedEvent['event']): void {
+  #checkEvent(event: PlacedEvent['event']): void {
     switch (event.kind) {
       case 'start':
         return this.#start(event);
@@ -182,7 +182,7 @@ class TraceCheck {
 
   /** Data that a node has at its first start comes from before the trace. */
   #firstSeen({ hardState, snapshot, entries, membership, settings }: CoreStart): void {
-    if ((snapshot?.index ?? 0) > maxBelievedIndex) {
+    if ((snapshot?.index ?? 0) > maxInitialSnapshotIndex) {
       throw new TraceFault(
         `a node starts with a snapshot at index ${snapshot?.index}, which is too large to check`,
       );
@@ -191,7 +191,7 @@ class TraceCheck {
       this.#hasInvariants = false;
     }
     const { voters, learners } = membership;
-    this.#specification ??= new SecondOpinion(
+    this.#specification ??= new SpecificationChecker(
       this.#trace.header.nodes,
       { leaseReads: (settings as { readonly leaseReads?: unknown }).leaseReads === true },
       (rule, node, detail) => this.#broken('specification', rule, node, detail),
@@ -204,20 +204,20 @@ class TraceCheck {
    * A killed process may have finished some of the writes that were not reported, always the
    * first ones. The data at its next start shows how many.
    */
-  #settleDisk(node: string, watched: Watched, core: CoreStart): void {
+  #settleDisk(node: string, watched: ReplayedNode, core: CoreStart): void {
     const { disk, pending } = watched;
     const parts = pending.splice(0).flatMap(partsOf);
     if (this.#hasDurableEvents) return;
     const found = disk.copy();
-    let done = isLike(found, core) ? 0 : -1;
+    let done = matchesStartState(found, core) ? 0 : -1;
     for (const [at, part] of parts.entries()) {
       found.note(part);
-      if (isLike(found, core)) done = at + 1;
+      if (matchesStartState(found, core)) done = at + 1;
     }
     for (const part of parts.slice(0, Math.max(done, 0))) this.#noteDurable(node, watched, part);
   }
 
-  #noteDurable(node: string, { disk }: Watched, write: StoreWrite<unknown>): void {
+  #noteDurable(node: string, { disk }: ReplayedNode, write: StoreWrite<unknown>): void {
     disk.note(write);
     this.#invariants?.durable(node, write);
   }
@@ -230,12 +230,12 @@ class TraceCheck {
     this.#specification?.crashed(node);
   }
 
-  #running(node: string): Watched & { readonly replay: CoreReplay } {
+  #running(node: string): ReplayedNode & { readonly replay: CoreReplay } {
     const watched = this.#nodes.get(node);
     if (watched === undefined || watched.replay === null) {
       throw new ReplayDifference(`${node} has an event while it is not running`);
     }
-    return watched as Watched & { readonly replay: CoreReplay };
+    return watched as ReplayedNode & { readonly replay: CoreReplay };
   }
 
   #step(event: EventOf<'step'>): void {
@@ -252,7 +252,7 @@ class TraceCheck {
   /** The write is durable, and the messages that waited for it have been sent. */
   #persisted(
     node: string,
-    watched: Watched,
+    watched: ReplayedNode,
     { token }: Extract<Input<unknown>, { readonly kind: 'persisted' }>,
   ): void {
     const [write] = watched.pending;
@@ -275,7 +275,7 @@ class TraceCheck {
     for (const effect of effects) this.#carriedOut(watched, effect);
   }
 
-  #carriedOut(watched: Watched, effect: Effect<unknown>): void {
+  #carriedOut(watched: ReplayedNode, effect: Effect<unknown>): void {
     if (effect.kind === 'persist') watched.pending.push(effect);
     if (effect.kind === 'send') this.#invariants?.sent(effect.message);
   }
@@ -289,7 +289,7 @@ class TraceCheck {
 }
 
 /** Whether the disk's content equals the data with which a core starts. */
-function isLike(disk: DurableLog, { hardState, snapshot, entries }: CoreStart): boolean {
+function matchesStartState(disk: DurableLog, { hardState, snapshot, entries }: CoreStart): boolean {
   const last = (entries.at(-1) ?? snapshot ?? { index: 0, term: 0 }) as Pick<
     NonNullable<CoreStart['snapshot']>,
     'index' | 'term'

@@ -5,11 +5,11 @@
 
 import { fingerprintOfData } from './fingerprint.ts';
 import type { MessageView } from './message-view.ts';
-import { durableUpTo, type Node, type World } from './node.ts';
+import { type ClusterState, durableUpTo, type Node } from './node.ts';
 import { isQuorum } from './quorums.ts';
 import type { InputView } from './step-view.ts';
 import type { EntryView, MembershipView, NodeView, SnapshotView } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 /** Updates a leader's knowledge of the others' logs from a reply. */
 export function noteMatch(node: Node, message: MessageView): void {
@@ -22,11 +22,17 @@ export function noteMatch(node: Node, message: MessageView): void {
 }
 
 /** The core's `matchIndex[]` (Figure 2) must not be above what the others have acknowledged. */
-export function judgeMatch({ id, leading }: Node, { from }: MessageView, { role }: NodeView): void {
+export function checkMatch({ id, leading }: Node, { from }: MessageView, { role }: NodeView): void {
   if (role.kind !== 'leader' || leading === null) return;
   const known = role.progress.find(({ peer }) => peer === from)?.matchIndex ?? 0;
-  const said = leading.match.get(from) ?? 0;
-  demand(known <= said, id, 'a leader counts what it was told in its term', known, said);
+  const acknowledged = leading.match.get(from) ?? 0;
+  assertRule(
+    known <= acknowledged,
+    id,
+    'a leader counts what it was told in its term',
+    known,
+    acknowledged,
+  );
 }
 
 /**
@@ -50,8 +56,8 @@ function matchIndexOf(message: MessageView): number | null {
 /**
  * @param membership the one in effect before this step, because a step commits before it appends
  */
-export function judgeCommit(
-  world: World,
+export function checkCommit(
+  world: ClusterState,
   node: Node,
   membership: MembershipView,
   input: InputView,
@@ -59,32 +65,32 @@ export function judgeCommit(
 ): void {
   if (commitIndex === node.commit) return;
   const { id, log, leading } = node;
-  demand(commitIndex > node.commit, id, 'the commit index never decreases', commitIndex);
-  demand(commitIndex <= log.lastIndex, id, 'what is committed is in the log', commitIndex);
+  assertRule(commitIndex > node.commit, id, 'the commit index never decreases', commitIndex);
+  assertRule(commitIndex <= log.lastIndex, id, 'what is committed is in the log', commitIndex);
   if (leading !== null) {
     // Entries of older terms are committed only together with one of the leader's own term. (Figure
     // 8)
     const term = log.termAt(commitIndex);
     const rule = 'a leader counts only for entries of its own term';
-    demand(term === leading.term, id, rule, commitIndex, term);
+    assertRule(term === leading.term, id, rule, commitIndex, term);
     // The leader counts itself only for entries on its own disk. (Dissertation 10.2.1)
     const own = durableUpTo(world, node, node.disk);
     const isCommitted = isQuorum(
       membership,
       (voter) => (voter === id ? own : (leading.match.get(voter) ?? 0)) >= commitIndex,
     );
-    demand(isCommitted, id, 'a leader commits what a quorum has on disk', commitIndex);
+    assertRule(isCommitted, id, 'a leader commits what a quorum has on disk', commitIndex);
     world.history.commit(id, leading.term, log, node.commit + 1, commitIndex);
   } else {
-    const most = mostToCommit(node, input);
-    demand(commitIndex <= most, id, 'a follower commits what is verified', commitIndex, most);
+    const max = maxCommitIndex(node, input);
+    assertRule(commitIndex <= max, id, 'a follower commits what is verified', commitIndex, max);
     world.history.checkCommitted(id, log, node.commit + 1, commitIndex);
   }
   node.commit = commitIndex;
 }
 
 /** min(leaderCommit, index of the last entry that is known to be the leader's). (Figure 2) */
-function mostToCommit(node: Node, input: InputView): number {
+function maxCommitIndex(node: Node, input: InputView): number {
   if (input.kind !== 'receive' || input.message.term !== node.term) return node.commit;
   const { message } = input;
   switch (message.kind) {
@@ -124,26 +130,26 @@ function announcedBy(message: MessageView): number {
 }
 
 /** Committed entries are applied once, in order. (5.3) */
-export function judgeApply(world: World, node: Node, entries: readonly EntryView[]): void {
+export function checkApply(world: ClusterState, node: Node, entries: readonly EntryView[]): void {
   const { id, log } = node;
   for (const entry of entries) {
     const { index } = entry;
-    demand(index === node.applied + 1, id, 'entries are applied once, and in order', index);
-    demand(index <= node.commit, id, 'only what is committed is applied', index, node.commit);
-    const isOfLog = log.termAt(index) === entry.term;
-    demand(isOfLog, id, 'what is applied is what the log has', index, entry.term);
+    assertRule(index === node.applied + 1, id, 'entries are applied once, and in order', index);
+    assertRule(index <= node.commit, id, 'only what is committed is applied', index, node.commit);
+    const matchesLog = log.termAt(index) === entry.term;
+    assertRule(matchesLog, id, 'what is applied is what the log has', index, entry.term);
     if (entry !== log.entryAt(index)) world.history.checkEntry(id, entry);
     node.applied = index;
   }
 }
 
 /** The state machine is replaced by a snapshot that is on disk. (Paper 7) */
-export function judgeRestore(node: Node, { index, term }: SnapshotView): void {
+export function checkRestore(node: Node, { index, term }: SnapshotView): void {
   const { id, disk } = node;
   const isDurable = disk.snapshot?.index === index && disk.snapshot.term === term;
-  demand(isDurable, id, 'a snapshot is restored when it is durable', index);
-  demand(index > node.applied, id, 'a snapshot never takes back what is applied', index);
-  demand(index <= node.commit, id, 'a snapshot is of committed entries', index);
+  assertRule(isDurable, id, 'a snapshot is restored when it is durable', index);
+  assertRule(index > node.applied, id, 'a snapshot never takes back what is applied', index);
+  assertRule(index <= node.commit, id, 'a snapshot is of committed entries', index);
   node.applied = index;
 }
 

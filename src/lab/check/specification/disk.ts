@@ -6,7 +6,7 @@ import type { WriteView } from './step-view.ts';
 import type { ChunkView, SnapshotView } from './view.ts';
 
 /** A snapshot that is being received: its leader, and the bytes so far. */
-interface Parts {
+interface PartialSnapshot {
   readonly snapshot: SnapshotView;
   readonly nextOffset: number;
   /** The term of the leader that sent the chunks. */
@@ -18,7 +18,7 @@ export class Disk {
   votedFor: string | null;
   snapshot: SnapshotView | null;
   readonly log: Log;
-  parts: Parts | null = null;
+  parts: PartialSnapshot | null = null;
   /** The term of the leader whose snapshot chunk is written next. */
   source = 0;
   /** Up to this index, disk and memory are known to agree; see `agreesUpTo`. */
@@ -54,7 +54,7 @@ export class Disk {
   }
 
   /** Invalidates the cached agreement after `index`, because the in-memory log has changed there. */
-  distrustAfter(index: number): void {
+  invalidateAfter(index: number): void {
     this.#agreed = Math.min(this.#agreed, index);
   }
 
@@ -74,7 +74,7 @@ export class Disk {
 
   truncate(from: number): void {
     this.log.keepUpTo(from - 1);
-    this.distrustAfter(from - 1);
+    this.invalidateAfter(from - 1);
   }
 
   store(chunk: ChunkView): void {

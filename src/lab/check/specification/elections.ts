@@ -8,11 +8,17 @@
 
 import { isAtLeastAsUpToDate } from './log.ts';
 import type { MessageView } from './message-view.ts';
-import { type Campaign, membershipOf, type Node, Questions, type World } from './node.ts';
+import {
+  type Campaign,
+  type ClusterState,
+  membershipOf,
+  type Node,
+  ReadIndexRequests,
+} from './node.ts';
 import { isQuorum } from './quorums.ts';
 import type { InputView } from './step-view.ts';
 import type { NodeView, RoleName } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 /** Updates a candidate from a reply to its campaign. */
 export function noteVotes(node: Node, message: MessageView): void {
@@ -31,7 +37,12 @@ export function noteVotes(node: Node, message: MessageView): void {
   }
 }
 
-export function judgeTermAndRole(world: World, node: Node, input: InputView, view: NodeView): void {
+export function checkTermAndRole(
+  world: ClusterState,
+  node: Node,
+  input: InputView,
+  view: NodeView,
+): void {
   const role = view.role.kind;
   if (view.role.kind === 'preCandidate' && view.role.firstRound !== node.firstPreVoteRound) {
     // The node starts a new pre-vote and a new count.
@@ -48,14 +59,19 @@ export function judgeTermAndRole(world: World, node: Node, input: InputView, vie
 
 /** Any node that learns of a higher term adopts it and becomes a follower. (5.1, UpdateTerm) */
 function adoptTerm(node: Node, input: InputView, { currentTerm, role }: NodeView): void {
-  demand(currentTerm > node.term, node.id, 'the term never decreases', currentTerm, node.term);
-  const wasTold =
+  assertRule(currentTerm > node.term, node.id, 'the term never decreases', currentTerm, node.term);
+  const isFromMessage =
     input.kind === 'receive' &&
     input.message.term === currentTerm &&
     // No node has entered this term yet. (Dissertation 9.6)
     input.message.kind !== 'preVoteRequest';
-  demand(wasTold, node.id, 'a term is learnt from a message, or begun by a candidate', currentTerm);
-  demand(
+  assertRule(
+    isFromMessage,
+    node.id,
+    'a term is learnt from a message, or begun by a candidate',
+    currentTerm,
+  );
+  assertRule(
     role.kind === 'follower',
     node.id,
     'a node that adopts a term becomes a follower',
@@ -76,25 +92,25 @@ function enterTerm(node: Node, term: number): void {
 
 /** One vote per term, and only for a log that is at least as up-to-date. (5.2, 5.4.1) */
 function grantVote(node: Node, input: InputView, { votedFor }: NodeView): void {
-  demand(node.votedFor === null, node.id, 'the vote of a term is given once', votedFor);
+  assertRule(node.votedFor === null, node.id, 'the vote of a term is given once', votedFor);
   const request = input.kind === 'receive' ? input.message : null;
-  demand(
+  assertRule(
     request?.kind === 'voteRequest' && request.term === node.term && request.from === votedFor,
     node.id,
     'a vote is given only to a node that asks for it in this term',
     votedFor,
   );
   const isComplete = isAtLeastAsUpToDate(request, node.log);
-  demand(isComplete, node.id, 'a vote is given only to a log that is up to date', request.from);
+  assertRule(isComplete, node.id, 'a vote is given only to a log that is up to date', request.from);
   node.votedFor = votedFor;
 }
 
-function changeRole(world: World, node: Node, role: RoleName): void {
+function changeRole(world: ClusterState, node: Node, role: RoleName): void {
   if (role === node.role) return;
   if (role === 'leader') return becomeLeader(world, node);
-  demand(role !== 'candidate', node.id, 'a candidate begins a term of its own');
+  assertRule(role !== 'candidate', node.id, 'a candidate begins a term of its own');
   const mayCampaign = role !== 'preCandidate' || node.role !== 'leader';
-  demand(mayCampaign, node.id, 'a leader does not campaign');
+  assertRule(mayCampaign, node.id, 'a leader does not campaign');
   // Stepping down within a term is always safe: the term keeps its leader, or will have none.
   leaveRole(node, role);
 }
@@ -118,20 +134,25 @@ function campaignOf({ log }: Node, term: number, isTransfer: boolean): Campaign 
 /** Timeout: a new term, and a vote for itself. (5.2) */
 function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
   const { id } = node;
-  demand(view.currentTerm === node.term + 1, id, 'a candidate begins the next term', node.term);
-  demand(view.votedFor === id, id, 'a candidate votes for itself', view.votedFor);
-  demand(node.role !== 'leader', id, 'a leader does not campaign');
+  assertRule(view.currentTerm === node.term + 1, id, 'a candidate begins the next term', node.term);
+  assertRule(view.votedFor === id, id, 'a candidate votes for itself', view.votedFor);
+  assertRule(node.role !== 'leader', id, 'a leader does not campaign');
   const isTransfer = input.kind === 'receive' && input.message.kind === 'timeoutNow';
   if (isTransfer) {
     // The leader itself has asked for this campaign, so it disrupts nothing. (Dissertation 3.10)
     const isOfThisTerm = input.message.term === node.term;
-    demand(isOfThisTerm, id, 'only the leader of the term hands over', input.message.term);
-    demand(node.role === 'follower', id, 'only a follower is handed the leadership', node.role);
+    assertRule(isOfThisTerm, id, 'only the leader of the term hands over', input.message.term);
+    assertRule(node.role === 'follower', id, 'only a follower is handed the leadership', node.role);
   } else {
     // A node that is a quorum by itself needs no reply.
     if (node.role !== 'preCandidate') beginPreVote(node);
     const couldWin = isQuorum(membershipOf(node), (voter) => node.preVotes.has(voter));
-    demand(couldWin, id, 'nobody campaigns before a quorum would vote for it', node.preVotes.size);
+    assertRule(
+      couldWin,
+      id,
+      'nobody campaigns before a quorum would vote for it',
+      node.preVotes.size,
+    );
   }
   enterTerm(node, view.currentTerm);
   leaveRole(node, 'candidate');
@@ -141,14 +162,14 @@ function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
 }
 
 /** Votes of a quorum in one term make a leader. (5.2) */
-function becomeLeader(world: World, node: Node): void {
+function becomeLeader(world: ClusterState, node: Node): void {
   const { id, term, log, disk } = node;
   const { history } = world;
-  demand(node.role === 'candidate', id, 'only a candidate becomes leader', node.role);
+  assertRule(node.role === 'candidate', id, 'only a candidate becomes leader', node.role);
   // The node's own vote must survive a crash, like any other vote.
   if (disk.remembersVote(term, id)) node.votes.add(id);
   const hasWon = isQuorum(membershipOf(node), (voter) => node.votes.has(voter));
-  demand(hasWon, id, 'a leader has the votes of a quorum', term, [...node.votes].join(' '));
+  assertRule(hasWon, id, 'a leader has the votes of a quorum', term, [...node.votes].join(' '));
   history.noteLeader(id, term);
   history.noteVote(id, term, id);
   // Leader completeness: it has everything that was committed in earlier terms. (5.4.3, Figure 3)
@@ -157,7 +178,7 @@ function becomeLeader(world: World, node: Node): void {
   const committed = history.committedBefore(term);
   const isComplete =
     log.baseIndex > committed || log.termAt(committed) === history.committedTerm(committed);
-  demand(isComplete, id, 'a leader has every committed entry', committed, log.lastIndex);
+  assertRule(isComplete, id, 'a leader has every committed entry', committed, log.lastIndex);
   leaveRole(node, 'leader');
   node.leading = {
     term,
@@ -166,9 +187,9 @@ function becomeLeader(world: World, node: Node): void {
     acked: new Map(),
     sentRound: 0,
     roundStarts: [],
-    told: new Set(),
+    transferTargets: new Set(),
     unconfirmed: [],
-    questions: new Questions(),
+    readIndexRequests: new ReadIndexRequests(),
   };
   node.window.led = node.leading;
 }

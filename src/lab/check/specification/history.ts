@@ -7,7 +7,7 @@
 import { fingerprintOfEntry } from './fingerprint.ts';
 import type { Log } from './log.ts';
 import type { EntryView, MembershipAtView } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 /** The placeholder term of entries that were already in a snapshot when observation began. */
 const unknownTerm = -1;
@@ -36,7 +36,7 @@ export class History {
   /** Election safety: at most one leader per term. (Paper 5.2, Figure 3) */
   noteLeader(node: string, term: number): void {
     const other = this.#leaders.get(term);
-    demand(other === undefined || other === node, node, 'a term has at most one leader', other);
+    assertRule(other === undefined || other === node, node, 'a term has at most one leader', other);
     this.#leaders.set(term, node);
   }
 
@@ -45,7 +45,7 @@ export class History {
     const votes = this.#votes.get(term) ?? new Map<string, string>();
     this.#votes.set(term, votes);
     const earlier = votes.get(node) ?? candidate;
-    demand(earlier === candidate, node, 'a node votes for one candidate a term', term, earlier);
+    assertRule(earlier === candidate, node, 'a node votes for one candidate a term', term, earlier);
     votes.set(node, candidate);
   }
 
@@ -54,7 +54,13 @@ export class History {
     const { term, index } = entry;
     const ofTerm = this.#created.get(term) ?? new Map<number, number>();
     this.#created.set(term, ofTerm);
-    demand(!ofTerm.has(index), node, 'an index of a term is used for one entry only', index, term);
+    assertRule(
+      !ofTerm.has(index),
+      node,
+      'an index of a term is used for one entry only',
+      index,
+      term,
+    );
     ofTerm.set(index, fingerprintOfEntry(entry));
   }
 
@@ -62,7 +68,7 @@ export class History {
   checkEntry(node: string, entry: EntryView): void {
     const created = this.#created.get(entry.term)?.get(entry.index);
     const isGenuine = created === fingerprintOfEntry(entry);
-    demand(isGenuine, node, 'an entry is what its leader created', entry.index, entry.term);
+    assertRule(isGenuine, node, 'an entry is what its leader created', entry.index, entry.term);
   }
 
   /** Accepts a log that existed before observation began. */
@@ -93,7 +99,7 @@ export class History {
     this.checkCommitted(node, log, from, Math.min(to, this.committedIndex));
     for (let index = this.committedIndex + 1; index <= to; index++) {
       const entry = log.entryAt(index);
-      demand(entry !== null, node, 'what is committed is in the log', index);
+      assertRule(entry !== null, node, 'what is committed is in the log', index);
       this.#committed.push(entry.term);
       this.#committedIn.push(term);
       if (entry.kind === 'membership') {
@@ -104,11 +110,11 @@ export class History {
 
   /** State machine safety: all nodes have the same committed entry at each index. (Figure 3) */
   checkCommitted(node: string, log: Log, from: number, to: number): void {
-    demand(to <= this.committedIndex, node, 'only a leader is the first to commit', to);
+    assertRule(to <= this.committedIndex, node, 'only a leader is the first to commit', to);
     for (let index = Math.max(from, log.baseIndex); index <= to; index++) {
       const term = this.#committed[index];
       const isSame = term === unknownTerm || term === log.termAt(index);
-      demand(isSame, node, 'committed entries are the same on all nodes', index);
+      assertRule(isSame, node, 'committed entries are the same on all nodes', index);
     }
   }
 

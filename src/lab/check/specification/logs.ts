@@ -8,43 +8,60 @@
 
 import { fingerprintOfCommand } from './fingerprint.ts';
 import type { AppendRequestView, SnapshotRequestView } from './message-view.ts';
-import { membershipOf, type Node, truncate, type World } from './node.ts';
+import { type ClusterState, membershipOf, type Node, truncate } from './node.ts';
 import { isJoint, isSameGroup, isSameMembership } from './quorums.ts';
 import type { InputView } from './step-view.ts';
 import type { EntryView, MembershipView, NodeView } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
-export function judgeLog(world: World, node: Node, input: InputView, view: NodeView): void {
+export function checkLog(world: ClusterState, node: Node, input: InputView, view: NodeView): void {
   if (view.log.baseIndex > node.log.baseIndex && input.kind === 'snapshotTaken') {
     compact(node, view);
   }
-  if (node.role === 'leader') appendOwn(world, node, input, view);
+  if (node.role === 'leader') appendAsLeader(world, node, input, view);
   else if (input.kind === 'receive' && input.message.term === node.term) {
     const { message } = input;
-    if (message.kind === 'appendRequest') appendLeaders(world, node, message, view);
+    if (message.kind === 'appendRequest') appendAsFollower(world, node, message, view);
     if (message.kind === 'snapshotRequest') installSnapshot(node, message, view);
   }
-  demandSameLog(node, view);
+  assertSameLog(node, view);
 }
 
 /** Asserts that the node's in-memory log equals the expected log. */
-export function demandSameLog(node: Node, { log: seen, memberships }: NodeView): void {
+export function assertSameLog(node: Node, { log: seen, memberships }: NodeView): void {
   const { id, log } = node;
-  demand(seen.baseIndex === log.baseIndex, id, 'only a snapshot shortens a log', seen.baseIndex);
+  assertRule(
+    seen.baseIndex === log.baseIndex,
+    id,
+    'only a snapshot shortens a log',
+    seen.baseIndex,
+  );
   const lastIndex = seen.baseIndex + seen.entries.length;
-  demand(lastIndex === log.lastIndex, id, 'the log ends where it should', lastIndex, log.lastIndex);
+  assertRule(
+    lastIndex === log.lastIndex,
+    id,
+    'the log ends where it should',
+    lastIndex,
+    log.lastIndex,
+  );
   const last = seen.entries.at(-1) ?? null;
   const isSame = last === log.entryAt(log.lastIndex) && seen.baseTerm === log.baseTerm;
-  demand(isSame, id, 'the log ends in what it should', lastIndex);
+  assertRule(isSame, id, 'the log ends in what it should', lastIndex);
   // Each step also checks one older entry, so that all are checked eventually.
   if (seen.entries.length > 0) {
-    node.patrol = (node.patrol + 1) % seen.entries.length;
-    const isUntouched = seen.entries[node.patrol] === log.entryAt(log.baseIndex + 1 + node.patrol);
-    demand(isUntouched, id, 'an entry in a log never changes', log.baseIndex + 1 + node.patrol);
+    node.scanCursor = (node.scanCursor + 1) % seen.entries.length;
+    const isUntouched =
+      seen.entries[node.scanCursor] === log.entryAt(log.baseIndex + 1 + node.scanCursor);
+    assertRule(
+      isUntouched,
+      id,
+      'an entry in a log never changes',
+      log.baseIndex + 1 + node.scanCursor,
+    );
   }
   const inEffect = memberships.at(-1);
   const known = node.memberships.at(-1);
-  demand(
+  assertRule(
     inEffect !== undefined &&
       inEffect.index === known?.index &&
       isSameMembership(inEffect.membership, known.membership),
@@ -59,7 +76,12 @@ export function demandSameLog(node: Node, { log: seen, memberships }: NodeView):
 function compact(node: Node, { log: { baseIndex } }: NodeView): void {
   const { id, log, disk, memberships } = node;
   const covered = disk.snapshot?.index ?? 0;
-  demand(baseIndex <= covered, id, 'only what a durable snapshot covers is forgotten', baseIndex);
+  assertRule(
+    baseIndex <= covered,
+    id,
+    'only what a durable snapshot covers is forgotten',
+    baseIndex,
+  );
   log.forgetUpTo(baseIndex);
   while ((memberships[1]?.index ?? Number.POSITIVE_INFINITY) <= baseIndex) memberships.shift();
 }
@@ -68,48 +90,48 @@ function compact(node: Node, { log: { baseIndex } }: NodeView): void {
  * A leader only appends, at the end of its log, and in its own term. (Leader append-only, Figure
  * 3)
  */
-function appendOwn(world: World, node: Node, input: InputView, view: NodeView): void {
+function appendAsLeader(world: ClusterState, node: Node, input: InputView, view: NodeView): void {
   const { id, log, term } = node;
   const { baseIndex, entries } = view.log;
   const end = baseIndex + entries.length;
-  demand(end >= log.lastIndex, id, 'a leader never deletes from its log', end, log.lastIndex);
+  assertRule(end >= log.lastIndex, id, 'a leader never deletes from its log', end, log.lastIndex);
   while (log.lastIndex < end) {
     const index = log.lastIndex + 1;
     const entry = entries[index - baseIndex - 1];
     const isNext = entry !== undefined && entry.index === index && entry.term === term;
-    demand(isNext, id, 'a leader appends entries of its own term', index, entry?.term);
-    judgeOwn(node, input, entry, view);
+    assertRule(isNext, id, 'a leader appends entries of its own term', index, entry?.term);
+    checkLeaderEntry(node, input, entry, view);
     world.history.noteCreated(id, entry);
     log.push(entry);
     if (entry.kind === 'membership') node.memberships.push(entry);
   }
 }
 
-function judgeOwn(node: Node, input: InputView, entry: EntryView, view: NodeView): void {
+function checkLeaderEntry(node: Node, input: InputView, entry: EntryView, view: NodeView): void {
   const { id, log, leading } = node;
   switch (entry.kind) {
     case 'noop': {
       // Once the first entry of a term is committed, so is everything before it. (Paper 8)
       const isFirst = log.lastIndex + 1 === leading?.termStart;
-      return demand(isFirst, id, 'a leader appends a no-op only when it begins', entry.index);
+      return assertRule(isFirst, id, 'a leader appends a no-op only when it begins', entry.index);
     }
     case 'membership':
-      return judgeChange(node, entry.membership, view.commitIndex);
+      return checkMembershipChange(node, entry.membership, view.commitIndex);
     case 'command': {
       const isProposed =
         input.kind === 'propose' &&
         !node.proposals.has(input.requestId) &&
         (entry.command === input.command ||
           fingerprintOfCommand(entry.command) === fingerprintOfCommand(input.command));
-      demand(isProposed, id, 'a leader appends what was proposed to it', entry.index);
+      assertRule(isProposed, id, 'a leader appends what was proposed to it', entry.index);
       node.proposals.set(input.requestId, entry);
     }
   }
 }
 
 /** The receiver's side of AppendEntries. (Figure 2; 5.3) */
-function appendLeaders(
-  world: World,
+function appendAsFollower(
+  world: ClusterState,
   node: Node,
   message: AppendRequestView,
   { log: seen }: NodeView,
@@ -123,20 +145,20 @@ function appendLeaders(
   const first = entries.findIndex(
     ({ index, term }) => index > log.baseIndex && log.termAt(index) !== term,
   );
-  const news = first === -1 ? [] : entries.slice(first);
-  const last = news.at(-1);
+  const newEntries = first === -1 ? [] : entries.slice(first);
+  const last = newEntries.at(-1);
   if (last !== undefined) {
     const isTaken = seen.entries[last.index - seen.baseIndex - 1]?.term === last.term;
     if (!isTaken) return;
     // Deletes only conflicting entries and what follows them. Entries beyond the message may have
     // come with a later one. Committed entries never conflict.
-    const from = news[0]?.index ?? 0;
-    demand(from > node.commit, id, 'what is committed is never replaced', from, node.commit);
+    const from = newEntries[0]?.index ?? 0;
+    assertRule(from > node.commit, id, 'what is committed is never replaced', from, node.commit);
     if (from <= log.lastIndex) truncate(node, from - 1);
   }
-  for (const { index } of news) {
+  for (const { index } of newEntries) {
     const entry = seen.entries[index - seen.baseIndex - 1];
-    demand(
+    assertRule(
       entry?.index === index && index === log.lastIndex + 1 && entry.term >= log.lastTerm,
       id,
       'a log has no gaps, and its terms do not decrease',
@@ -166,8 +188,8 @@ function installSnapshot(
   const isInstalled = isLast && seen.baseIndex === index && seen.entries.length === 0;
   if (!isInstalled) return;
   // Entries on disk beyond the commit index are unverified until they are compared.
-  disk.distrustAfter(node.commit);
-  written.distrustAfter(node.commit);
+  disk.invalidateAfter(node.commit);
+  written.invalidateAfter(node.commit);
   window.keptUpTo = Math.min(window.keptUpTo, node.commit);
   log.replace(index, term);
   memberships.splice(0, Number.POSITIVE_INFINITY, snapshot.membership);
@@ -189,25 +211,30 @@ export function isRemoved(node: Node): boolean {
  * membership. A single way to change is simpler, and as safe.) A change of only learners is one
  * entry: learners do not count for quorums, so any two quorums still share a voter.
  */
-function judgeChange(node: Node, next: MembershipView, commit: number): void {
+function checkMembershipChange(node: Node, next: MembershipView, commit: number): void {
   const { id, leading } = node;
   const present = membershipOf(node);
   const since = node.memberships.at(-1)?.index ?? 0;
   const knowsCommitted = leading !== null && commit >= leading.termStart;
   const ownTerm = 'no membership is appended before an entry of the own term is committed';
-  demand(knowsCommitted, id, ownTerm, commit, leading?.termStart);
-  demand(since <= commit, id, 'no membership is appended before the last is committed', since);
-  demand(next.voters.length > 0, id, 'a membership has voters');
+  assertRule(knowsCommitted, id, ownTerm, commit, leading?.termStart);
+  assertRule(since <= commit, id, 'no membership is appended before the last is committed', since);
+  assertRule(next.voters.length > 0, id, 'a membership has voters');
   const all = [...next.voters, ...next.learners];
-  demand(new Set(all).size === all.length, id, 'a membership names each node once', all.join(' '));
+  assertRule(
+    new Set(all).size === all.length,
+    id,
+    'a membership names each node once',
+    all.join(' '),
+  );
   if (isJoint(present)) {
     const isLeaving = !isJoint(next) && isSameGroup(next.voters, present.voters);
-    demand(isLeaving, id, 'a joint membership is left for its new voters');
+    assertRule(isLeaving, id, 'a joint membership is left for its new voters');
   } else if (isJoint(next)) {
     const isEntering = isSameGroup(next.outgoing, present.voters);
-    demand(isEntering, id, 'in a joint membership the present voters go out');
+    assertRule(isEntering, id, 'in a joint membership the present voters go out');
   } else {
     const isSame = isSameGroup(next.voters, present.voters);
-    demand(isSame, id, 'voters change by a joint membership only');
+    assertRule(isSame, id, 'voters change by a joint membership only');
   }
 }

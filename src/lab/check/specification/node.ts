@@ -13,11 +13,11 @@ import type { WriteView } from './step-view.ts';
 import type { MembershipAtView, MembershipView, RoleName, SnapshotView } from './view.ts';
 
 /** The cluster-wide state that the rules depend on. */
-export interface World {
+export interface ClusterState {
   readonly history: History;
   readonly network: SentMessages;
   /** The cluster's commit index when each ReadIndex request was first sent, by sender and sequence number. */
-  readonly questions: Questions<number>;
+  readonly readIndexRequests: ReadIndexRequests<number>;
   /** Clocks run at the same speed, so that lease reads must be linearizable, too. */
   readonly doClocksAgree: boolean;
   /** The shortest election timeout, in ticks. A lease is always shorter. */
@@ -35,9 +35,9 @@ export interface Campaign {
 /** A pending local read, or a follower's pending ReadIndex request. */
 export interface Read {
   /** The cluster's commit index when the read arrived or the request was sent: the lowest valid read index. */
-  readonly askedAt: number;
+  readonly minIndex: number;
   /** The follower that sent the ReadIndex request; null for a local read. */
-  readonly asker: string | null;
+  readonly requester: string | null;
   /** On a leader: the last round sent before the read arrived. On a follower: null. */
   readonly roundBefore: number | null;
   /** The read may be answered without a confirmation by a quorum. */
@@ -51,7 +51,7 @@ export interface Read {
 }
 
 /** The state that only a leader has. */
-export interface Leading {
+export interface LeaderState {
   readonly term: number;
   /**
    * The first index of its term. Once it is committed, the leader knows what is committed.
@@ -67,15 +67,15 @@ export interface Leading {
   /** When the latest rounds were first sent, oldest first. */
   readonly roundStarts: { readonly round: number; readonly ticks: number }[];
   /** The nodes to which this leader has sent TimeoutNow. */
-  readonly told: Set<string>;
+  readonly transferTargets: Set<string>;
   /** Unconfirmed local reads and ReadIndex requests, in arrival order. */
   unconfirmed: Read[];
   /** The followers' ReadIndex requests, by sender and sequence number. */
-  readonly questions: Questions<Read>;
+  readonly readIndexRequests: ReadIndexRequests<Read>;
 }
 
 /** The final state of a term that ended on this node since its last drain. */
-export interface LeftTerm {
+export interface PastTerm {
   readonly term: number;
   readonly verified: number;
   readonly roundHeard: number;
@@ -86,9 +86,9 @@ export interface LeftTerm {
  * been valid at one of those steps.
  */
 export interface Window {
-  readonly leftTerms: LeftTerm[];
+  readonly leftTerms: PastTerm[];
   /** Set if the node was leader at some moment. */
-  led: Leading | null;
+  led: LeaderState | null;
   readonly campaigns: Campaign[];
   readonly preCampaigns: Campaign[];
   /** Requests for pre-votes that arrived, and whether they may be granted. */
@@ -133,7 +133,7 @@ export interface Node {
   lastPreVoteRound: number;
   /** The nodes that voted for it in its term. */
   readonly votes: Set<string>;
-  leading: Leading | null;
+  leading: LeaderState | null;
   readonly reads: Map<number, Read>;
   /** The log entries of proposals. */
   readonly proposals: Map<number, { readonly index: number; readonly term: number }>;
@@ -149,7 +149,7 @@ export interface Node {
   readonly notTaken: SnapshotView[];
   readonly window: Window;
   /** The cursor of the incremental check that verifies one older log entry per step. */
-  patrol: number;
+  scanCursor: number;
 }
 
 /** Creates a node that starts with the content of its disk. */
@@ -199,7 +199,7 @@ export function createNode(
       keptUpTo: Number.POSITIVE_INFINITY,
       lastIndexBefore: log.lastIndex,
     },
-    patrol: 0,
+    scanCursor: 0,
   };
 }
 
@@ -223,41 +223,41 @@ function keepLast(items: unknown[], count: number): void {
 
 /** The membership in effect: the last one in the log. (Dissertation 4.1) */
 export function membershipOf(node: Node): MembershipView {
-  return node.memberships.at(-1)?.membership ?? nobody;
+  return node.memberships.at(-1)?.membership ?? emptyMembership;
 }
 
-const nobody: MembershipView = { voters: [], outgoing: [], learners: [] };
+const emptyMembership: MembershipView = { voters: [], outgoing: [], learners: [] };
 
 /** Removes everything after `index` from the log in memory. */
 export function truncate(node: Node, index: number): void {
   const { log, memberships, disk, written, window } = node;
   log.keepUpTo(index);
   while (memberships.length > 1 && (memberships.at(-1)?.index ?? 0) > index) memberships.pop();
-  disk.distrustAfter(index);
-  written.distrustAfter(index);
+  disk.invalidateAfter(index);
+  written.invalidateAfter(index);
   window.keptUpTo = Math.min(window.keptUpTo, index);
 }
 
 /** The index up to which the disk agrees with the node's memory. */
-export function durableUpTo(world: World, node: Node, disk: Disk): number {
+export function durableUpTo(world: ClusterState, node: Node, disk: Disk): number {
   return disk.agreesUpTo(node.log, world.history);
 }
 
 /** The maximum number of ReadIndex requests tracked per follower. */
-const maxQuestions = 1 << 17;
+const maxRequests = 1 << 17;
 
 /** A bounded map from recent ReadIndex requests, by sender and sequence number, to values. */
-export class Questions<Fact> {
-  readonly #byAsker = new Map<string, Map<number, Fact>>();
+export class ReadIndexRequests<Fact> {
+  readonly #bySender = new Map<string, Map<number, Fact>>();
 
   get(asker: string, sequence: number): Fact | undefined {
-    return this.#byAsker.get(asker)?.get(sequence);
+    return this.#bySender.get(asker)?.get(sequence);
   }
 
   set(asker: string, sequence: number, fact: Fact): void {
-    const facts = this.#byAsker.get(asker) ?? new Map<number, Fact>();
-    if (facts.size === 0) this.#byAsker.set(asker, facts);
+    const facts = this.#bySender.get(asker) ?? new Map<number, Fact>();
+    if (facts.size === 0) this.#bySender.set(asker, facts);
     facts.set(sequence, fact);
-    if (facts.size > maxQuestions) facts.delete(facts.keys().next().value as number);
+    if (facts.size > maxRequests) facts.delete(facts.keys().next().value as number);
   }
 }

@@ -3,12 +3,12 @@
  * success only if the entry is committed, and a definite rejection only if it never will be.
  */
 
-import type { Node, World } from './node.ts';
+import type { ClusterState, Node } from './node.ts';
 import type { EntryView } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 /** Checks the requests completed by applied entries. `requestIds[i]` belongs to `entries[i]`, or is null. */
-export function judgeAnswered(
+export function checkCompletedProposals(
   { id, proposals }: Node,
   entries: readonly EntryView[],
   requestIds: readonly (number | null)[],
@@ -18,14 +18,14 @@ export function judgeAnswered(
     // A change of membership is answered by its outcome, not by an entry of its own.
     if (requestId === null || entry.kind !== 'command') return;
     const proposed = proposals.get(requestId);
-    const isIts = proposed?.index === entry.index && proposed.term === entry.term;
-    demand(isIts, id, 'a request is answered when its own entry is applied', requestId);
+    const isOwnEntry = proposed?.index === entry.index && proposed.term === entry.term;
+    assertRule(isOwnEntry, id, 'a request is answered when its own entry is applied', requestId);
     proposals.delete(requestId);
   });
 }
 
-export function judgeRefusal(
-  { history }: World,
+export function checkRejection(
+  { history }: ClusterState,
   { id, proposals, reads }: Node,
   requestId: number,
   { definite, kind }: { readonly definite: boolean; readonly kind: string },
@@ -39,5 +39,11 @@ export function judgeRefusal(
   // Terms never decrease along the log, so the entry cannot be committed after one from a later term.
   const isPassed = (history.committedTerm(committedIndex) ?? 0) > term;
   const isLost = index <= committedIndex ? history.committedTerm(index) !== term : isPassed;
-  demand(isLost || !definite, id, 'what may still be committed is not refused', requestId, kind);
+  assertRule(
+    isLost || !definite,
+    id,
+    'what may still be committed is not refused',
+    requestId,
+    kind,
+  );
 }

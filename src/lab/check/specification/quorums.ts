@@ -5,14 +5,14 @@ import type { MembershipView } from './view.ts';
 /** Whether a majority agrees. A joint membership needs majorities of both the old and the new voters. */
 export function isQuorum(
   { voters, outgoing }: MembershipView,
-  saysYes: (voter: string) => boolean,
+  agrees: (voter: string) => boolean,
 ): boolean {
-  return isMajority(voters, saysYes) && (outgoing.length === 0 || isMajority(outgoing, saysYes));
+  return isMajority(voters, agrees) && (outgoing.length === 0 || isMajority(outgoing, agrees));
 }
 
-function isMajority(group: readonly string[], saysYes: (voter: string) => boolean): boolean {
+function isMajority(group: readonly string[], agrees: (voter: string) => boolean): boolean {
   let yes = 0;
-  for (const voter of group) if (saysYes(voter)) yes++;
+  for (const voter of group) if (agrees(voter)) yes++;
   return 2 * yes > group.length;
 }
 

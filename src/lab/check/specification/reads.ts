@@ -15,19 +15,19 @@
  */
 
 import type { MessageView, ReadIndexRequestView, ReadIndexResponseView } from './message-view.ts';
-import { type Leading, membershipOf, type Node, type Read, type World } from './node.ts';
+import { type ClusterState, type LeaderState, membershipOf, type Node, type Read } from './node.ts';
 import { isQuorum } from './quorums.ts';
 import type { InputView } from './step-view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 function createRead(
-  leading: Leading | null,
+  leading: LeaderState | null,
   askedAt: number,
-  { asker = null, isByLease = false }: Partial<Pick<Read, 'asker' | 'isByLease'>>,
+  { requester: asker = null, isByLease = false }: Partial<Pick<Read, 'requester' | 'isByLease'>>,
 ): Read {
   const read: Read = {
-    askedAt,
-    asker,
+    minIndex: askedAt,
+    requester: asker,
     roundBefore: leading?.sentRound ?? null,
     isByLease,
     isConfirmed: false,
@@ -40,7 +40,7 @@ function createRead(
 
 /** Records a read requested by a client of this node. */
 export function noteRead(
-  world: World,
+  world: ClusterState,
   node: Node,
   { requestId, consistency }: Extract<InputView, { kind: 'read' }>,
 ): void {
@@ -54,9 +54,13 @@ export function noteRead(
  * leader's own clock. There is no lease once a node was asked to campaign, because its voters do
  * not wait for an election timeout. (6.4.1)
  */
-function hasLease({ leaseTicks }: World, { id, ticks, leading, memberships }: Node): boolean {
+function hasLease(
+  { leaseTicks }: ClusterState,
+  { id, ticks, leading, memberships }: Node,
+): boolean {
   const membership = memberships.at(-1)?.membership;
-  if (leading === null || leading.told.size > 0 || membership === undefined) return false;
+  if (leading === null || leading.transferTargets.size > 0 || membership === undefined)
+    return false;
   const { acked, roundStarts } = leading;
   const isFresh = (voter: string) => {
     const start = roundStarts.findLast(({ round }) => round <= (acked.get(voter) ?? -1));
@@ -70,9 +74,9 @@ const maxRoundStarts = 4096;
 
 /** Records that the leader has sent a message in this round. */
 export function noteRoundSent(
-  { leaseTicks }: World,
+  { leaseTicks }: ClusterState,
   node: Node,
-  leading: Leading,
+  leading: LeaderState,
   round: number,
 ): void {
   if (round <= leading.sentRound) return;
@@ -85,13 +89,13 @@ export function noteRoundSent(
 }
 
 /** Updates reads from a message. */
-export function noteReadMessage(world: World, node: Node, message: MessageView): void {
+export function noteReadMessage(world: ClusterState, node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
   switch (message.kind) {
     case 'readIndexRequest':
-      return noteQuestion(world, node, message);
+      return noteReadIndexRequest(world, node, message);
     case 'readIndexResponse':
-      return noteAnswer(node, message);
+      return noteReadIndexResponse(node, message);
     case 'appendResponse':
     case 'heartbeatResponse':
     case 'snapshotResponse': {
@@ -108,22 +112,22 @@ export function noteReadMessage(world: World, node: Node, message: MessageView):
   }
 }
 
-function noteQuestion(
-  world: World,
+function noteReadIndexRequest(
+  world: ClusterState,
   { leading }: Node,
   { from, sequence }: ReadIndexRequestView,
 ): void {
   if (leading === null) return;
-  const { questions } = leading;
+  const { readIndexRequests: questions } = leading;
   // A retransmitted request may be answered again. The first confirmation happened after the request was first sent, so
   // it also covers the second response.
   if (questions.get(from, sequence) !== undefined) return;
-  const askedAt = world.questions.get(from, sequence) ?? 0;
-  questions.set(from, sequence, createRead(leading, askedAt, { asker: from }));
+  const askedAt = world.readIndexRequests.get(from, sequence) ?? 0;
+  questions.set(from, sequence, createRead(leading, askedAt, { requester: from }));
 }
 
 /** A ReadIndex response is valid for all reads that arrived before its request was sent. */
-function noteAnswer(node: Node, { sequence, index }: ReadIndexResponseView): void {
+function noteReadIndexResponse(node: Node, { sequence, index }: ReadIndexResponseView): void {
   if (index === null) return;
   for (const read of node.reads.values()) {
     if (read.sequence !== null && read.sequence <= sequence) read.answers.push(index);
@@ -144,7 +148,7 @@ export function confirmReads(node: Node): void {
   for (const read of unconfirmed) {
     const before = read.roundBefore ?? 0;
     const isHeard = (voter: string) =>
-      voter === id || voter === read.asker || (acked.get(voter) ?? 0) > before;
+      voter === id || voter === read.requester || (acked.get(voter) ?? 0) > before;
     read.isConfirmed = isQuorum(membershipOf(node), isHeard);
   }
   if (!unconfirmed.some((read) => read.isConfirmed)) return;
@@ -155,8 +159,8 @@ export function confirmReads(node: Node): void {
  * Records that a follower has sent a ReadIndex request, which covers all reads that arrived earlier. A request from an
  * earlier term does not cover reads that arrived after the term change.
  */
-export function noteQuestionSent(
-  { history, questions }: World,
+export function noteReadIndexRequestSent(
+  { history, readIndexRequests: questions }: ClusterState,
   node: Node,
   { from, sequence, term }: ReadIndexRequestView,
 ): void {
@@ -167,46 +171,55 @@ export function noteQuestionSent(
   for (const read of node.reads.values()) read.sequence ??= sequence;
 }
 
-export function judgeReadReady(world: World, node: Node, requestId: number, index: number): void {
+export function checkReadReady(
+  world: ClusterState,
+  node: Node,
+  requestId: number,
+  index: number,
+): void {
   const { id } = node;
   const read = node.reads.get(requestId);
-  demand(read !== undefined, id, 'only what was asked for is answered', requestId);
+  assertRule(read !== undefined, id, 'only what was asked for is answered', requestId);
   node.reads.delete(requestId);
-  demand(index <= node.applied, id, 'a read waits until its index is applied', index);
+  assertRule(index <= node.applied, id, 'a read waits until its index is applied', index);
   if (read.roundBefore === null) {
     const isGiven = read.answers.includes(index);
-    demand(isGiven, id, 'a follower reads at an index that the leader has confirmed', index);
+    assertRule(isGiven, id, 'a follower reads at an index that the leader has confirmed', index);
   } else if (read.isByLease && !read.isConfirmed) {
-    if (world.doClocksAgree) judgeIndex(id, read, index);
+    if (world.doClocksAgree) checkIndex(id, read, index);
     return;
   } else {
-    demand(read.isConfirmed, id, 'a read waits for a quorum', requestId);
-    judgeTermStart(node, index);
+    assertRule(read.isConfirmed, id, 'a read waits for a quorum', requestId);
+    checkTermStart(node, index);
   }
-  judgeIndex(id, read, index);
+  checkIndex(id, read, index);
 }
 
-function judgeIndex(id: string, read: Read, index: number): void {
+function checkIndex(id: string, read: Read, index: number): void {
   const rule = 'a read sees all that was committed when it was asked for';
-  demand(index >= read.askedAt, id, rule, index, read.askedAt);
+  assertRule(index >= read.minIndex, id, rule, index, read.minIndex);
 }
 
 /** Before an entry of its own term is committed, a leader does not know the commit index. */
-function judgeTermStart(node: Node, index: number): void {
+function checkTermStart(node: Node, index: number): void {
   const leading = node.leading ?? node.window.led;
   const rule = 'a leader reads only when an entry of its own term is committed';
-  if (leading !== null) demand(index >= leading.termStart, node.id, rule, index);
+  if (leading !== null) assertRule(index >= leading.termStart, node.id, rule, index);
 }
 
 /** Checks a leader's response to a ReadIndex request. */
-export function judgeAnswer(node: Node, leading: Leading, message: ReadIndexResponseView): void {
+export function checkReadIndexResponse(
+  node: Node,
+  leading: LeaderState,
+  message: ReadIndexResponseView,
+): void {
   const { id } = node;
   const { to, sequence, index } = message;
   if (index === null) return;
-  const read = leading.questions.get(to, sequence);
-  demand(read !== undefined, id, 'only what was asked is answered', to, sequence);
-  demand(read.isConfirmed, id, 'a read index waits for a quorum', to, sequence);
-  demand(index <= node.commit, id, 'a read index is committed', index, node.commit);
-  judgeTermStart(node, index);
-  judgeIndex(id, read, index);
+  const read = leading.readIndexRequests.get(to, sequence);
+  assertRule(read !== undefined, id, 'only what was asked is answered', to, sequence);
+  assertRule(read.isConfirmed, id, 'a read index waits for a quorum', to, sequence);
+  assertRule(index <= node.commit, id, 'a read index is committed', index, node.commit);
+  checkTermStart(node, index);
+  checkIndex(id, read, index);
 }

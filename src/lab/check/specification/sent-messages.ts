@@ -5,7 +5,7 @@
 
 import { fingerprintOfMessage } from './fingerprint.ts';
 import type { MessageView } from './message-view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 export class SentMessages {
   readonly #generationSize: number;
@@ -33,10 +33,10 @@ export class SentMessages {
   }
 
   receive(node: string, message: MessageView): void {
-    demand(message.to === node, node, 'a message reaches the node it was sent to', message.to);
+    assertRule(message.to === node, node, 'a message reaches the node it was sent to', message.to);
     const fingerprint = fingerprintOfMessage(message);
     if (this.#recent.has(fingerprint) || this.#older.has(fingerprint)) return;
     const rule = 'the network delivers only what was sent, as it was sent';
-    demand(message.term <= this.#forgottenTerm, node, rule, message.kind, message.from);
+    assertRule(message.term <= this.#forgottenTerm, node, rule, message.kind, message.from);
   }
 }

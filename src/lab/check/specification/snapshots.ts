@@ -1,31 +1,37 @@
 /** Checks snapshots: the entries that they cover, and their membership. (Paper 7) */
 
-import type { Node, World } from './node.ts';
+import type { ClusterState, Node } from './node.ts';
 import { isSameMembership } from './quorums.ts';
 import type { ChunkView, SnapshotView } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 /** A snapshot covers committed entries, with the membership at the last of them. (Figure 12) */
-export function judgeSnapshot(world: World, node: Node, snapshot: SnapshotView): void {
+export function checkSnapshot(world: ClusterState, node: Node, snapshot: SnapshotView): void {
   const { id } = node;
   const { history } = world;
   const { index, term, membership } = snapshot;
-  demand(index <= node.commit, id, 'a snapshot is of committed entries', index, node.commit);
+  assertRule(index <= node.commit, id, 'a snapshot is of committed entries', index, node.commit);
   const known = history.committedTerm(index);
-  demand(term === known, id, 'a snapshot ends in what is committed there', term, known);
+  assertRule(term === known, id, 'a snapshot ends in what is committed there', term, known);
   const inEffect = history.membershipAt(index);
   const isRight =
     inEffect !== null &&
     inEffect.index === membership.index &&
     isSameMembership(inEffect.membership, membership.membership);
-  demand(isRight, id, 'a snapshot has the membership at its end', index, membership.index);
+  assertRule(isRight, id, 'a snapshot has the membership at its end', index, membership.index);
 }
 
 /** A node may take a snapshot of its state machine up to an applied entry. */
-export function judgeTaking(world: World, node: Node, snapshot: SnapshotView): void {
+export function checkTakeSnapshot(world: ClusterState, node: Node, snapshot: SnapshotView): void {
   const isNow = snapshot.index === node.applied;
-  demand(isNow, node.id, 'a snapshot covers just what is applied', snapshot.index, node.applied);
-  judgeSnapshot(world, node, snapshot);
+  assertRule(
+    isNow,
+    node.id,
+    'a snapshot covers just what is applied',
+    snapshot.index,
+    node.applied,
+  );
+  checkSnapshot(world, node, snapshot);
   node.taking.push(snapshot);
 }
 
@@ -33,7 +39,7 @@ export function judgeTaking(world: World, node: Node, snapshot: SnapshotView): v
 export function noteTaken(node: Node, index: number): void {
   const at = node.taking.findIndex((snapshot) => snapshot.index === index);
   const [snapshot] = at === -1 ? [] : node.taking.splice(at, 1);
-  demand(snapshot !== undefined, node.id, 'only what was asked for is taken', index);
+  assertRule(snapshot !== undefined, node.id, 'only what was asked for is taken', index);
   for (const disk of [node.disk, node.written]) {
     if (index > (disk.snapshot?.index ?? 0)) disk.snapshot = snapshot;
   }
@@ -48,7 +54,7 @@ export function noteNotTaken(node: Node, index: number): void {
  * Chunks arrive in order, without a gap, and from a single leader, because another leader's
  * snapshot of the same entries may have different bytes. (Figure 13, steps 2 to 4)
  */
-export function judgeChunk(node: Node, chunk: ChunkView): void {
+export function checkChunk(node: Node, chunk: ChunkView): void {
   const { id, window, written } = node;
   const { snapshot, offset, isLast } = chunk;
   const source = window.parts.find(
@@ -58,7 +64,7 @@ export function judgeChunk(node: Node, chunk: ChunkView): void {
       part.isLast === isLast &&
       part.data.length === chunk.data.length,
   );
-  demand(source !== undefined, id, 'only what was received of a snapshot is written', offset);
+  assertRule(source !== undefined, id, 'only what was received of a snapshot is written', offset);
   const { parts } = written;
   const isFirst = offset === 0;
   const follows =
@@ -67,14 +73,20 @@ export function judgeChunk(node: Node, chunk: ChunkView): void {
     parts.snapshot.index === snapshot.index &&
     parts.snapshot.term === snapshot.term &&
     parts.source === source.term;
-  demand(isFirst || follows, id, 'the parts of a snapshot follow each other', offset);
+  assertRule(isFirst || follows, id, 'the parts of a snapshot follow each other', offset);
   written.source = source.term;
 }
 
 /** The store may delete entries that a durable snapshot covers. */
-export function judgeCompaction({ id, disk, written }: Node, index: number): void {
+export function checkCompaction({ id, disk, written }: Node, index: number): void {
   const covered = disk.snapshot?.index ?? 0;
-  demand(index <= covered, id, 'only what a durable snapshot covers is deleted', index, covered);
+  assertRule(
+    index <= covered,
+    id,
+    'only what a durable snapshot covers is deleted',
+    index,
+    covered,
+  );
   disk.log.forgetUpTo(index);
   written.log.forgetUpTo(index);
 }

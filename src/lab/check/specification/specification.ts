@@ -30,30 +30,37 @@
  */
 
 import {
-  judgeApply,
-  judgeCommit,
-  judgeMatch,
-  judgeRestore,
+  checkApply,
+  checkCommit,
+  checkMatch,
+  checkRestore,
   noteAnnounced,
   noteMatch,
 } from './commitment.ts';
 import { Disk } from './disk.ts';
-import { judgeTermAndRole, noteVotes } from './elections.ts';
+import { checkTermAndRole, noteVotes } from './elections.ts';
 import { History } from './history.ts';
 import { Log } from './log.ts';
-import { demandSameLog, isRemoved, judgeLog } from './logs.ts';
+import { assertSameLog, checkLog, isRemoved } from './logs.ts';
 import type { MessageView } from './message-view.ts';
-import { beginWindow, createNode, membershipOf, type Node, Questions, type World } from './node.ts';
-import { judgeAnswered, judgeRefusal } from './proposals.ts';
+import {
+  beginWindow,
+  type ClusterState,
+  createNode,
+  membershipOf,
+  type Node,
+  ReadIndexRequests,
+} from './node.ts';
+import { checkCompletedProposals, checkRejection } from './proposals.ts';
 import { isSameMembership } from './quorums.ts';
-import { confirmReads, judgeReadReady, noteRead, noteReadMessage } from './reads.ts';
+import { checkReadReady, confirmReads, noteRead, noteReadMessage } from './reads.ts';
 import { SentMessages } from './sent-messages.ts';
-import { judgeCompaction, judgeTaking, noteNotTaken, noteTaken } from './snapshots.ts';
+import { checkCompaction, checkTakeSnapshot, noteNotTaken, noteTaken } from './snapshots.ts';
 import type { EffectView, InputView } from './step-view.ts';
-import { judgeMessage, noteLeft } from './truth.ts';
+import { checkMessage, noteSent } from './truth.ts';
 import type { MembershipAtView, NodeView } from './view.ts';
-import { demand, SpecificationViolation } from './violation.ts';
-import { judgeRestart, judgeWrite, noteDurable } from './writes.ts';
+import { assertRule, SpecificationViolation } from './violation.ts';
+import { checkRestart, checkWrite, noteDurable } from './writes.ts';
 
 export type { EffectView, InputView, NodeView };
 export { SpecificationViolation };
@@ -76,7 +83,7 @@ export interface SpecificationOptions {
  * each of the last million messages.
  */
 export class Specification {
-  readonly #world: World;
+  readonly #world: ClusterState;
   readonly #first: MembershipAtView;
   readonly #names: ReadonlySet<string>;
   readonly #nodes = new Map<string, Node>();
@@ -87,8 +94,14 @@ export class Specification {
     this.#names = new Set(nodes);
     this.#first = { index: 0, membership: { voters, outgoing: [], learners } };
     const history = new History(this.#first);
-    const questions = new Questions<number>();
-    this.#world = { history, network: new SentMessages(), questions, doClocksAgree, leaseTicks };
+    const questions = new ReadIndexRequests<number>();
+    this.#world = {
+      history,
+      network: new SentMessages(),
+      readIndexRequests: questions,
+      doClocksAgree,
+      leaseTicks,
+    };
   }
 
   /**
@@ -96,22 +109,30 @@ export class Specification {
    * accepted as it is.
    */
   started(name: string, view: NodeView): void {
-    demand(this.#names.has(name), name, 'only nodes of the cluster take part');
+    assertRule(this.#names.has(name), name, 'only nodes of the cluster take part');
     const known = this.#nodes.get(name);
     const disk =
-      known === undefined ? this.#believe(name, view) : judgeRestart(this.#world, known, view);
+      known === undefined
+        ? this.#adoptInitialState(name, view)
+        : checkRestart(this.#world, known, view);
     const node = createNode(name, disk, Log.of(view.log), this.#membershipsOf(name, disk, view));
     this.#nodes.set(name, node);
     const covered = disk.snapshot?.index ?? 0;
     const isFresh = view.commitIndex <= covered && view.appliedIndex <= covered;
-    demand(isFresh, name, 'a node begins with what its snapshot covers', view.commitIndex, covered);
+    assertRule(
+      isFresh,
+      name,
+      'a node begins with what its snapshot covers',
+      view.commitIndex,
+      covered,
+    );
     // A node that is a quorum by itself may have started a campaign before observation began.
-    judgeTermAndRole(this.#world, node, { kind: 'tick' }, view);
-    demandSameLog(node, view);
+    checkTermAndRole(this.#world, node, { kind: 'tick' }, view);
+    assertSameLog(node, view);
   }
 
   /** Accepts the state of a node that is seen for the first time. */
-  #believe(name: string, view: NodeView): Disk {
+  #adoptInitialState(name: string, view: NodeView): Disk {
     const { history } = this.#world;
     const { latest } = view.snapshots;
     if (latest !== null) history.adoptCommitted(latest.index, latest.term, latest.membership);
@@ -138,7 +159,7 @@ export class Specification {
     const isOwn = first !== undefined && isSameMembership(first.membership, membership);
     if (isOwn || first?.index !== 0) return this.#first;
     const isNew = !membership.voters.includes(name);
-    demand(isNew, name, 'the first nodes begin with the first membership');
+    assertRule(isNew, name, 'the first nodes begin with the first membership');
     return first;
   }
 
@@ -151,16 +172,16 @@ export class Specification {
     if (message !== null) this.#noteMessage(node, message);
     else this.#noteInput(node, input);
     const membership = membershipOf(node);
-    judgeTermAndRole(this.#world, node, input, view);
+    checkTermAndRole(this.#world, node, input, view);
     if (message !== null) {
       noteRound(node, message);
       noteAnnounced(node, message);
-      judgeMatch(node, message, view);
+      checkMatch(node, message, view);
     } else if (input.kind === 'read') noteRead(this.#world, node, input);
-    judgeLog(this.#world, node, input, view);
-    judgeCommit(this.#world, node, membership, input, view);
+    checkLog(this.#world, node, input, view);
+    checkCommit(this.#world, node, membership, input, view);
     const rule = 'only what was handed out to be applied is applied';
-    demand(view.appliedIndex <= node.applied, name, rule, view.appliedIndex, node.applied);
+    assertRule(view.appliedIndex <= node.applied, name, rule, view.appliedIndex, node.applied);
   }
 
   #noteMessage(node: Node, message: MessageView): void {
@@ -204,49 +225,49 @@ export class Specification {
       view.votedFor !== node.votedFor ||
       view.commitIndex !== node.commit ||
       (role !== node.role && role !== 'follower');
-    demand(!hasMoved, name, 'handing over changes nothing, but a leader may step down');
-    judgeTermAndRole(this.#world, node, { kind: 'tick' }, view);
-    demandSameLog(node, view);
+    assertRule(!hasMoved, name, 'handing over changes nothing, but a leader may step down');
+    checkTermAndRole(this.#world, node, { kind: 'tick' }, view);
+    assertSameLog(node, view);
     confirmReads(node);
-    for (const effect of effects) this.#judgeEffect(node, effect);
+    for (const effect of effects) this.#checkEffect(node, effect);
     // (Dissertation 4.2.2)
     const mayLead = node.role !== 'leader' || !isRemoved(node);
-    demand(mayLead, name, 'a leader steps down when its removal is committed');
+    assertRule(mayLead, name, 'a leader steps down when its removal is committed');
     beginWindow(node);
   }
 
-  #judgeEffect(node: Node, effect: EffectView): void {
+  #checkEffect(node: Node, effect: EffectView): void {
     const world = this.#world;
     const { kind } = effect;
     if (node.hasFailedStore) {
       const isSilent = kind === 'halt' || kind === 'refuse';
-      return demand(isSilent, node.id, 'nothing is done after the store has failed', kind);
+      return assertRule(isSilent, node.id, 'nothing is done after the store has failed', kind);
     }
     switch (effect.kind) {
       case 'send':
-        judgeMessage(world, node, effect.message, node.disk);
-        noteLeft(world, effect.message);
+        checkMessage(world, node, effect.message, node.disk);
+        noteSent(world, effect.message);
         return world.network.send(effect.message);
       case 'persist':
-        judgeWrite(world, node, effect);
+        checkWrite(world, node, effect);
         for (const message of effect.messages) {
-          judgeMessage(world, node, message, node.written);
+          checkMessage(world, node, message, node.written);
           world.network.send(message);
         }
         return;
       case 'apply':
-        judgeApply(world, node, effect.entries);
-        return judgeAnswered(node, effect.entries, effect.requestIds);
+        checkApply(world, node, effect.entries);
+        return checkCompletedProposals(node, effect.entries, effect.requestIds);
       case 'restore':
-        return judgeRestore(node, effect.snapshot);
+        return checkRestore(node, effect.snapshot);
       case 'takeSnapshot':
-        return judgeTaking(world, node, effect.snapshot);
+        return checkTakeSnapshot(world, node, effect.snapshot);
       case 'compact':
-        return judgeCompaction(node, effect.index);
+        return checkCompaction(node, effect.index);
       case 'readReady':
-        return judgeReadReady(world, node, effect.requestId, effect.index);
+        return checkReadReady(world, node, effect.requestId, effect.index);
       case 'refuse':
-        return judgeRefusal(world, node, effect.requestId, effect.refusal);
+        return checkRejection(world, node, effect.requestId, effect.refusal);
       default:
         return;
     }
@@ -259,7 +280,7 @@ export class Specification {
 
   #running(name: string): Node {
     const node = this.#nodes.get(name);
-    demand(node?.isUp === true, name, 'only a node that was started does anything');
+    assertRule(node?.isUp === true, name, 'only a node that was started does anything');
     return node;
   }
 }

@@ -25,7 +25,7 @@ export class SpecificationViolation extends Error {
  *
  * @throws SpecificationViolation when the condition does not hold
  */
-export function demand(
+export function assertRule(
   condition: boolean,
   node: string,
   rule: string,

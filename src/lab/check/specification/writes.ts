@@ -5,35 +5,41 @@
  */
 
 import { type Disk, partsOf } from './disk.ts';
-import { durableUpTo, type Node, type World } from './node.ts';
-import { judgeChunk } from './snapshots.ts';
+import { type ClusterState, durableUpTo, type Node } from './node.ts';
+import { checkChunk } from './snapshots.ts';
 import type { WriteView } from './step-view.ts';
-import { noteLeft } from './truth.ts';
+import { noteSent } from './truth.ts';
 import type { NodeView } from './view.ts';
-import { demand } from './violation.ts';
+import { assertRule } from './violation.ts';
 
 /** Checks that a write makes the disk match the node's in-memory state. */
-export function judgeWrite(world: World, node: Node, write: WriteView): void {
+export function checkWrite(world: ClusterState, node: Node, write: WriteView): void {
   const { id, log, written } = node;
   const { token, hardState, snapshotChunk, truncateFrom, entries } = write;
-  demand(token > node.lastToken, id, 'writes are numbered in their order', token, node.lastToken);
+  assertRule(
+    token > node.lastToken,
+    id,
+    'writes are numbered in their order',
+    token,
+    node.lastToken,
+  );
   node.lastToken = token;
   if (hardState !== null) {
     const { currentTerm, votedFor } = hardState;
     const isTrue = currentTerm === node.term && votedFor === node.votedFor;
-    demand(isTrue, id, 'the term and vote on disk are those in memory', currentTerm, votedFor);
+    assertRule(isTrue, id, 'the term and vote on disk are those in memory', currentTerm, votedFor);
   }
-  if (snapshotChunk !== null) judgeChunk(node, snapshotChunk);
+  if (snapshotChunk !== null) checkChunk(node, snapshotChunk);
   if (truncateFrom !== null) {
     // Entries that match memory may be truncated on disk only if memory truncated and re-appended them.
     const agreed = Math.min(durableUpTo(world, node, written), node.window.keptUpTo);
-    demand(truncateFrom > agreed, id, 'only a conflict is deleted', truncateFrom, agreed);
+    assertRule(truncateFrom > agreed, id, 'only a conflict is deleted', truncateFrom, agreed);
   }
   let next = nextIndexAfter(written, write);
   for (const entry of entries) {
-    demand(entry.index === next, id, 'entries are written without a gap', entry.index, next);
+    assertRule(entry.index === next, id, 'entries are written without a gap', entry.index, next);
     const isTrue = entry === log.entryAt(next) || entry.term === log.termAt(next);
-    demand(isTrue, id, 'the entries on disk are those in memory', next);
+    assertRule(isTrue, id, 'the entries on disk are those in memory', next);
     if (entry !== log.entryAt(next)) world.history.checkEntry(id, entry);
     next++;
   }
@@ -49,12 +55,12 @@ function nextIndexAfter({ log }: Disk, { snapshotChunk, truncateFrom }: WriteVie
 }
 
 /** Records that the write with this token is durable, and so are all earlier ones. */
-export function noteDurable(world: World, node: Node, token: number): void {
+export function noteDurable(world: ClusterState, node: Node, token: number): void {
   const count = node.pending.findIndex((write) => write.token === token) + 1;
-  demand(count > 0, node.id, 'the disk reports a write that is under way', token);
+  assertRule(count > 0, node.id, 'the disk reports a write that is under way', token);
   for (const write of node.pending.splice(0, count)) {
     node.disk.write(write);
-    for (const message of write.messages) noteLeft(world, message);
+    for (const message of write.messages) noteSent(world, message);
   }
 }
 
@@ -63,14 +69,14 @@ export function noteDurable(world: World, node: Node, token: number): void {
  * reported as durable. It may also have some of the pending writes, in order, and a part of the
  * next one.
  */
-export function judgeRestart(world: World, node: Node, view: NodeView): Disk {
+export function checkRestart(world: ClusterState, node: Node, view: NodeView): Disk {
   const { disk } = node;
   const parts = node.pending.flatMap(partsOf);
   disk.parts = null;
   while (!isMemoryOf(world, node, view)) {
     const part = parts.shift();
     const rule = 'a node begins again with what its disk has';
-    demand(part !== undefined, node.id, rule, view.currentTerm, lastIndexOf(view));
+    assertRule(part !== undefined, node.id, rule, view.currentTerm, lastIndexOf(view));
     part(disk);
   }
   disk.parts = null;
@@ -84,7 +90,11 @@ export function judgeRestart(world: World, node: Node, view: NodeView): Disk {
 const lastIndexOf = ({ log }: NodeView): number => log.baseIndex + log.entries.length;
 
 /** Whether a node that starts from this disk would have this memory. */
-function isMemoryOf(world: World, { disk, taking, notTaken }: Node, view: NodeView): boolean {
+function isMemoryOf(
+  world: ClusterState,
+  { disk, taking, notTaken }: Node,
+  view: NodeView,
+): boolean {
   // A node that is a quorum by itself may have started a campaign before it was observed.
   const hasBegun = view.role.kind === 'candidate' && view.currentTerm === disk.term + 1;
   const isHardState = view.currentTerm === disk.term && view.votedFor === disk.votedFor;

@@ -15,7 +15,7 @@ import {
   txnRequest,
 } from '../../../store/api/kv.ts';
 import { defaultThresholds } from '../../../store/tuning/thresholds.ts';
-import { drawRange, type Known } from './ranges.ts';
+import { drawRange, type RevisionBounds } from './ranges.ts';
 
 const keyCount = 256;
 /** How many of the keys most transactions use. */
@@ -31,7 +31,7 @@ export const anyDrawnKey = (random: Random, prefix: string): string =>
   drawnKey(prefix, nextInteger(random, 0, keyCount));
 
 /** Whether a transaction consists only of serializable reads, whose results may be stale. */
-export const mayBeOld = ({ success, failure }: TxnRequest): boolean =>
+export const mayBeStale = ({ success, failure }: TxnRequest): boolean =>
   [...success, ...failure].every(({ requestRange }) => requestRange?.serializable === true);
 
 /**
@@ -43,7 +43,7 @@ export function drawTransaction(
   random: Random,
   id: number,
   prefix: string,
-  known: Known,
+  known: RevisionBounds,
 ): TxnRequest {
   const draw = (count: number): number => nextInteger(random, 0, count);
   const isLarge = draw(12) === 0;
@@ -53,7 +53,7 @@ export function drawTransaction(
   const border = from + 4 + draw(to - from - 7);
   const isFirstPut = draw(2) === 0;
   const [putFrom, putTo] = isFirstPut ? [from, border] : [border, to];
-  const [goneFrom, goneTo] = isFirstPut ? [border, to] : [from, border];
+  const [deleteFrom, deleteTo] = isFirstPut ? [border, to] : [from, border];
   const left = Array.from({ length: putTo - putFrom }, (_, at) => putFrom + at);
   const key = (): string => drawnKey(prefix, from + draw(to - from));
   let values = 0;
@@ -69,8 +69,8 @@ export function drawTransaction(
     return requestOp.create({ requestPut: putRequest.create(request) });
   };
   const deletion = (): RequestOp => {
-    const first = goneFrom + draw(goneTo - goneFrom);
-    const end = first + draw(goneTo - first + 1);
+    const first = deleteFrom + draw(deleteTo - deleteFrom);
+    const end = first + draw(deleteTo - first + 1);
     const rangeEnd = end === first ? '' : drawnKey(prefix, end);
     const request = { key: drawnKey(prefix, first), rangeEnd, prevKv: draw(2) === 0 };
     return requestOp.create({ requestDeleteRange: deleteRangeRequest.create(request) });

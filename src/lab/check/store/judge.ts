@@ -6,7 +6,7 @@
 
 import type { TxnRequest, TxnResponse } from '../../../store/api/kv.ts';
 import { filterTypes, type WatchCreateRequest } from '../../../store/api/watch.ts';
-import { mayBeOld } from './drawn-transactions.ts';
+import { mayBeStale } from './drawn-transactions.ts';
 import { transact, within } from './model.ts';
 import { showOperations } from './ranges.ts';
 import {
@@ -71,12 +71,12 @@ export interface Watched {
 export const callOf = (value: string): number => Number.parseInt(value, 10);
 
 /** @returns one message per violation, naming the calls involved */
-export function judgeCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
+export function checkCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   const byId = new Map(calls.map((call) => [call.id, call]));
   const { effects, faults } = attribute(timeline, byId);
-  for (const call of calls) faults.push(...judgeCall(call, timeline, effects.get(call.id)));
-  faults.push(...judgeTime(calls, effects));
+  for (const call of calls) faults.push(...checkCall(call, timeline, effects.get(call.id)));
+  faults.push(...checkRealTime(calls, effects));
   return faults;
 }
 
@@ -116,67 +116,67 @@ function attribute(
   return { effects, faults };
 }
 
-function judgeCall(call: Call, timeline: Timeline, effect: number | undefined): string[] {
+function checkCall(call: Call, timeline: Timeline, effect: number | undefined): string[] {
   const { answer, condition, reads, writes } = call;
-  const said = showCall(call);
+  const label = showCall(call);
   if (answer.kind === 'refused') {
     return effect === undefined
       ? []
-      : [`${said} was refused, and took effect in revision ${effect}`];
+      : [`${label} was refused, and took effect in revision ${effect}`];
   }
   if (answer.kind === 'unknown') return [];
-  if (call.drawn) return judgeDrawn(call.drawn, said, answer, timeline, effect);
+  if (call.drawn) return checkAgainstModel(call.drawn, label, answer, timeline, effect);
   const { revision, succeeded, values, deleted = 0 } = answer;
   const hasWritten = succeeded && writes.length > 0;
   if (hasWritten && effect !== revision) {
     const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
-    return [`${said} was acknowledged with revision ${revision}, and ${where}`];
+    return [`${label} was acknowledged with revision ${revision}, and ${where}`];
   }
   if (!hasWritten && effect !== undefined) {
-    return [`${said} reported a failed comparison, but took effect in revision ${effect}`];
+    return [`${label} reported a failed comparison, but took effect in revision ${effect}`];
   }
   const seen = hasWritten ? revision - 1 : revision;
-  const told = hasWritten ? [...reads, ...writes.map(({ key }) => key)] : reads;
-  const faults = told.flatMap((key, at) => {
-    const right = timeline.valueAt(key, seen);
-    return values[at] === right
+  const reported = hasWritten ? [...reads, ...writes.map(({ key }) => key)] : reads;
+  const faults = reported.flatMap((key, at) => {
+    const expected = timeline.valueAt(key, seen);
+    return values[at] === expected
       ? []
-      : [`${said} read ${key} = ${values[at]} at revision ${seen}, expected ${right}`];
+      : [`${label} read ${key} = ${values[at]} at revision ${seen}, expected ${expected}`];
   });
   const gone = writes.filter(({ key, value }) => value === null && timeline.valueAt(key, seen));
   if (hasWritten && gone.length !== deleted) {
-    faults.push(`${said} reported ${deleted} deleted keys, expected ${gone.length}`);
+    faults.push(`${label} reported ${deleted} deleted keys, expected ${gone.length}`);
   }
   const holds = condition === null || timeline.valueAt(condition.key, seen) === condition.value;
   if (holds !== succeeded) {
-    faults.push(`${said} returned succeeded=${succeeded} at revision ${seen}, expected ${holds}`);
+    faults.push(`${label} returned succeeded=${succeeded} at revision ${seen}, expected ${holds}`);
   }
   return faults;
 }
 
 /** Compares the full response with that of the reference model. */
-function judgeDrawn(
+function checkAgainstModel(
   request: TxnRequest,
-  said: string,
+  label: string,
   { revision, response }: Extract<Answer, { kind: 'ok' }>,
   timeline: Timeline,
   effect: number | undefined,
 ): string[] {
   // A transaction that wrote nothing read the state at the revision in its response.
-  const right = transact(request, timeline, effect ?? revision + 1);
-  if ((effect !== undefined || right.writes.length > 0) && effect !== revision) {
+  const expected = transact(request, timeline, effect ?? revision + 1);
+  if ((effect !== undefined || expected.writes.length > 0) && effect !== revision) {
     const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
-    return [`${said} was acknowledged with revision ${revision}, and ${where}`];
+    return [`${label} was acknowledged with revision ${revision}, and ${where}`];
   }
-  const told = showOperations(response);
-  const answers = showOperations(right.response);
-  const at = answers.findIndex((answer, at) => answer !== told[at]);
-  if (at < 0 && told.length === answers.length) return [];
-  return [`${said} reported ${told[at]} at revision ${revision}, expected ${answers[at]}`];
+  const reported = showOperations(response);
+  const answers = showOperations(expected.response);
+  const at = answers.findIndex((answer, at) => answer !== reported[at]);
+  if (at < 0 && reported.length === answers.length) return [];
+  return [`${label} reported ${reported[at]} at revision ${revision}, expected ${answers[at]}`];
 }
 
 /** A call that began after another had ended must not be ordered before it. */
-function judgeTime(calls: readonly Call[], effects: ReadonlyMap<number, number>): string[] {
+function checkRealTime(calls: readonly Call[], effects: ReadonlyMap<number, number>): string[] {
   const ended = calls
     .filter(({ answer }) => answer.kind === 'ok')
     .sort((a, b) => a.endMs - b.endMs);
@@ -193,7 +193,7 @@ function judgeTime(calls: readonly Call[], effects: ReadonlyMap<number, number>)
     const effect = effects.get(call.id);
     const revision = effect ?? (call.answer.kind === 'ok' ? call.answer.revision : null);
     if (last === null || revision === null) continue;
-    if (effect === undefined && call.drawn && mayBeOld(call.drawn)) continue;
+    if (effect === undefined && call.drawn && mayBeStale(call.drawn)) continue;
     const isLate = effect === undefined ? revision < last.revision : revision <= last.revision;
     if (!isLate) continue;
     faults.push(
@@ -205,7 +205,7 @@ function judgeTime(calls: readonly Call[], effects: ReadonlyMap<number, number>)
 }
 
 /** Checks that some watch received an event for every revision. */
-export function judgeRevisions(events: readonly StoreEvent[], last: number): string[] {
+export function checkRevisions(events: readonly StoreEvent[], last: number): string[] {
   const known = new Set(events.map(({ revision }) => revision));
   const all = Array.from({ length: Math.max(0, last - 1) }, (_, at) => at + 2);
   return all
@@ -214,13 +214,13 @@ export function judgeRevisions(events: readonly StoreEvent[], last: number): str
 }
 
 /** Checks that each watch received every event from its start revision once, in order, with the previous value. */
-export function judgeWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
+export function checkWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
-  return watches.flatMap((watched) => judgeWatch(watched, events, timeline) ?? []);
+  return watches.flatMap((watched) => checkWatchEvents(watched, events, timeline) ?? []);
 }
 
 /** Returns a watch's first violation, or null. `timeline` must be built from `events`. */
-export function judgeWatch(
+export function checkWatchEvents(
   { name, from, until, seen, request }: Watched,
   events: readonly StoreEvent[],
   timeline: Timeline,
@@ -231,34 +231,38 @@ export function judgeWatch(
   const wanted = request === undefined ? all : all.filter((event) => isWanted(event, request));
   const count = until === undefined ? seen.length : wanted.length;
   for (let at = 0; at < Math.max(count, seen.length); at++) {
-    const [event, right] = [seen[at], wanted[at]];
-    if (event === undefined || right === undefined || showEvent(event) !== showEvent(right)) {
+    const [event, expected] = [seen[at], wanted[at]];
+    if (event === undefined || expected === undefined || showEvent(event) !== showEvent(expected)) {
       const known =
         until === undefined ? '' : `, despite a progress notification for revision ${until}`;
-      return `${where} got ${showEvent(event)} where ${showEvent(right)} comes next${known}`;
+      return `${where} got ${showEvent(event)} where ${showEvent(expected)} comes next${known}`;
     }
-    const fault = faultOfPairs(event, right, timeline);
+    const fault = checkEventPairs(event, expected, timeline);
     if (fault !== null) return `${where} ${fault}`;
   }
   return null;
 }
 
 /** Checks the key-value pairs of an otherwise correct event. Returns the violation, or null. */
-function faultOfPairs(event: StoreEvent, right: StoreEvent, timeline: Timeline): string | null {
+function checkEventPairs(
+  event: StoreEvent,
+  expected: StoreEvent,
+  timeline: Timeline,
+): string | null {
   const { key, revision, before, previous } = event;
   // If the same transaction deleted the pair, the timeline lacks it, and only the event has it.
-  const pair = event.pair && (timeline.pairAt(key, revision) ?? right.pair);
+  const pair = event.pair && (timeline.pairAt(key, revision) ?? expected.pair);
   if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
     return `got ${showPair(event.pair)}, expected ${showPair(pair)}`;
   }
   // A put that creates its key has no previous key-value, even if its transaction has just deleted one.
   const earlier = event.pair?.version === 1 ? null : timeline.pairAt(key, revision - 1);
-  const [told, was] =
+  const [reported, was] =
     previous === undefined
       ? [before, earlier?.value ?? null]
       : [previous && showPair(previous), earlier && showPair(earlier)];
-  if (told === undefined || told === was) return null;
-  return `got the previous value ${told} for ${key} at revision ${revision}, expected ${was}`;
+  if (reported === undefined || reported === was) return null;
+  return `got the previous value ${reported} for ${key} at revision ${revision}, expected ${was}`;
 }
 
 function isWanted(event: Write, request: WatchCreateRequest): boolean {
@@ -274,11 +278,11 @@ export interface Backup {
 }
 
 /** Each backup must have the state of its revision. */
-export function judgeBackups(backups: readonly Backup[], events: readonly StoreEvent[]): string[] {
+export function checkBackups(backups: readonly Backup[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   return backups.flatMap(({ revision, pairs }) => {
-    const [found, right] = [pairs, timeline.stateAt(revision)].map((some) => some.map(showPair));
-    const [surplus, missing] = [without(found, right), without(right, found)];
+    const [found, expected] = [pairs, timeline.stateAt(revision)].map((some) => some.map(showPair));
+    const [surplus, missing] = [without(found, expected), without(expected, found)];
     if (surplus.length + missing.length === 0) return [];
     const [has, was] = [surplus, missing].map((some) => some.join(', ') || 'nothing');
     return [`a backup of revision ${revision} has ${has}, expected ${was}`];

@@ -121,7 +121,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
     });
     writes.push(write);
   };
-  const carryOut = ({ compare, success, failure }: TxnRequest): TxnResponse => {
+  const execute = ({ compare, success, failure }: TxnRequest): TxnResponse => {
     // All comparisons are made before the first operation.
     const succeeded = compare.every((comparison) => holds(before, comparison));
     const responses = (succeeded ? success : failure).map((operation): ResponseOp => {
@@ -139,29 +139,31 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
         const { key, prevKv } = requestPut;
         const earlier = prevKv ? pairs.get(key) : undefined;
         put(requestPut);
-        const told = earlier && { prevKv: keyValue.create(earlier) };
+        const previous = earlier && { prevKv: keyValue.create(earlier) };
         return responseOp.create({
-          responsePut: putResponse.create({ ...told, header: header() }),
+          responsePut: putResponse.create({ ...previous, header: header() }),
         });
       }
       if (requestDeleteRange !== undefined) {
-        const gone = within(state(), requestDeleteRange);
-        for (const { key } of gone) {
+        const deletedPairs = within(state(), requestDeleteRange);
+        for (const { key } of deletedPairs) {
           pairs.delete(key);
           writes.push({ key, value: null });
         }
-        const prevKvs = requestDeleteRange.prevKv ? gone.map((pair) => keyValue.create(pair)) : [];
+        const prevKvs = requestDeleteRange.prevKv
+          ? deletedPairs.map((pair) => keyValue.create(pair))
+          : [];
         const deletion = deleteRangeResponse.create({
-          deleted: gone.length,
+          deleted: deletedPairs.length,
           prevKvs,
           header: header(),
         });
         return responseOp.create({ responseDeleteRange: deletion });
       }
-      const nested = carryOut(requestTxn as TxnRequest);
+      const nested = execute(requestTxn as TxnRequest);
       return responseOp.create({ responseTxn: { ...nested, header: responseHeader.create({}) } });
     });
     return txnResponse.create({ succeeded, responses });
   };
-  return { response: carryOut(request), writes, taken };
+  return { response: execute(request), writes, taken };
 }

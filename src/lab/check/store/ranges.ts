@@ -20,7 +20,7 @@ export interface RangeRead {
 }
 
 /** The revisions of interest. */
-export interface Known {
+export interface RevisionBounds {
   /** The highest revision for which a compaction was requested. */
   readonly compacted: number;
   readonly newest: number;
@@ -42,7 +42,7 @@ const timeoutMs = 2000;
 export function drawRange(
   random: Random,
   keys: readonly [string, string],
-  { compacted, newest }: Known,
+  { compacted, newest }: RevisionBounds,
   isLong = false,
 ): RangeRequest {
   const draw = (count: number): number => nextInteger(random, 0, count);
@@ -80,7 +80,11 @@ export async function readRange(
 }
 
 /** Checks a rejected read. Only compacted revisions may be rejected, or future ones in a serializable read. */
-export function judgeRefusal(request: RangeRequest, reason: string, compacted: number): string[] {
+export function checkRejectedRange(
+  request: RangeRequest,
+  reason: string,
+  compacted: number,
+): string[] {
   const { revision, serializable } = request;
   if (revision < compacted || (serializable && !/compacted/.test(reason))) return [];
   return [
@@ -89,14 +93,16 @@ export function judgeRefusal(request: RangeRequest, reason: string, compacted: n
 }
 
 /** Checks each response against the state at its revision. */
-export function judgeRanges(reads: readonly RangeRead[], events: readonly StoreEvent[]): string[] {
+export function checkRanges(reads: readonly RangeRead[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   return reads.flatMap(({ request, response }) => {
     const revision = request.revision || (response.header?.revision ?? 0);
-    const [told, right] = [response, readPlain(timeline.stateAt(revision), request)].map(showFound);
-    if (told === right) return [];
+    const [actual, expected] = [response, readPlain(timeline.stateAt(revision), request)].map(
+      showFound,
+    );
+    if (actual === expected) return [];
     const asked = `a range (${showRequest(request)}) of revision ${revision}`;
-    return [`${asked} returned ${told}, expected ${right}`];
+    return [`${asked} returned ${actual}, expected ${expected}`];
   });
 }
 

@@ -2,7 +2,7 @@
 
 import { nextInteger, type Random } from '../../../raft/index.ts';
 import type { Workload } from '../../ground/workload/workload.ts';
-import type { BenchWorkload, ClientOperation } from './bench-workload.ts';
+import type { ClientOperation, WorkloadDefinition } from './bench-workload.ts';
 
 const read: ClientOperation = { f: 'read', key: null, value: null };
 
@@ -18,4 +18,4 @@ export function addsAndReads(
 }
 
 /** Every client reads once, so that every node is read. */
-export const finalReads: NonNullable<BenchWorkload['final']> = () => () => [read];
+export const finalReads: NonNullable<WorkloadDefinition['final']> = () => () => [read];

@@ -53,7 +53,7 @@ export interface SetUpRequest {
 }
 
 /** Facts about a run that are not in its history. */
-export interface JudgeContext {
+export interface CheckContext {
   readonly nodes: readonly string[];
   readonly concurrency: number;
   /**
@@ -69,7 +69,7 @@ export interface JudgeContext {
   readonly silenced?: ReadonlySet<string>;
 }
 
-export interface Judgement {
+export interface WorkloadResult {
   readonly verdict: 'valid' | 'invalid' | 'unknown';
   /** Human-readable reasons, most severe first; empty when valid. Each names the anomaly and its operations. */
   readonly reasons: readonly string[];
@@ -79,7 +79,7 @@ export interface Judgement {
   readonly linearizability?: CheckResult;
 }
 
-export interface BenchWorkload {
+export interface WorkloadDefinition {
   readonly name: string;
   /** All values of `f` in operations, in display order. */
   readonly functions: readonly string[];
@@ -91,9 +91,9 @@ export interface BenchWorkload {
    * Stricter models that a good system often satisfies, too. A valid history is also checked
    * against them, and the result is reported, but it does not change the verdict.
    */
-  readonly modelsToTell?: readonly string[];
+  readonly advisoryModels?: readonly string[];
   /** The meaning of a valid verdict: "the history is linearizable". */
-  readonly claim: (context: Pick<JudgeContext, 'consistencyModels'>) => string;
+  readonly claim: (context: Pick<CheckContext, 'consistencyModels'>) => string;
   /** The word for a valid run in the report; default: "valid". */
   readonly validWord?: string;
   /** Whether a node may respond without a quorum under these models. Omitted if it never may. */
@@ -117,5 +117,5 @@ export interface BenchWorkload {
     workload: Workload<ClientOperation, Completion>,
   ) => (client: number) => Iterable<ClientOperation>;
   /** Checks a history. The events are in chronological order. */
-  readonly judge: (events: readonly ClientEvent[], context: JudgeContext) => Judgement;
+  readonly judge: (events: readonly ClientEvent[], context: CheckContext) => WorkloadResult;
 }

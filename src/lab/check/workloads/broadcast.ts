@@ -5,31 +5,31 @@
  */
 
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
-import type { BenchWorkload } from './bench-workload.ts';
-import { closedProtocol, demandClosedReply, faultOfList } from './closed-protocol.ts';
-import { judgeSet, setClaim } from './set-judgement.ts';
+import type { WorkloadDefinition } from './bench-workload.ts';
+import { strictProtocol, validateList, validateReplyFields } from './closed-protocol.ts';
+import { checkSetWorkload, setClaim } from './set-judgement.ts';
 import { makeTopology } from './topology.ts';
 
-export const broadcast: BenchWorkload = {
+export const broadcast: WorkloadDefinition = {
   name: 'broadcast',
   functions: ['broadcast', 'read'],
   concurrencyUnit: () => 1,
   consistencyModels: ['linearizable'],
-  modelsToTell: ['linearizable'],
+  advisoryModels: ['linearizable'],
   answersAlone: (models) => !models.includes('linearizable'),
   claim: (context) => setClaim(context, 'message'),
   setUp({ nodes, options }) {
     const topology = makeTopology(options.topology, nodes);
     return () => ({
       request: { type: 'topology', topology },
-      accept: (reply) => demandClosedReply(reply, 'topology_ok', []),
+      accept: (reply) => validateReplyFields(reply, 'topology_ok', []),
     });
   },
   create({ random }) {
     let next = 0;
     return addsAndReads(random, () => ({ f: 'broadcast', key: null, value: next++ }));
   },
-  protocol: closedProtocol({
+  protocol: strictProtocol({
     broadcast: {
       toRequest: ({ value }) => ({ type: 'broadcast', message: value }),
       reply: 'broadcast_ok',
@@ -38,10 +38,11 @@ export const broadcast: BenchWorkload = {
       toRequest: () => ({ type: 'read' }),
       reply: 'read_ok',
       result: 'messages',
-      faultOf: faultOfList,
-      isHarmless: true,
+      validate: validateList,
+      isReadOnly: true,
     },
   }),
   final: finalReads,
-  judge: (events, context) => judgeSet(events, context, { add: 'broadcast', thing: 'message' }),
+  judge: (events, context) =>
+    checkSetWorkload(events, context, { add: 'broadcast', thing: 'message' }),
 };

@@ -2,7 +2,7 @@
 
 import type { Json } from '../../../machine/json.ts';
 import { type Call, MalformedHistory } from '../checker/index.ts';
-import type { ClientEvent, JudgeContext } from './bench-workload.ts';
+import type { CheckContext, ClientEvent } from './bench-workload.ts';
 
 /** An operation with its request and its result. */
 export interface TracedCall extends Call {
@@ -26,7 +26,7 @@ export interface TracedAnswer extends TracedCall {
  */
 export function callsOf(
   events: readonly ClientEvent[],
-  lineOf: JudgeContext['lineOf'],
+  lineOf: CheckContext['lineOf'],
 ): readonly TracedCall[] {
   const calls: TracedCall[] = [];
   /** The index of the open operation of each process. */

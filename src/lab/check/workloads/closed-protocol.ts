@@ -17,13 +17,13 @@ export interface Exchange {
   /** The only field of the reply, which is required; undefined when the reply has no field. */
   readonly result?: string;
   /** Returns the error in a result, or null when it is valid. */
-  readonly faultOf?: (result: Json, operation: ClientOperation) => string | null;
+  readonly validate?: (result: Json, operation: ClientOperation) => string | null;
   /** Whether the request is read-only, so that a timeout counts as a definite failure. */
-  readonly isHarmless?: boolean;
+  readonly isReadOnly?: boolean;
 }
 
 /** @param exchanges by `f` of the operation */
-export function closedProtocol(exchanges: {
+export function strictProtocol(exchanges: {
   readonly [f: string]: Exchange;
 }): Protocol<ClientOperation, Completion, Body> {
   const exchangeOf = ({ f }: ClientOperation): Exchange => {
@@ -34,9 +34,14 @@ export function closedProtocol(exchanges: {
   return {
     toRequest: (operation) => exchangeOf(operation).toRequest(operation),
     toCompletion(operation, reply) {
-      const { reply: type, result: name, faultOf, isHarmless = false } = exchangeOf(operation);
-      if (reply.type === 'error') return errorCompletion(reply, isHarmless);
-      demandClosedReply(reply, type, name === undefined ? [] : [name]);
+      const {
+        reply: type,
+        result: name,
+        validate: faultOf,
+        isReadOnly = false,
+      } = exchangeOf(operation);
+      if (reply.type === 'error') return errorCompletion(reply, isReadOnly);
+      validateReplyFields(reply, type, name === undefined ? [] : [name]);
       if (name === undefined) return { type: 'ok' };
       const value = reply[name] as Json;
       const fault = faultOf?.(value, operation) ?? null;
@@ -44,7 +49,7 @@ export function closedProtocol(exchanges: {
       return { type: 'ok', value };
     },
     unanswered: (operation, why) => ({
-      type: exchangeOf(operation).isHarmless === true ? 'fail' : 'info',
+      type: exchangeOf(operation).isReadOnly === true ? 'fail' : 'info',
       error: why,
     }),
   };
@@ -54,7 +59,7 @@ export function closedProtocol(exchanges: {
  * @param names the required fields, in addition to those of every reply
  * @throws MalformedReply when the type is different, or when fields are missing or unknown
  */
-export function demandClosedReply(reply: Body, type: string, names: readonly string[]): void {
+export function validateReplyFields(reply: Body, type: string, names: readonly string[]): void {
   if (reply.type !== type) throw new MalformedReply(`expected ${type}, got ${reply.type}`);
   const allowed = ['type', 'in_reply_to', 'msg_id', ...names];
   for (const name of Object.keys(reply)) {
@@ -68,18 +73,18 @@ export function demandClosedReply(reply: Body, type: string, names: readonly str
   }
 }
 
-function errorCompletion(reply: Body, isHarmless: boolean): Completion {
+function errorCompletion(reply: Body, isReadOnly: boolean): Completion {
   const code = typeof reply['code'] === 'number' ? reply['code'] : -1;
   const text = typeof reply['text'] === 'string' ? reply['text'] : '';
-  return { type: isHarmless || isDefiniteCode(code) ? 'fail' : 'info', error: [code, text] };
+  return { type: isReadOnly || isDefiniteCode(code) ? 'fail' : 'info', error: [code, text] };
 }
 
 /** Checks that a result is a list. As in Maelstrom, null counts as empty, because Go encodes nil slices as null. */
-export function faultOfList(result: Json): string | null {
+export function validateList(result: Json): string | null {
   return Array.isArray(result) || result === null ? null : 'must be a list';
 }
 
 /** Checks that a result is an integer. */
-export function faultOfInteger(result: Json): string | null {
+export function validateInteger(result: Json): string | null {
   return Number.isSafeInteger(result) ? null : 'must be an integer';
 }

@@ -13,12 +13,22 @@ import {
   type Moment,
   type Range,
 } from '../checker/index.ts';
-import type { ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
-import { maxTold, nodesOf, short, silentNodes, told, whoAsked } from './call-words.ts';
+import type { CheckContext, ClientEvent, WorkloadResult } from './bench-workload.ts';
+import {
+  describeClient,
+  describeFindings,
+  maxDescribed,
+  nodesOf,
+  silentNodes,
+  truncate,
+} from './call-words.ts';
 import { answered, callsOf } from './calls-of.ts';
 import { textOf } from './value-text.ts';
 
-export function judgeCounter(events: readonly ClientEvent[], context: JudgeContext): Judgement {
+export function checkCounterWorkload(
+  events: readonly ClientEvent[],
+  context: CheckContext,
+): WorkloadResult {
   const calls = callsOf(events, context.lineOf);
   const adds: readonly CounterAdd[] = calls
     .filter(({ f }) => f === 'add')
@@ -31,7 +41,7 @@ export function judgeCounter(events: readonly ClientEvent[], context: JudgeConte
   const isLinearizable = context.consistencyModels.includes('linearizable');
   const disorder = isLinearizable ? findCounterDisorder({ adds, reads }) : null;
   const wrong = [
-    ...wrongReasons(findings, context),
+    ...describeAnomalies(findings, context),
     ...(disorder === null ? [] : [describeDisorder(disorder, context)]),
   ];
   const open =
@@ -39,7 +49,7 @@ export function judgeCounter(events: readonly ClientEvent[], context: JudgeConte
       ? []
       : undecided(findings, silentNodes(calls, context), context, isLinearizable);
   const verdict = wrong.length > 0 ? 'invalid' : open.length > 0 ? 'unknown' : 'valid';
-  return { verdict, reasons: [...wrong, ...open], figures: figuresOf(findings) };
+  return { verdict, reasons: [...wrong, ...open], figures: statisticsOf(findings) };
 }
 
 /** A missing counter may be read as null. */
@@ -47,53 +57,56 @@ function numberIn(value: Json, { line }: Moment): number {
   if (value === null) return 0;
   if (typeof value === 'number') return value;
   if (value instanceof ExactNumber) return Number(value.text);
-  throw new MalformedHistory(line, `a counter value must be a number, not ${short(textOf(value))}`);
+  throw new MalformedHistory(
+    line,
+    `a counter value must be a number, not ${truncate(textOf(value))}`,
+  );
 }
 
 /** The meaning of a valid verdict. */
 export function counterClaim({
   consistencyModels,
-}: Pick<JudgeContext, 'consistencyModels'>): string {
+}: Pick<CheckContext, 'consistencyModels'>): string {
   const sums =
     'every final read is the sum of all acknowledged adds and of some whose outcome is unknown';
   return consistencyModels.includes('linearizable') ? `${sums}; and no read was found stale` : sums;
 }
 
-function wrongReasons(findings: CounterFindings, context: JudgeContext): string[] {
+function describeAnomalies(findings: CounterFindings, context: CheckContext): string[] {
   const { wrong, impossible, acceptable, isExact, uncertain } = findings;
   const sums = `${isExact ? '' : 'something from '}${showRanges(acceptable)}`;
   const unknown =
     uncertain === 0 ? '' : `, since it is unknown whether ${plural(uncertain, 'add')} happened`;
   return [
-    ...told(
+    ...describeFindings(
       wrong,
       ({ read, acknowledged }) =>
-        `Wrong sum: ${read.value} in the final read of ${whoAsked(read, context)}. Acknowledged adds sum to ${acknowledged}; a final read must be ${sums}${unknown}.`,
+        `Wrong sum: ${read.value} in the final read of ${describeClient(read, context)}. Acknowledged adds sum to ${acknowledged}; a final read must be ${sums}${unknown}.`,
       'final reads with a wrong sum',
     ),
-    ...told(
+    ...describeFindings(
       impossible,
       ({ read, possible }) =>
-        `Impossible: ${read.value} in the read of ${whoAsked(read, context)}. The adds invoked until then allow only ${showRange(possible)}.`,
+        `Impossible: ${read.value} in the read of ${describeClient(read, context)}. The adds invoked until then allow only ${showRange(possible)}.`,
       'impossible reads',
     ),
   ];
 }
 
-function describeDisorder(disorder: CounterDisorder, context: JudgeContext): string {
+function describeDisorder(disorder: CounterDisorder, context: CheckContext): string {
   switch (disorder.kind) {
     case 'stale': {
       const { read, acknowledged, possible } = disorder;
-      return `Not linearizable: ${read.value} in the read of ${whoAsked(read, context)}. Adds that were acknowledged before it began sum to ${acknowledged}; including concurrent and indeterminate adds, it must be ${showRange(possible)}.`;
+      return `Not linearizable: ${read.value} in the read of ${describeClient(read, context)}. Adds that were acknowledged before it began sum to ${acknowledged}; including concurrent and indeterminate adds, it must be ${showRange(possible)}.`;
     }
     case 'no-sum': {
       const { read, possible } = disorder;
-      return `Not linearizable: ${read.value} in the read of ${whoAsked(read, context)} is within ${showRange(possible)}, but no combination of the possible adds has this sum.`;
+      return `Not linearizable: ${read.value} in the read of ${describeClient(read, context)} is within ${showRange(possible)}, but no combination of the possible adds has this sum.`;
     }
     case 'back': {
       const { reads, possible } = disorder;
       const [first, second] = reads;
-      return `Not linearizable: ${whoAsked(first, context)} read ${first.value} before ${whoAsked(second, context)} began to read, and that read returned ${second.value}. Between the two it can only have changed by ${showRange(possible)}.`;
+      return `Not linearizable: ${describeClient(first, context)} read ${first.value} before ${describeClient(second, context)} began to read, and that read returned ${second.value}. Between the two it can only have changed by ${showRange(possible)}.`;
     }
   }
 }
@@ -102,7 +115,7 @@ function describeDisorder(disorder: CounterDisorder, context: JudgeContext): str
 function undecided(
   { finalReads, isDisputed }: CounterFindings,
   silent: readonly string[],
-  context: JudgeContext,
+  context: CheckContext,
   isLinearizable: boolean,
 ): string[] {
   const reasons: string[] = [];
@@ -113,7 +126,7 @@ function undecided(
     reasons.push(`No final read was answered by ${silent.join(', ')}: its sum is not known.`);
   }
   if (isDisputed) {
-    const values = [...new Set(finalReads.map(({ value }) => value))].slice(0, maxTold);
+    const values = [...new Set(finalReads.map(({ value }) => value))].slice(0, maxDescribed);
     const read = values.map((value) => {
       const those = finalReads.filter((it) => it.value === value);
       return `${value} by ${nodesOf(those, context)}`;
@@ -125,7 +138,7 @@ function undecided(
   return reasons;
 }
 
-function figuresOf(findings: CounterFindings): Judgement['figures'] {
+function statisticsOf(findings: CounterFindings): WorkloadResult['figures'] {
   const { acknowledged, uncertain, acceptable, isExact, finalReads, wrong } = findings;
   return {
     'sum of acknowledged adds': acknowledged,
@@ -141,7 +154,7 @@ function showRange({ from, to }: Range): string {
 }
 
 function showRanges(ranges: readonly Range[]): string {
-  const shown = ranges.slice(0, maxTold).map(showRange).join(', or ');
-  const more = ranges.length - maxTold;
+  const shown = ranges.slice(0, maxDescribed).map(showRange).join(', or ');
+  const more = ranges.length - maxDescribed;
   return more > 0 ? `${shown}, or in ${more} more ranges` : shown;
 }

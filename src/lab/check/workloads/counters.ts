@@ -6,39 +6,39 @@
 
 import { nextInteger } from '../../../raft/index.ts';
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
-import type { BenchWorkload } from './bench-workload.ts';
-import { closedProtocol, faultOfInteger } from './closed-protocol.ts';
-import { counterClaim, judgeCounter } from './counter-judgement.ts';
+import type { WorkloadDefinition } from './bench-workload.ts';
+import { strictProtocol, validateInteger } from './closed-protocol.ts';
+import { checkCounterWorkload, counterClaim } from './counter-judgement.ts';
 
 /** @param leastDelta the smallest delta of an add; the greatest is 4 */
-function counter(name: string, leastDelta: number): BenchWorkload {
+function counter(name: string, minDelta: number): WorkloadDefinition {
   return {
     name,
     functions: ['add', 'read'],
     concurrencyUnit: () => 1,
     consistencyModels: ['linearizable'],
-    modelsToTell: ['linearizable'],
+    advisoryModels: ['linearizable'],
     answersAlone: (models) => !models.includes('linearizable'),
     claim: counterClaim,
     create: ({ random }) =>
       addsAndReads(random, () => ({
         f: 'add',
         key: null,
-        value: nextInteger(random, leastDelta, 5),
+        value: nextInteger(random, minDelta, 5),
       })),
-    protocol: closedProtocol({
+    protocol: strictProtocol({
       add: { toRequest: ({ value }) => ({ type: 'add', delta: value }), reply: 'add_ok' },
       read: {
         toRequest: () => ({ type: 'read' }),
         reply: 'read_ok',
         result: 'value',
-        faultOf: faultOfInteger,
+        validate: validateInteger,
       },
     }),
     final: finalReads,
-    judge: judgeCounter,
+    judge: checkCounterWorkload,
   };
 }
 
-export const gCounter: BenchWorkload = counter('g-counter', 0);
-export const pnCounter: BenchWorkload = counter('pn-counter', -5);
+export const gCounter: WorkloadDefinition = counter('g-counter', 0);
+export const pnCounter: WorkloadDefinition = counter('pn-counter', -5);

@@ -1,19 +1,24 @@
 /** The echo workload as in Maelstrom: a node must return each string unchanged. */
 
 import { nextInteger } from '../../../raft/index.ts';
-import type { BenchWorkload, ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
-import { short, told, whoAsked } from './call-words.ts';
+import type {
+  CheckContext,
+  ClientEvent,
+  WorkloadDefinition,
+  WorkloadResult,
+} from './bench-workload.ts';
+import { describeClient, describeFindings, truncate } from './call-words.ts';
 import { answered, callsOf } from './calls-of.ts';
-import { closedProtocol } from './closed-protocol.ts';
+import { strictProtocol } from './closed-protocol.ts';
 import { textOf } from './value-text.ts';
 
-function judge(events: readonly ClientEvent[], context: JudgeContext): Judgement {
+function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
   const echoes = answered(callsOf(events, context.lineOf), 'echo');
   const wrong = echoes.filter(({ asked, result }) => textOf(asked) !== textOf(result));
-  const reasons = told(
+  const reasons = describeFindings(
     wrong,
     (call) =>
-      `Mismatch: ${short(textOf(call.asked))} came back to ${whoAsked(call, context)} as ${short(textOf(call.result))}.`,
+      `Mismatch: ${truncate(textOf(call.asked))} came back to ${describeClient(call, context)} as ${truncate(textOf(call.result))}.`,
     'mismatched echoes',
   );
   return {
@@ -26,7 +31,7 @@ function judge(events: readonly ClientEvent[], context: JudgeContext): Judgement
   };
 }
 
-export const echo: BenchWorkload = {
+export const echo: WorkloadDefinition = {
   name: 'echo',
   functions: ['echo'],
   concurrencyUnit: () => 1,
@@ -37,7 +42,7 @@ export const echo: BenchWorkload = {
     next: () => ({ f: 'echo', key: null, value: `Please echo ${nextInteger(random, 0, 128)}` }),
     replaceProcess: () => {},
   }),
-  protocol: closedProtocol({
+  protocol: strictProtocol({
     echo: {
       toRequest: ({ value }) => ({ type: 'echo', echo: value }),
       reply: 'echo_ok',

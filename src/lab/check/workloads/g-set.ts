@@ -4,31 +4,31 @@
  */
 
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
-import type { BenchWorkload } from './bench-workload.ts';
-import { closedProtocol, faultOfList } from './closed-protocol.ts';
-import { judgeSet, setClaim } from './set-judgement.ts';
+import type { WorkloadDefinition } from './bench-workload.ts';
+import { strictProtocol, validateList } from './closed-protocol.ts';
+import { checkSetWorkload, setClaim } from './set-judgement.ts';
 
-export const gSet: BenchWorkload = {
+export const gSet: WorkloadDefinition = {
   name: 'g-set',
   functions: ['add', 'read'],
   concurrencyUnit: () => 1,
   consistencyModels: ['linearizable'],
-  modelsToTell: ['linearizable'],
+  advisoryModels: ['linearizable'],
   answersAlone: (models) => !models.includes('linearizable'),
   claim: (context) => setClaim(context, 'element'),
   create({ random }) {
     let next = 0;
     return addsAndReads(random, () => ({ f: 'add', key: null, value: next++ }));
   },
-  protocol: closedProtocol({
+  protocol: strictProtocol({
     add: { toRequest: ({ value }) => ({ type: 'add', element: value }), reply: 'add_ok' },
     read: {
       toRequest: () => ({ type: 'read' }),
       reply: 'read_ok',
       result: 'value',
-      faultOf: faultOfList,
+      validate: validateList,
     },
   }),
   final: finalReads,
-  judge: (events, context) => judgeSet(events, context, { add: 'add', thing: 'element' }),
+  judge: (events, context) => checkSetWorkload(events, context, { add: 'add', thing: 'element' }),
 };

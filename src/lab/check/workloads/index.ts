@@ -1,6 +1,6 @@
 /** All workloads of the test harness, by their names in `--workload`. */
 
-import type { BenchWorkload } from './bench-workload.ts';
+import type { WorkloadDefinition } from './bench-workload.ts';
 import { broadcast } from './broadcast.ts';
 import { gCounter, pnCounter } from './counters.ts';
 import { echo } from './echo.ts';
@@ -11,7 +11,7 @@ import { txnListAppend } from './txn-list-append.ts';
 import { txnRwRegister } from './txn-rw-register.ts';
 import { uniqueIds } from './unique-ids.ts';
 
-export const workloads: readonly BenchWorkload[] = [
+export const workloads: readonly WorkloadDefinition[] = [
   linKv,
   echo,
   uniqueIds,
@@ -25,6 +25,6 @@ export const workloads: readonly BenchWorkload[] = [
 ];
 
 /** Looks up a workload by name. Returns undefined if there is none. */
-export function findWorkload(name: string): BenchWorkload | undefined {
+export function findWorkload(name: string): WorkloadDefinition | undefined {
   return workloads.find((workload) => workload.name === name);
 }

@@ -83,7 +83,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
    * Reads all committed offsets, and then polls each key from its beginning until no more
    * messages come.
    */
-  *finalQuestions(client: number): Generator<ClientOperation> {
+  *finalOperations(client: number): Generator<ClientOperation> {
     const keys = [...this.#keys];
     for (let first = 0; first < keys.length; first += finalKeys) {
       const some = keys.slice(first, first + finalKeys);
@@ -135,8 +135,8 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
         if (keys.size < maxAssigned / 2 && (this.#polled.get(key) ?? -1) < offset) keys.add(key);
       }
     }
-    const most = nextInteger(this.#random, 1, maxAssigned / 2 + 1);
-    for (let draws = 0; draws < most; draws++) keys.add(String(this.#pool.draw()));
+    const count = nextInteger(this.#random, 1, maxAssigned / 2 + 1);
+    for (let draws = 0; draws < count; draws++) keys.add(String(this.#pool.draw()));
     return [...keys];
   }
 

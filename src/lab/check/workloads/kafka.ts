@@ -9,9 +9,9 @@ import {
   type Placed,
   reasonsOfKafka,
 } from '../checker/index.ts';
-import type { BenchWorkload, JudgeContext, Judgement } from './bench-workload.ts';
+import type { CheckContext, WorkloadDefinition, WorkloadResult } from './bench-workload.ts';
 import { callsOf, type TracedCall } from './calls-of.ts';
-import { closedProtocol, faultOfList } from './closed-protocol.ts';
+import { strictProtocol, validateList } from './closed-protocol.ts';
 import { KafkaLoad, messagesIn } from './kafka-load.ts';
 import { textOf } from './value-text.ts';
 
@@ -22,36 +22,36 @@ function isOffset(value: Json | undefined): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-function faultOfOffsets(value: Json): string | null {
+function validateOffsets(value: Json): string | null {
   if (!isJsonObject(value)) return 'is not an object';
   // Some nodes return -1 for a key without a committed offset.
-  const strange = Object.entries(value).find(([, offset]) => !Number.isSafeInteger(offset));
-  return strange === undefined ? null : `has no offset for key ${strange[0]}`;
+  const invalid = Object.entries(value).find(([, offset]) => !Number.isSafeInteger(offset));
+  return invalid === undefined ? null : `has no offset for key ${invalid[0]}`;
 }
 
-function faultOfMessages(value: Json): string | null {
+function validateMessages(value: Json): string | null {
   if (!isJsonObject(value)) return 'is not an object';
   for (const [key, pairs] of Object.entries(value)) {
     const isList =
-      faultOfList(pairs) === null &&
+      validateList(pairs) === null &&
       messagesIn(pairs).every((it) => Array.isArray(it) && it.length === 2 && isOffset(it[0]));
     if (!isList) return `must have an array of [offset, message] for key ${key}`;
   }
   return null;
 }
 
-const protocol = closedProtocol({
+const protocol = strictProtocol({
   send: {
     toRequest: ({ key, value }) => ({ type: 'send', key, msg: value }),
     reply: 'send_ok',
     result: 'offset',
-    faultOf: (offset) => (isOffset(offset) ? null : 'is not an offset'),
+    validate: (offset) => (isOffset(offset) ? null : 'is not an offset'),
   },
   poll: {
     toRequest: ({ value }) => ({ type: 'poll', offsets: value }),
     reply: 'poll_ok',
     result: 'msgs',
-    faultOf: faultOfMessages,
+    validate: validateMessages,
   },
   commit_offsets: {
     toRequest: ({ value }) => ({ type: 'commit_offsets', offsets: value }),
@@ -61,17 +61,17 @@ const protocol = closedProtocol({
     toRequest: ({ value }) => ({ type: 'list_committed_offsets', keys: value }),
     reply: 'list_committed_offsets_ok',
     result: 'offsets',
-    faultOf: faultOfOffsets,
-    isHarmless: true,
+    validate: validateOffsets,
+    isReadOnly: true,
   },
 });
 
-export const kafka: BenchWorkload = {
+export const kafka: WorkloadDefinition = {
   name: 'kafka',
   functions: ['send', 'poll', 'commit_offsets', 'list_committed_offsets'],
   concurrencyUnit: () => 1,
   consistencyModels: ['linearizable', contiguousOffsets],
-  modelsToTell: ['linearizable', contiguousOffsets],
+  advisoryModels: ['linearizable', contiguousOffsets],
   // Without linearizability, nodes may assign offsets alone, and show messages later.
   answersAlone: (models) => (models.includes('linearizable') ? false : 'sometimes'),
   claim: ({ consistencyModels }) =>
@@ -84,11 +84,14 @@ export const kafka: BenchWorkload = {
   final:
     ({ nodes }, load) =>
     (client) =>
-      load instanceof KafkaLoad && client < nodes.length ? load.finalQuestions(client) : [],
+      load instanceof KafkaLoad && client < nodes.length ? load.finalOperations(client) : [],
   judge,
 };
 
-function judge(events: Parameters<BenchWorkload['judge']>[0], context: JudgeContext): Judgement {
+function judge(
+  events: Parameters<WorkloadDefinition['judge']>[0],
+  context: CheckContext,
+): WorkloadResult {
   const { consistencyModels } = context;
   const result = checkKafka(callsOf(events, context.lineOf).map(operationOf), {
     linearizable: consistencyModels.includes('linearizable'),
@@ -107,27 +110,27 @@ function operationOf(call: TracedCall): KafkaOperation {
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
   const base = { process, outcome, invoked, completed, isFinal };
-  const demand = (fault: string | null, line: number | undefined): void => {
+  const throwIfInvalid = (fault: string | null, line: number | undefined): void => {
     if (fault !== null) throw new MalformedHistory(line, `the value of a ${f} ${fault}`);
   };
   switch (f) {
     case 'send': {
-      if (isOk && !isOffset(result)) demand('is not an offset', completed?.line);
+      if (isOk && !isOffset(result)) throwIfInvalid('is not an offset', completed?.line);
       const offset = isOffset(result) ? result : undefined;
       return { ...base, f, key: textOfKey(key), message: textOf(value), offset };
     }
     case 'poll': {
-      demand(faultOfOffsets(value), invoked.line);
-      if (isOk) demand(faultOfMessages(result), completed?.line);
+      throwIfInvalid(validateOffsets(value), invoked.line);
+      if (isOk) throwIfInvalid(validateMessages(result), completed?.line);
       return { ...base, f, asked: offsetsOf(value), messages: messagesOf(result) };
     }
     case 'commit_offsets': {
-      demand(faultOfOffsets(value), invoked.line);
+      throwIfInvalid(validateOffsets(value), invoked.line);
       return { ...base, f: 'commit', offsets: offsetsOf(value) };
     }
     default: {
-      if (!Array.isArray(value)) demand('is not an array of keys', invoked.line);
-      if (isOk) demand(faultOfOffsets(result), completed?.line);
+      if (!Array.isArray(value)) throwIfInvalid('is not an array of keys', invoked.line);
+      if (isOk) throwIfInvalid(validateOffsets(result), completed?.line);
       const keys = (value as readonly Json[]).map(textOfKey);
       // A negative offset means the same as none: nothing was committed.
       const offsets = new Map([...offsetsOf(result)].filter(([, offset]) => offset >= 0));

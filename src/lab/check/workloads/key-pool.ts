@@ -31,26 +31,26 @@ export class KeyPool {
 
   /** A key to read. */
   draw(): number {
-    return this.#active[this.#place()]?.key ?? 0;
+    return this.#active[this.#pickSlot()]?.key ?? 0;
   }
 
   /** A key to write, and a value that is new for it: 1, 2 and so on. */
   drawWrite(): { readonly key: number; readonly value: number } {
-    const place = this.#place();
-    const active = this.#active[place];
-    if (active === undefined) throw new Error(`a pool of ${this.#active.length} has no ${place}`);
+    const slot = this.#pickSlot();
+    const active = this.#active[slot];
+    if (active === undefined) throw new Error(`a pool of ${this.#active.length} has no ${slot}`);
     active.writes++;
     if (active.writes >= this.#writesPerKey) {
-      this.#active[place] = { key: this.#nextKey++, writes: 0 };
+      this.#active[slot] = { key: this.#nextKey++, writes: 0 };
     }
     return { key: active.key, value: active.writes };
   }
 
   /** Picks a slot. The last has a chance of one half, the one before a quarter, and so on. */
-  #place(): number {
+  #pickSlot(): number {
     const count = this.#active.length;
-    let place = count - 1;
-    while (nextFraction(this.#random) < 0.5) place = place === 0 ? count - 1 : place - 1;
-    return place;
+    let slot = count - 1;
+    while (nextFraction(this.#random) < 0.5) slot = slot === 0 ? count - 1 : slot - 1;
+    return slot;
   }
 }

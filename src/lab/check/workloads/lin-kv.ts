@@ -12,9 +12,14 @@ import { nextInteger, type Random } from '../../../raft/index.ts';
 import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
 import type { Protocol, Workload } from '../../ground/workload/workload.ts';
 import { checkHistory, describeResult } from '../checker/index.ts';
-import type { BenchWorkload, ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
+import type {
+  CheckContext,
+  ClientEvent,
+  WorkloadDefinition,
+  WorkloadResult,
+} from './bench-workload.ts';
 import { asCheckerHistory } from './checker-history.ts';
-import { closedProtocol } from './closed-protocol.ts';
+import { strictProtocol } from './closed-protocol.ts';
 
 /**
  * The next operation of a client. `value` is the value to write, or [from, to]; null for a read.
@@ -81,12 +86,12 @@ export class LinKvWorkload implements Workload<Operation> {
   }
 }
 
-export const linKvProtocol: Protocol<ClientOperation, Completion, Body> = closedProtocol({
+export const linKvProtocol: Protocol<ClientOperation, Completion, Body> = strictProtocol({
   read: {
     toRequest: ({ key }) => ({ type: 'read', key }),
     reply: 'read_ok',
     result: 'value',
-    isHarmless: true,
+    isReadOnly: true,
   },
   write: { toRequest: ({ key, value }) => ({ type: 'write', key, value }), reply: 'write_ok' },
   cas: {
@@ -100,8 +105,8 @@ export const linKvProtocol: Protocol<ClientOperation, Completion, Body> = closed
 
 function judge(
   events: readonly ClientEvent[],
-  { strict, lineOf }: Pick<JudgeContext, 'strict' | 'lineOf'>,
-): Judgement {
+  { strict, lineOf }: Pick<CheckContext, 'strict' | 'lineOf'>,
+): WorkloadResult {
   if (events.length === 0) return { verdict: 'valid', reasons: [], figures: {} };
   const checked = checkHistory(asCheckerHistory(events, lineOf), { strict });
   const { verdict } = checked;
@@ -109,7 +114,7 @@ function judge(
   return { verdict, reasons, figures: {}, linearizability: checked };
 }
 
-export const linKv: BenchWorkload = {
+export const linKv: WorkloadDefinition = {
   name: 'lin-kv',
   functions: ['read', 'write', 'cas'],
   concurrencyUnit: (nodeCount) => 2 * nodeCount,

@@ -10,13 +10,20 @@ import {
   type SetFindings,
   type SetRead,
 } from '../checker/index.ts';
-import type { ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
-import { nodesOf, short, showMs, silentNodes, told, whoAsked } from './call-words.ts';
+import type { CheckContext, ClientEvent, WorkloadResult } from './bench-workload.ts';
+import {
+  describeClient,
+  describeFindings,
+  nodesOf,
+  showMs,
+  silentNodes,
+  truncate,
+} from './call-words.ts';
 import { answered, callsOf, type TracedAnswer } from './calls-of.ts';
 import { textOf } from './value-text.ts';
 
 /** A workload's terminology: the `f` of its add operation, and its noun for an element. */
-export interface SetWords {
+export interface SetTerms {
   readonly add: string;
   /** The noun used in messages, such as "element". */
   readonly thing: string;
@@ -27,11 +34,11 @@ interface Reason {
   readonly text: string;
 }
 
-export function judgeSet(
+export function checkSetWorkload(
   events: readonly ClientEvent[],
-  context: JudgeContext,
-  words: SetWords,
-): Judgement {
+  context: CheckContext,
+  words: SetTerms,
+): WorkloadResult {
   const calls = callsOf(events, context.lineOf);
   const adds: readonly SetAdd[] = calls
     .filter(({ f }) => f === words.add)
@@ -44,7 +51,7 @@ export function judgeSet(
   const isLinearizable = context.consistencyModels.includes('linearizable');
   const disorder = isLinearizable ? findSetDisorder({ adds, reads }) : null;
   const reasons: readonly Reason[] = [
-    ...wrongReasons(findings, context, words).map(
+    ...describeAnomalies(findings, context, words).map(
       (text) => ({ verdict: 'invalid', text }) as const,
     ),
     ...(disorder === null
@@ -56,13 +63,13 @@ export function judgeSet(
   return {
     verdict: verdicts.includes('invalid') ? 'invalid' : (verdicts[0] ?? 'valid'),
     reasons: reasons.map(({ text }) => text),
-    figures: figuresOf(findings, words),
+    figures: statisticsOf(findings, words),
   };
 }
 
 /** The meaning of a valid verdict. */
 export function setClaim(
-  { consistencyModels }: Pick<JudgeContext, 'consistencyModels'>,
+  { consistencyModels }: Pick<CheckContext, 'consistencyModels'>,
   thing: string,
 ): string {
   const inTheEnd = `every acknowledged ${thing} is in every final read`;
@@ -77,17 +84,21 @@ function elementsIn({ result, completed }: TracedAnswer): readonly Json[] {
   if (result === null) return [];
   throw new MalformedHistory(
     completed.line,
-    `a read must return a list, not ${short(textOf(result))}`,
+    `a read must return a list, not ${truncate(textOf(result))}`,
   );
 }
 
-function wrongReasons(findings: SetFindings, context: JudgeContext, words: SetWords): string[] {
+function describeAnomalies(
+  findings: SetFindings,
+  context: CheckContext,
+  words: SetTerms,
+): string[] {
   const { lost, unexpected, duplicated } = findings;
   const { thing } = words;
   const asked = (adds: readonly SetAdd[]): string =>
-    adds.map((add) => `${endings[add.outcome]} ${whoAsked(add, context)}`).join(', ');
+    adds.map((add) => `${endings[add.outcome]} ${describeClient(add, context)}`).join(', ');
   return [
-    ...told(
+    ...describeFindings(
       lost,
       ({ element, adds, missingIn, presentIn, firstSeen }) => {
         const had =
@@ -96,15 +107,17 @@ function wrongReasons(findings: SetFindings, context: JudgeContext, words: SetWo
             : `it is in those of ${nodesOf(presentIn, context)}`;
         const isKnownByReads = adds.every(({ outcome }) => outcome !== 'ok');
         const seen =
-          isKnownByReads && firstSeen !== null ? `; read by ${whoAsked(firstSeen, context)}` : '';
-        return `Lost: ${thing} ${short(element)}, ${asked(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
+          isKnownByReads && firstSeen !== null
+            ? `; read by ${describeClient(firstSeen, context)}`
+            : '';
+        return `Lost: ${thing} ${truncate(element)}, ${asked(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
       },
       `${thing}s lost`,
     ),
-    ...told(
+    ...describeFindings(
       unexpected,
       ({ element, why, adds, read }) =>
-        `Unexpected: ${thing} ${short(element)} in the read of ${whoAsked(read, context)}: ${
+        `Unexpected: ${thing} ${truncate(element)} in the read of ${describeClient(read, context)}: ${
           why === 'never-added'
             ? 'it was never added'
             : why === 'failed'
@@ -113,10 +126,10 @@ function wrongReasons(findings: SetFindings, context: JudgeContext, words: SetWo
         }.`,
       `unexpected ${thing}s`,
     ),
-    ...told(
+    ...describeFindings(
       duplicated,
       ({ element, times, read }) =>
-        `Duplicated: ${thing} ${short(element)} appears ${times} times in the read of ${whoAsked(read, context)}.`,
+        `Duplicated: ${thing} ${truncate(element)} appears ${times} times in the read of ${describeClient(read, context)}.`,
       `${thing}s more than once in a read`,
     ),
   ];
@@ -131,37 +144,37 @@ const endings: { readonly [O in SetAdd['outcome']]: string } = {
 
 function describeDisorder(
   disorder: SetDisorder,
-  context: JudgeContext,
-  { thing }: SetWords,
+  context: CheckContext,
+  { thing }: SetTerms,
 ): string {
-  const who = (call: SetAdd | SetRead): string => whoAsked(call, context);
+  const who = (call: SetAdd | SetRead): string => describeClient(call, context);
   switch (disorder.kind) {
     case 'stale': {
       const { add, read } = disorder;
-      return `Not linearizable: ${thing} ${short(add.element)} was acknowledged to ${who(add)} before ${who(read)} began to read, and that read did not find it.`;
+      return `Not linearizable: ${thing} ${truncate(add.element)} was acknowledged to ${who(add)} before ${who(read)} began to read, and that read did not find it.`;
     }
     case 'back': {
       const { reads, element } = disorder;
-      return `Not linearizable: ${who(reads[0])} read ${thing} ${short(element)} before ${who(reads[1])} began to read, and that read did not find it.`;
+      return `Not linearizable: ${who(reads[0])} read ${thing} ${truncate(element)} before ${who(reads[1])} began to read, and that read did not find it.`;
     }
     case 'apart': {
       const { reads, elements } = disorder;
-      return `Not linearizable: ${who(reads[0])} read ${thing} ${short(elements[0])} and not ${short(elements[1])}, ${who(reads[1])} ${short(elements[1])} and not ${short(elements[0])}.`;
+      return `Not linearizable: ${who(reads[0])} read ${thing} ${truncate(elements[0])} and not ${truncate(elements[1])}, ${who(reads[1])} ${truncate(elements[1])} and not ${truncate(elements[0])}.`;
     }
     case 'overtaken': {
       const { adds, read } = disorder;
-      return `Not linearizable: ${thing} ${short(adds[0].element)} was acknowledged to ${who(adds[0])} before ${who(adds[1])} began to add ${short(adds[1].element)}; and ${who(read)} read the second without the first.`;
+      return `Not linearizable: ${thing} ${truncate(adds[0].element)} was acknowledged to ${who(adds[0])} before ${who(adds[1])} began to add ${truncate(adds[1].element)}; and ${who(read)} read the second without the first.`;
     }
     case 'early': {
       const { add, read } = disorder;
-      return `Not linearizable: ${who(read)} read ${thing} ${short(add.element)} before ${who(add)} began to add it.`;
+      return `Not linearizable: ${who(read)} read ${thing} ${truncate(add.element)} before ${who(add)} began to add it.`;
     }
   }
 }
 
 interface Setting {
-  readonly context: JudgeContext;
-  readonly words: SetWords;
+  readonly context: CheckContext;
+  readonly words: SetTerms;
   readonly isLinearizable: boolean;
 }
 
@@ -182,17 +195,17 @@ function undecided(
     );
   }
   texts.push(
-    ...told(
+    ...describeFindings(
       disputed,
       ({ element, missingIn, presentIn }) =>
-        `Disagreement: ${thing} ${short(element)}, whose add has an unknown outcome, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
+        `Disagreement: ${thing} ${truncate(element)}, whose add has an unknown outcome, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
       `${thing}s on which final reads disagree`,
     ),
   );
   return texts.map((text) => ({ verdict: 'unknown', text }));
 }
 
-function figuresOf(findings: SetFindings, { thing }: SetWords): Judgement['figures'] {
+function statisticsOf(findings: SetFindings, { thing }: SetTerms): WorkloadResult['figures'] {
   const { attempted, acknowledged, lost, stale, neverRead, unexpected, duplicated } = findings;
   const { visibleAfterMs: latencies, finalReads } = findings;
   const at = (share: number): string =>

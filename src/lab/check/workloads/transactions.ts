@@ -20,14 +20,14 @@ import {
 } from '../checker/index.ts';
 import { ruledOutBy } from '../checker/transactions/models.ts';
 import type {
-  BenchWorkload,
-  JudgeContext,
-  Judgement,
+  CheckContext,
+  WorkloadDefinition,
   WorkloadOptions,
+  WorkloadResult,
   WorkloadSetup,
 } from './bench-workload.ts';
 import { callsOf, type TracedCall } from './calls-of.ts';
-import { closedProtocol } from './closed-protocol.ts';
+import { strictProtocol } from './closed-protocol.ts';
 import { KeyPool } from './key-pool.ts';
 import { textOf } from './value-text.ts';
 
@@ -79,7 +79,7 @@ export interface TransactionKind<Read> {
   readonly claimOf: (models: string) => string;
 }
 
-export function transactionWorkload<Read>(kind: TransactionKind<Read>): BenchWorkload {
+export function transactionWorkload<Read>(kind: TransactionKind<Read>): WorkloadDefinition {
   return {
     name: kind.name,
     functions: ['txn'],
@@ -90,20 +90,20 @@ export function transactionWorkload<Read>(kind: TransactionKind<Read>): BenchWor
     reusesClients: true,
     create: ({ random, options }: WorkloadSetup) =>
       new TransactionWorkload(random, options, kind.writeVerb),
-    protocol: closedProtocol({
+    protocol: strictProtocol({
       txn: {
         toRequest: ({ value }) => ({ type: 'txn', txn: value }),
         reply: 'txn_ok',
         result: 'txn',
-        faultOf: (result, { value }) => faultOfReply(kind, value, result),
+        validate: (result, { value }) => validateReply(kind, value, result),
       },
     }),
-    judge: (events, context) => judge(kind, callsOf(events, context.lineOf), context),
+    judge: (events, context) => checkTransactions(kind, callsOf(events, context.lineOf), context),
   };
 }
 
 /** Maelstrom's default, unless other models are chosen. */
-function modelsOf({ consistencyModels }: Pick<JudgeContext, 'consistencyModels'>): ModelName[] {
+function modelsOf({ consistencyModels }: Pick<CheckContext, 'consistencyModels'>): ModelName[] {
   const asked = consistencyModels.flatMap((name) => modelNamed(name) ?? []);
   return asked.length > 0 ? [...new Set(asked)] : ['strict-serializable'];
 }
@@ -124,7 +124,11 @@ function mayAnswerAlone(
 }
 
 /** A reply must have the same steps, with the results of the reads. */
-function faultOfReply<Read>(kind: TransactionKind<Read>, asked: Json, result: Json): string | null {
+function validateReply<Read>(
+  kind: TransactionKind<Read>,
+  asked: Json,
+  result: Json,
+): string | null {
   const steps = asked as readonly Step[];
   if (!Array.isArray(result)) return 'is not an array';
   if (result.length !== steps.length) {
@@ -147,11 +151,11 @@ function faultOfReply<Read>(kind: TransactionKind<Read>, asked: Json, result: Js
   return null;
 }
 
-function judge<Read>(
+function checkTransactions<Read>(
   kind: TransactionKind<Read>,
   calls: readonly TracedCall[],
-  context: JudgeContext,
-): Judgement {
+  context: CheckContext,
+): WorkloadResult {
   const transactions = calls.map((call) => transactionOf(kind, call));
   const result = kind.check(transactions, modelsOf(context));
   return {
@@ -168,7 +172,7 @@ const shortVerbs: ReadonlyMap<Json, string> = new Map([
 ]);
 
 /** Whether a reply has the steps of the request, apart from the values that were read. */
-function answers(value: Json, asked: Json): boolean {
+function matchesRequest(value: Json, asked: Json): boolean {
   // Some recorders write the steps only at the end of a transaction.
   if (!Array.isArray(asked) || !Array.isArray(value)) return asked === null;
   const stepOf = (step: Json): string => {
@@ -192,8 +196,8 @@ function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Tra
   const operations = value.map((step: Json): Transaction<Read>['operations'][number] => {
     if (!Array.isArray(step) || step.length !== 3)
       return fault('a step must be a three-element array');
-    const [said, key, operand] = step as unknown as Step;
-    const verb = shortVerbs.get(said) ?? said;
+    const [rawVerb, key, operand] = step as unknown as Step;
+    const verb = shortVerbs.get(rawVerb) ?? rawVerb;
     if (verb === kind.writeVerb) return { kind: 'write', key: textOf(key), value: textOf(operand) };
     if (verb !== 'r')
       return fault(`a step must be "r" or "${kind.writeVerb}", not ${textOf(verb)}`);
@@ -202,7 +206,7 @@ function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Tra
     if (read === undefined) return fault(`a read must be ${kind.expected}, not ${textOf(operand)}`);
     return { kind: 'read', key: textOf(key), value: read };
   });
-  if (isOk && !answers(value, call.asked)) {
+  if (isOk && !matchesRequest(value, call.asked)) {
     return fault(`the steps of the response do not match the request in line ${invoked.line}`);
   }
   return { process, outcome, invoked, completed, operations };

@@ -1,11 +1,11 @@
 /** Maelstrom's txn-list-append: transactions that read lists and append to them. */
 
 import { checkListAppend } from '../checker/index.ts';
-import type { BenchWorkload } from './bench-workload.ts';
+import type { WorkloadDefinition } from './bench-workload.ts';
 import { transactionWorkload } from './transactions.ts';
 import { textOf } from './value-text.ts';
 
-export const txnListAppend: BenchWorkload = transactionWorkload<readonly string[]>({
+export const txnListAppend: WorkloadDefinition = transactionWorkload<readonly string[]>({
   name: 'txn-list-append',
   writeVerb: 'append',
   // A list that does not exist may be read as null.

@@ -1,11 +1,11 @@
 /** Maelstrom's txn-rw-register: transactions that read and write registers. */
 
 import { checkRwRegister, MalformedHistory, type RegisterTransaction } from '../checker/index.ts';
-import type { BenchWorkload } from './bench-workload.ts';
+import type { WorkloadDefinition } from './bench-workload.ts';
 import { transactionWorkload } from './transactions.ts';
 import { textOf } from './value-text.ts';
 
-export const txnRwRegister: BenchWorkload = transactionWorkload<string | null>({
+export const txnRwRegister: WorkloadDefinition = transactionWorkload<string | null>({
   name: 'txn-rw-register',
   writeVerb: 'w',
   readOf: (value) => (value === null ? null : textOf(value)),

@@ -1,24 +1,29 @@
 /** The unique-ids workload: nodes generate ids, and no id may occur twice. */
 
 import { findRepeatedIds } from '../checker/index.ts';
-import type { BenchWorkload, ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
-import { maxTold, short, told, whoAsked } from './call-words.ts';
+import type {
+  CheckContext,
+  ClientEvent,
+  WorkloadDefinition,
+  WorkloadResult,
+} from './bench-workload.ts';
+import { describeClient, describeFindings, maxDescribed, truncate } from './call-words.ts';
 import { answered, callsOf } from './calls-of.ts';
-import { closedProtocol } from './closed-protocol.ts';
+import { strictProtocol } from './closed-protocol.ts';
 import { textOf } from './value-text.ts';
 
-function judge(events: readonly ClientEvent[], context: JudgeContext): Judgement {
+function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
   const given = answered(callsOf(events, context.lineOf), 'generate').map((call) => ({
     ...call,
     id: textOf(call.result),
   }));
   const repeated = findRepeatedIds(given);
-  const reasons = told(
+  const reasons = describeFindings(
     repeated,
     ({ id, calls }) => {
-      const who = calls.slice(0, maxTold).map((call) => whoAsked(call, context));
+      const who = calls.slice(0, maxDescribed).map((call) => describeClient(call, context));
       const more = calls.length > who.length ? `, and ${calls.length - who.length} more` : '';
-      return `Not unique: ${short(id)} was given to ${who.join(', ')}${more}.`;
+      return `Not unique: ${truncate(id)} was given to ${who.join(', ')}${more}.`;
     },
     'ids that were given out more than once',
   );
@@ -29,7 +34,7 @@ function judge(events: readonly ClientEvent[], context: JudgeContext): Judgement
   };
 }
 
-export const uniqueIds: BenchWorkload = {
+export const uniqueIds: WorkloadDefinition = {
   name: 'unique-ids',
   functions: ['generate'],
   concurrencyUnit: () => 1,
@@ -41,7 +46,7 @@ export const uniqueIds: BenchWorkload = {
     next: () => ({ f: 'generate', key: null, value: null }),
     replaceProcess: () => {},
   }),
-  protocol: closedProtocol({
+  protocol: strictProtocol({
     generate: {
       toRequest: () => ({ type: 'generate' }),
       reply: 'generate_ok',

@@ -16,11 +16,11 @@ const verdicts: { readonly [said: string]: Verdict } = {
   crashed: 'aborted',
 };
 
-export function readBenchOutcome(files: RunFiles): Results {
+export function readHarnessOutcome(files: RunFiles): Results {
   let results: Fields;
   let partitions: Results['partitions'];
   try {
-    partitions = countByName(shapes(files.text('history.jsonl') ?? ''));
+    partitions = countByName(partitionShapes(files.text('history.jsonl') ?? ''));
     const text = files.text('results.json');
     if (text === null) return { ...noResults, reasons: ['results.json is missing'] };
     results = fieldsOf(JSON.parse(text));
@@ -51,7 +51,7 @@ export function readBenchOutcome(files: RunFiles): Results {
   };
 }
 
-function shapes(history: string): string[] {
+function partitionShapes(history: string): string[] {
   return history.split('\n').flatMap((line) => {
     if (!line.includes('"start-partition"')) return [];
     const { f, value } = fieldsOf(JSON.parse(line));

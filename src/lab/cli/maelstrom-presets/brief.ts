@@ -10,17 +10,17 @@ const closingOf: { readonly [opening: string]: string } = { '{': '}', '[': ']', 
 const partLengths = [200, 100, 50, 25, 0, -1];
 
 /** Shortens `text` to at most `maxLength` characters. */
-export function brief(text: string, most: number): string {
-  if (text.length <= most) return text;
+export function abbreviate(text: string, maxLength: number): string {
+  if (text.length <= maxLength) return text;
   const ends = groupEnds(text);
   let shown = '';
   for (const length of partLengths) {
-    shown = withoutLongParts(text, ends, length, most);
-    if (shown.length <= most) return shown;
+    shown = withoutLongParts(text, ends, length, maxLength);
+    if (shown.length <= maxLength) return shown;
   }
   // The text is too long even without its data, so truncate it.
-  const end = shown.lastIndexOf(' ', most - 2);
-  return `${shown.slice(0, end < 0 ? most - 2 : end)} …`;
+  const end = shown.lastIndexOf(' ', maxLength - 2);
+  return `${shown.slice(0, end < 0 ? maxLength - 2 : end)} …`;
 }
 
 /** Maps the offset of each opening bracket to the offset of its closing bracket. */
@@ -46,11 +46,11 @@ function withoutLongParts(
   text: string,
   ends: ReadonlyMap<number, number>,
   partLength: number,
-  most: number,
+  maxLength: number,
 ): string {
   let shown = '';
   let outerEnd = -1;
-  for (let at = 0; at < text.length && shown.length <= most; at++) {
+  for (let at = 0; at < text.length && shown.length <= maxLength; at++) {
     const character = text[at] ?? '';
     const end = ends.get(at);
     const isPart = at < outerEnd || partLength < 0;

@@ -78,7 +78,7 @@ export function runChild(
         status,
         tail,
         findings: {
-          ofNodes: [...out.ofNodes, ...err.ofNodes],
+          nodeWarnings: [...out.nodeWarnings, ...err.nodeWarnings],
           others: [...out.others, ...err.others],
         },
       });

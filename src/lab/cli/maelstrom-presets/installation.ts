@@ -12,11 +12,11 @@ export interface Environment {
 }
 
 /** Maelstrom's libraries are compiled for Java 11 (jepsen-io/maelstrom, issue 53). */
-const leastJava = 11;
+const minJavaVersion = 11;
 
-const whereToGetIt = `Get maelstrom.tar.bz2 from https://github.com/jepsen-io/maelstrom/releases, unpack it, and set
+const installInstructions = `Get maelstrom.tar.bz2 from https://github.com/jepsen-io/maelstrom/releases, unpack it, and set
 MAELSTROM to the directory: MAELSTROM=/path/to/maelstrom maelstrom/run …
-It needs a JDK, ${leastJava} or newer (17 works), gnuplot and Graphviz; on Debian:
+It needs a JDK, ${minJavaVersion} or newer (17 works), gnuplot and Graphviz; on Debian:
   apt install openjdk-17-jdk-headless gnuplot graphviz
 maelstrom/run --bench … needs none of these: it runs the same presets under the built-in test harness.`;
 
@@ -30,12 +30,14 @@ export function findMaelstrom(env: Environment): string {
   if (given !== '') {
     const path = isDirectory(given) ? join(given, 'maelstrom') : given;
     if (isExecutable(path)) return resolve(path);
-    throw new UsageError(`MAELSTROM=${given}: ${path} is not an executable file.\n${whereToGetIt}`);
+    throw new UsageError(
+      `MAELSTROM=${given}: ${path} is not an executable file.\n${installInstructions}`,
+    );
   }
   const found = onPath('maelstrom', env);
   if (found !== null) return found;
   throw new UsageError(
-    `Maelstrom was not found: MAELSTROM is not set, and there is no maelstrom on PATH.\n${whereToGetIt}`,
+    `Maelstrom was not found: MAELSTROM is not set, and there is no maelstrom on PATH.\n${installInstructions}`,
   );
 }
 
@@ -44,7 +46,7 @@ export function findMaelstrom(env: Environment): string {
  *
  * @throws UsageError if a required program is missing
  */
-export function demandPrograms(env: Environment): readonly string[] {
+export function checkDependencies(env: Environment): readonly string[] {
   const missing = [javaProblem(env), gnuplotProblem(env)].filter((problem) => problem !== null);
   if (missing.length > 0) throw new UsageError(missing.join('\n'));
   if (onPath('dot', env) !== null) return [];
@@ -54,7 +56,7 @@ export function demandPrograms(env: Environment): readonly string[] {
 }
 
 function javaProblem(env: Environment): string | null {
-  const wanted = `Maelstrom needs a JDK, ${leastJava} or newer; on Debian: apt install openjdk-17-jdk-headless`;
+  const wanted = `Maelstrom needs a JDK, ${minJavaVersion} or newer; on Debian: apt install openjdk-17-jdk-headless`;
   if (onPath('java', env) === null) return `java is missing. ${wanted}`;
   const { stdout, stderr, status } = spawnSync('java', ['-version'], { encoding: 'utf8', env });
   const text = `${stderr ?? ''}${stdout ?? ''}`;
@@ -62,7 +64,7 @@ function javaProblem(env: Environment): string | null {
   if (status !== 0 || version === undefined) {
     return `cannot parse the output of java -version: ${text.trim().slice(0, 200)}. ${wanted}`;
   }
-  return Number(version) < leastJava ? `java is version ${version}. ${wanted}` : null;
+  return Number(version) < minJavaVersion ? `java is version ${version}. ${wanted}` : null;
 }
 
 /** Jepsen's verdict is "unknown" if it cannot draw its plots. */

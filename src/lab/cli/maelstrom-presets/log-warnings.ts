@@ -5,7 +5,7 @@
  * separately.
  */
 
-import { brief } from './brief.ts';
+import { abbreviate } from './brief.ts';
 
 /** The maximum number of distinct warnings whose text is kept. Further warnings are only counted. */
 const maxDistinct = 20;
@@ -22,7 +22,7 @@ export interface Warning {
 
 export interface LogFindings {
   /** Warnings that indicate a bug in a node. */
-  readonly ofNodes: readonly Warning[];
+  readonly nodeWarnings: readonly Warning[];
   /** All other warnings, such as failed plots, client timeouts and JVM warnings. */
   readonly others: readonly Warning[];
 }
@@ -46,7 +46,7 @@ export const stackFrame: RegExp = /^\tat \S/;
 /** Maelstrom names the threads for a node's setup and standard streams after the node. */
 const nodeThread = /^(?:node )?\S+ (?:stdin|stdout|stderr)$|^node \S+$/;
 const nodeLoggers = ['maelstrom.process', 'maelstrom.net', 'maelstrom.db', 'maelstrom.client'];
-const nodeFaults =
+const nodeErrorPattern =
   /not well-formed JSON|Malformed (?:network message|RPC response)|Invalid (?:dest|source) for message|No (?:source|destination) for message|No such node in network|Node \S+ crashed with exit status|:node-crashed|:init-failed|Expected (?:an init_ok|node \S+ to respond)/;
 
 const receiverGone = /Invalid dest for message|No such node in network/;
@@ -60,7 +60,7 @@ export class LogReader {
   readonly #undecided: Entry[] = [];
   /** Nodes that the nemesis has killed. Their last output line may be truncated. */
   readonly #killed = new Set<string>();
-  readonly #ofNodes = new Map<string, number>();
+  readonly #nodeWarnings = new Map<string, number>();
   readonly #others = new Map<string, number>();
 
   push(line: string): void {
@@ -72,8 +72,8 @@ export class LogReader {
     }
     this.#close();
     this.#entry = { level, thread, logger, lines: [(text ?? '').slice(0, maxLineLength)] };
-    if (logger === 'maelstrom.db') this.#noteLife(text ?? '');
-    if (thread.startsWith('jepsen worker')) this.#decide(this.#ofNodes);
+    if (logger === 'maelstrom.db') this.#trackLifecycle(text ?? '');
+    if (thread.startsWith('jepsen worker')) this.#decide(this.#nodeWarnings);
     if (logger === 'jepsen.core' && text?.startsWith('Run complete')) {
       // Jepsen closes its clients before it logs this.
       this.#decide(this.#others);
@@ -81,7 +81,7 @@ export class LogReader {
     }
   }
 
-  #noteLife(text: string): void {
+  #trackLifecycle(text: string): void {
     const [, what, node = ''] = /^(Setting up|Killing|Tearing down) (\S+)/.exec(text) ?? [];
     if (what === 'Killing') this.#killed.add(node);
     if (what === 'Tearing down') this.#isOver = true;
@@ -94,8 +94,8 @@ export class LogReader {
   /** Returns the collected warnings. Call this once, after the last line. */
   findings(): LogFindings {
     this.#close();
-    this.#decide(this.#ofNodes);
-    return { ofNodes: warningsIn(this.#ofNodes), others: warningsIn(this.#others) };
+    this.#decide(this.#nodeWarnings);
+    return { nodeWarnings: warningsIn(this.#nodeWarnings), others: warningsIn(this.#others) };
   }
 
   #close(): void {
@@ -104,11 +104,12 @@ export class LogReader {
     if (entry === null || !['WARN', 'ERROR', 'FATAL'].includes(entry.level)) return;
     const text = entry.lines.join('\n');
     const node = /^(\S+) stdout$/.exec(entry.thread)?.[1] ?? '';
-    const isToGone = receiverGone.test(text);
+    const isRecipientMissing = receiverGone.test(text);
     const isCutOff = /not well-formed JSON/.test(text) && this.#killed.has(node);
-    if (!isOfNode(entry) || isCutOff || (isToGone && this.#isOver)) count(entry, this.#others);
-    else if (isToGone) this.#undecided.push(entry);
-    else count(entry, this.#ofNodes);
+    if (!isNodeWarning(entry) || isCutOff || (isRecipientMissing && this.#isOver))
+      count(entry, this.#others);
+    else if (isRecipientMissing) this.#undecided.push(entry);
+    else count(entry, this.#nodeWarnings);
   }
 
   #decide(counts: Map<string, number>): void {
@@ -123,21 +124,23 @@ function count(entry: Entry, counts: Map<string, number>): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
-function isOfNode({ thread, logger, lines }: Entry): boolean {
+function isNodeWarning({ thread, logger, lines }: Entry): boolean {
   return (
-    nodeThread.test(thread) || nodeLoggers.includes(logger) || nodeFaults.test(lines.join('\n'))
+    nodeThread.test(thread) ||
+    nodeLoggers.includes(logger) ||
+    nodeErrorPattern.test(lines.join('\n'))
   );
 }
 
 /** Joins the lines before the stack trace into one, because data may span several lines. */
 function summary({ thread, logger, lines }: Entry): string {
   const trace = lines.findIndex((line) => stackFrame.test(line));
-  const told = lines.slice(0, trace < 0 ? lines.length : trace).join(' ');
-  return `${thread} (${logger}): ${inOneLine(told)}`;
+  const message = lines.slice(0, trace < 0 ? lines.length : trace).join(' ');
+  return `${thread} (${logger}): ${inOneLine(message)}`;
 }
 
 function inOneLine(text: string): string {
-  return brief(text.replace(/\s+/g, ' ').trim(), maxSummaryLength);
+  return abbreviate(text.replace(/\s+/g, ' ').trim(), maxSummaryLength);
 }
 
 function warningsIn(counts: ReadonlyMap<string, number>): Warning[] {
@@ -145,8 +148,8 @@ function warningsIn(counts: ReadonlyMap<string, number>): Warning[] {
 }
 
 /** Extracts the node error from an exception message. Returns null if there is none. */
-export function faultOfNode(text: string): string | null {
-  const at = text.search(nodeFaults);
+export function extractNodeError(text: string): string | null {
+  const at = text.search(nodeErrorPattern);
   return at < 0 ? null : inOneLine(text.slice(at));
 }
 
@@ -164,5 +167,5 @@ export function mergeFindings(a: LogFindings, b: LogFindings): LogFindings {
     for (const { text, times } of more) counts.set(text, Math.max(times, counts.get(text) ?? 0));
     return warningsIn(counts);
   };
-  return { ofNodes: merge(a.ofNodes, b.ofNodes), others: merge(a.others, b.others) };
+  return { nodeWarnings: merge(a.nodeWarnings, b.nodeWarnings), others: merge(a.others, b.others) };
 }

@@ -8,8 +8,8 @@ import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.t
 import type { RunFiles } from '../../run/recorded/files.ts';
 import { RunFault } from '../../run/recorded/run-fault.ts';
 import { workloadIn } from '../../run/recorded/workload-in.ts';
-import { brief } from './brief.ts';
-import { faultOfNode, findingsIn, type LogFindings } from './log-warnings.ts';
+import { abbreviate } from './brief.ts';
+import { extractNodeError, findingsIn, type LogFindings } from './log-warnings.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';
 
 /** Longer histories are not parsed for latencies and faults, because that would take too long. */
@@ -24,19 +24,19 @@ export function readMaelstromOutcome(files: RunFiles): {
   const findings = readLog(files);
   try {
     const text = files.text('results.edn');
-    if (text === null) return { results: brokeOff('results.edn is missing'), findings };
+    if (text === null) return { results: abortedResults('results.edn is missing'), findings };
     const [form] = readEdn(text);
-    if (form === undefined) return { results: brokeOff('results.edn is empty'), findings };
+    if (form === undefined) return { results: abortedResults('results.edn is empty'), findings };
     return {
       results: withStrictCheck({ ...readParts(form), ...readHistory(files) }, files),
       findings: withExceptions(findings, form),
     };
   } catch (error) {
     if (error instanceof MalformedHistory) {
-      return { results: brokeOff(`history.edn cannot be read: ${error.message}`), findings };
+      return { results: abortedResults(`history.edn cannot be read: ${error.message}`), findings };
     }
     if (!(error instanceof EdnError) && !(error instanceof RunFault)) throw error;
-    return { results: brokeOff(`results.edn cannot be read: ${error.message}`), findings };
+    return { results: abortedResults(`results.edn cannot be read: ${error.message}`), findings };
   }
 }
 
@@ -49,7 +49,7 @@ function withStrictCheck(results: Results, files: RunFiles): Results {
   return { ...results, verdict: 'invalid', reasons: [reason] };
 }
 
-function brokeOff(reason: string): Results {
+function abortedResults(reason: string): Results {
   return { ...noResults, reasons: [reason] };
 }
 
@@ -58,33 +58,33 @@ function readLog(files: RunFiles): LogFindings {
     return findingsIn(files.text('jepsen.log') ?? '');
   } catch (error) {
     if (!(error instanceof RunFault)) throw error;
-    return { ofNodes: [], others: [{ text: error.message, times: 1 }] };
+    return { nodeWarnings: [], others: [{ text: error.message, times: 1 }] };
   }
 }
 
 /** Adds node errors from the exceptions in `results.edn`, which even a valid run can have. The log may be missing. */
 function withExceptions(findings: LogFindings, results: Edn): LogFindings {
   const exceptions = at(results, 'exceptions', 'exceptions');
-  if (exceptions === undefined || findings.ofNodes.length > 0) return findings;
-  for (const text of textsIn(exceptions)) {
-    const fault = faultOfNode(text);
-    if (fault !== null) return { ...findings, ofNodes: [{ text: fault, times: 1 }] };
+  if (exceptions === undefined || findings.nodeWarnings.length > 0) return findings;
+  for (const text of stringsIn(exceptions)) {
+    const fault = extractNodeError(text);
+    if (fault !== null) return { ...findings, nodeWarnings: [{ text: fault, times: 1 }] };
   }
   return findings;
 }
 
 /** Collects all strings in a form, recursively. */
-function textsIn(form: Edn): string[] {
+function stringsIn(form: Edn): string[] {
   switch (form.kind) {
     case 'string':
       return [form.value];
     case 'tagged':
-      return textsIn(form.form);
+      return stringsIn(form.form);
     case 'map':
-      return form.entries.flatMap(([, value]) => textsIn(value));
+      return form.entries.flatMap(([, value]) => stringsIn(value));
     case 'set':
     case 'sequence':
-      return form.items.flatMap(textsIn);
+      return form.items.flatMap(stringsIn);
     default:
       return [];
   }
@@ -140,10 +140,10 @@ function reasonsIn(results: Edn): string[] {
     const name = textIn(key) ?? canonicalEdn(key);
     const verdict = verdictOf(at(part, 'valid?'));
     if (verdict === null || verdict === 'valid') return [];
-    const said = errorIn(part) ?? (name === 'perf' ? '' : canonicalEdn(part));
+    const detail = errorIn(part) ?? (name === 'perf' ? '' : canonicalEdn(part));
     return [
-      brief(
-        said === '' ? `${name} is ${verdict}` : `${name} is ${verdict}: ${said}`,
+      abbreviate(
+        detail === '' ? `${name} is ${verdict}` : `${name} is ${verdict}: ${detail}`,
         maxReasonLength,
       ),
     ];
@@ -182,13 +182,13 @@ function readHistory(files: RunFiles): FromHistory {
   }
   const [only, ...others] = forms;
   const operations = only?.kind === 'sequence' && others.length === 0 ? only.items : forms;
-  return { latencyMs: latencies(operations), partitions: countByName(shapes(operations)) };
+  return { latencyMs: latencies(operations), partitions: countByName(partitionShapes(operations)) };
 }
 
 /** Median and 99th percentile of the clients' operations that ended ok. */
 function latencies(operations: readonly Edn[]): Results['latencyMs'] {
   const began = new Map<number, number>();
-  const taken: number[] = [];
+  const durationsMs: number[] = [];
   for (const operation of operations) {
     const process = numberIn(at(operation, 'process'));
     const time = numberIn(at(operation, 'time'));
@@ -196,16 +196,16 @@ function latencies(operations: readonly Edn[]): Results['latencyMs'] {
     const type = at(operation, 'type');
     if (isKeyword(type, 'invoke')) began.set(process, time);
     const begin = began.get(process);
-    if (isKeyword(type, 'ok') && begin !== undefined) taken.push((time - begin) / 1e6);
+    if (isKeyword(type, 'ok') && begin !== undefined) durationsMs.push((time - begin) / 1e6);
   }
-  taken.sort((a, b) => a - b);
-  const median = taken[Math.ceil(0.5 * taken.length) - 1];
-  const p99 = taken[Math.ceil(0.99 * taken.length) - 1];
+  durationsMs.sort((a, b) => a - b);
+  const median = durationsMs[Math.ceil(0.5 * durationsMs.length) - 1];
+  const p99 = durationsMs[Math.ceil(0.99 * durationsMs.length) - 1];
   return median === undefined || p99 === undefined ? null : { median, p99 };
 }
 
 /** Returns the partition shapes. The nemesis logs the requested shape as a keyword, and then the actual partition. */
-function shapes(operations: readonly Edn[]): string[] {
+function partitionShapes(operations: readonly Edn[]): string[] {
   return operations.flatMap((operation) => {
     if (!isKeyword(at(operation, 'f'), 'start-partition')) return [];
     const value = at(operation, 'value');

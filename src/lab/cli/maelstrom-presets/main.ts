@@ -4,9 +4,9 @@ import { exitStatus, UsageError } from '../../../cli/exit-status.ts';
 import { print } from '../../../cli/print.ts';
 import { Interrupt } from './child-run.ts';
 import { commandOf } from './command.ts';
-import { demandPrograms, type Environment, findMaelstrom } from './installation.ts';
-import { isAtLimit, isGood, type Outcome } from './outcome.ts';
-import { whyBeyondRaft } from './preset.ts';
+import { checkDependencies, type Environment, findMaelstrom } from './installation.ts';
+import { isExpectedFailure, isGood, type Outcome } from './outcome.ts';
+import { totalAvailabilityNote } from './preset.ts';
 import { runPreset } from './preset-run.ts';
 import { parseSelection, type Selection } from './selection.ts';
 import { describeOutcome, renderTable } from './table.ts';
@@ -38,7 +38,7 @@ async function runSelection(selection: Selection, env: Environment): Promise<num
   const maelstrom = selection.isBench ? null : findMaelstrom(env);
   if (maelstrom !== null) {
     print(`Maelstrom: ${maelstrom}`);
-    for (const warning of demandPrograms(env)) print(`warning: ${warning}`);
+    for (const warning of checkDependencies(env)) print(`warning: ${warning}`);
   }
   // Report missing programs before the first run.
   for (const { preset } of selection.chosen) commandOf(preset, selection, maelstrom, env);
@@ -66,9 +66,9 @@ async function runSelection(selection: Selection, env: Environment): Promise<num
     print('\nNothing ran: this Maelstrom supports none of these presets. Get a newer one.');
     return exitStatus.invalid;
   }
-  if (ran.some(isAtLimit)) print(`\nLIMIT: invalid, because ${whyBeyondRaft}.`);
+  if (ran.some(isExpectedFailure)) print(`\nLIMIT: invalid, because ${totalAvailabilityNote}.`);
   const named = selection.chosen.filter(({ isNamed }) => isNamed).map(({ preset }) => preset.name);
   const isAccepted = (outcome: Outcome): boolean =>
-    isGood(outcome) || (isAtLimit(outcome) && !named.includes(outcome.preset));
+    isGood(outcome) || (isExpectedFailure(outcome) && !named.includes(outcome.preset));
   return ran.every(isAccepted) ? exitStatus.valid : exitStatus.invalid;
 }

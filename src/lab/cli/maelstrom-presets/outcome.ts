@@ -68,7 +68,7 @@ export interface Outcome extends Results {
 }
 
 /** Whether the run failed only because it requires total availability, which Raft cannot provide. */
-export function isAtLimit(outcome: Outcome): boolean {
+export function isExpectedFailure(outcome: Outcome): boolean {
   const { isBeyondRaft, verdict, lacksOnlyAvailability, nodeWarnings } = outcome;
   return (
     isBeyondRaft && verdict === 'invalid' && lacksOnlyAvailability && nodeWarnings.length === 0

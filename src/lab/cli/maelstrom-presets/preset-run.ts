@@ -3,16 +3,16 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { RunFiles } from '../../run/recorded/files.ts';
-import { readBenchOutcome } from './bench-outcome.ts';
+import { readHarnessOutcome } from './bench-outcome.ts';
 import { type ChildResult, type Interrupt, runChild } from './child-run.ts';
 import { commandOf, flagsOf } from './command.ts';
 import type { Environment } from './installation.ts';
 import { type LogFindings, mergeFindings, type Warning } from './log-warnings.ts';
 import { readMaelstromOutcome } from './maelstrom-results.ts';
 import { noResults, type Outcome, type Results } from './outcome.ts';
-import { whyBeyondRaft } from './preset.ts';
+import { totalAvailabilityNote } from './preset.ts';
 import { flagValue } from './presets.ts';
-import type { Chosen, Selection } from './selection.ts';
+import type { SelectedPreset, Selection } from './selection.ts';
 
 export interface RunSetup {
   readonly selection: Selection;
@@ -28,7 +28,7 @@ const refusal =
   /Failed to validate "(?:-w|--workload|--nemesis)\b.*|--(?:workload|nemesis) must be one of .*/;
 
 /** Runs a preset, and returns one outcome per run. There are several runs with --test-count. */
-export async function runPreset(chosen: Chosen, setup: RunSetup): Promise<Outcome[]> {
+export async function runPreset(chosen: SelectedPreset, setup: RunSetup): Promise<Outcome[]> {
   const { selection, maelstrom, env, interrupt, print } = setup;
   const { preset } = chosen;
   const command = commandOf(preset, selection, maelstrom, env);
@@ -38,7 +38,7 @@ export async function runPreset(chosen: Chosen, setup: RunSetup): Promise<Outcom
   );
   print(`${preset.name}: ${preset.about}`);
   print(`  -w ${preset.workload} ${flags.join(' ')}`);
-  if (preset.isBeyondRaft) print(`  expect it to be invalid: ${whyBeyondRaft}`);
+  if (preset.isBeyondRaft) print(`  expect it to be invalid: ${totalAvailabilityNote}`);
   const result = await runChild(command, interrupt, selection.isVerbose ? print : () => {});
   const base = {
     preset: preset.name,
@@ -61,7 +61,7 @@ export async function runPreset(chosen: Chosen, setup: RunSetup): Promise<Outcom
     historyName: null,
   };
   const whole = withOutput(last, result.findings, outcomes);
-  const ended = withEnd(whole, result, { ...selection, isInterrupted: interrupt.isRaised });
+  const ended = withExitStatus(whole, result, { ...selection, isInterrupted: interrupt.isRaised });
   if (ended.verdict === 'aborted' && !selection.isVerbose) {
     for (const line of result.tail) print(`  | ${line}`);
   }
@@ -104,9 +104,10 @@ function readRun(
   const files = new RunFiles(directory);
   const name = isBench ? 'history.jsonl' : 'history.edn';
   const place = { directory, historyName: files.has(name) ? name : null };
-  if (isBench) return { ...readBenchOutcome(files), nodeWarnings: [], otherWarnings: [], ...place };
+  if (isBench)
+    return { ...readHarnessOutcome(files), nodeWarnings: [], otherWarnings: [], ...place };
   const { results, findings } = readMaelstromOutcome(files);
-  const { ofNodes, others } = findings;
+  const { nodeWarnings: ofNodes, others } = findings;
   return { ...results, nodeWarnings: ofNodes, otherWarnings: others, ...place };
 }
 
@@ -116,17 +117,17 @@ function withOutput(last: Outcome, output: LogFindings, earlier: readonly Outcom
     (kind: 'nodeWarnings' | 'otherWarnings') =>
     ({ text }: Warning): boolean =>
       !earlier.some((run) => run[kind].some((warning) => warning.text === text));
-  const { ofNodes, others } = mergeFindings(
-    { ofNodes: last.nodeWarnings, others: last.otherWarnings },
+  const { nodeWarnings: ofNodes, others } = mergeFindings(
+    { nodeWarnings: last.nodeWarnings, others: last.otherWarnings },
     {
-      ofNodes: output.ofNodes.filter(isNew('nodeWarnings')),
+      nodeWarnings: output.nodeWarnings.filter(isNew('nodeWarnings')),
       others: output.others.filter(isNew('otherWarnings')),
     },
   );
   return { ...last, nodeWarnings: ofNodes, otherWarnings: others };
 }
 
-function withEnd(
+function withExitStatus(
   last: Outcome,
   { status, tail }: ChildResult,
   { isBench, isInterrupted }: { readonly isBench: boolean; readonly isInterrupted: boolean },
@@ -145,8 +146,8 @@ function withEnd(
 }
 
 function refusedReason(line: string, isBench: boolean): string {
-  const isOfFaults = !isBench && line.includes('--nemesis');
-  const why = isOfFaults
+  const isNemesisError = !isBench && line.includes('--nemesis');
+  const why = isNemesisError
     ? '; kill and pause were added to Maelstrom in July 2026, after its release 0.2.4'
     : '';
   return `${line.trim()}${why}`;

@@ -22,5 +22,5 @@ export interface Goals {
   readonly maxMs: number;
 }
 
-export const whyBeyondRaft =
+export const totalAvailabilityNote =
   'it requires every request to succeed, but a Raft node that is cut off from the majority must reject requests';

@@ -24,7 +24,7 @@ only for this reason is marked LIMIT, and causes status 1 only if you name its p
 
 export interface Selection {
   readonly kind: 'run';
-  readonly chosen: readonly Chosen[];
+  readonly chosen: readonly SelectedPreset[];
   readonly isBench: boolean;
   readonly isVerbose: boolean;
   /** Flags that follow those of the preset, and so override them. */
@@ -32,7 +32,7 @@ export interface Selection {
   readonly nodeArguments: readonly string[];
 }
 
-export interface Chosen {
+export interface SelectedPreset {
   readonly preset: Preset;
   /** Whether the user named the preset explicitly, rather than through a group. */
   readonly isNamed: boolean;
@@ -86,8 +86,8 @@ function splitAt(words: readonly string[], separator: string): string[][] {
 }
 
 /** Expands names to presets, in command-line order and without duplicates. */
-function choose(names: readonly string[]): Chosen[] {
-  const chosen = new Map<string, Chosen>();
+function choose(names: readonly string[]): SelectedPreset[] {
+  const chosen = new Map<string, SelectedPreset>();
   for (const name of names) {
     const group = groups.find((candidate) => candidate.name === name);
     for (const each of group?.presets ?? [name]) {

@@ -5,8 +5,8 @@ import { table } from '../../../cli/table.ts';
 import { shellWord } from '../../../common/shell-word.ts';
 import { plural } from '../../ground/counts.ts';
 import { raftwright } from './command.ts';
-import { isAtLimit, isGood, type Outcome } from './outcome.ts';
-import { whyBeyondRaft } from './preset.ts';
+import { isExpectedFailure, isGood, type Outcome } from './outcome.ts';
+import { totalAvailabilityNote } from './preset.ts';
 
 const maxWarningsShown = 5;
 
@@ -18,7 +18,8 @@ export function describeOutcome(outcome: Outcome): string[] {
     `${outcome.preset}: ${outcome.verdict}${isSuspicious ? ', but Maelstrom warns about a node' : ''}`,
     ...outcome.reasons.map((reason) => `  ${reason}`),
   ];
-  if (isAtLimit(outcome)) lines.push(`  as expected, and nothing else is wrong: ${whyBeyondRaft}`);
+  if (isExpectedFailure(outcome))
+    lines.push(`  as expected, and nothing else is wrong: ${totalAvailabilityNote}`);
   if (outcome.isBeyondRaft && isGood(outcome)) {
     lines.push('  passed only because no partition isolated a node for long');
   }
@@ -44,7 +45,7 @@ export function describeOutcome(outcome: Outcome): string[] {
     const times = otherWarnings.reduce((sum, warning) => sum + warning.times, 0);
     lines.push(`  ${plural(times, 'other warning')}, not about nodes, such as: ${first.text}`);
   }
-  return [...lines, ...whereToLook(outcome)];
+  return [...lines, ...describeResultFiles(outcome)];
 }
 
 function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome): string[] {
@@ -62,14 +63,14 @@ function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome
 }
 
 /** Returns the run's directory and the commands to inspect it. Omits them if the run aborted too early. */
-function whereToLook({ directory, historyName, workload }: Outcome): string[] {
+function describeResultFiles({ directory, historyName, workload }: Outcome): string[] {
   if (directory === null) return [];
-  if (historyName === null) return [`  ${shown(directory)}`];
-  const program = shellWord(shown(raftwright));
-  const run = shellWord(shown(directory));
+  if (historyName === null) return [`  ${displayPath(directory)}`];
+  const program = shellWord(displayPath(raftwright));
+  const run = shellWord(displayPath(directory));
   return [
-    `  ${shown(directory)}`,
-    `  check it again: ${program} check -w ${workload} ${shellWord(shown(join(directory, historyName)))}`,
+    `  ${displayPath(directory)}`,
+    `  check it again: ${program} check -w ${workload} ${shellWord(displayPath(join(directory, historyName)))}`,
     `  make a report:  ${program} report ${run}`,
   ];
 }
@@ -85,7 +86,7 @@ const columns: readonly (readonly [title: string, cell: (outcome: Outcome) => st
   ['median/p99 ms', latency],
   ['msgs/op', messages],
   ['node warnings', ({ nodeWarnings }) => String(sum(nodeWarnings.map(({ times }) => times)))],
-  ['results', ({ directory }) => (directory === null ? '-' : shown(directory))],
+  ['results', ({ directory }) => (directory === null ? '-' : displayPath(directory))],
 ];
 
 export function renderTable(outcomes: readonly Outcome[]): string {
@@ -98,7 +99,7 @@ export function renderTable(outcomes: readonly Outcome[]): string {
 
 function mark(outcome: Outcome): string {
   if (isGood(outcome)) return 'good';
-  if (isAtLimit(outcome)) return 'LIMIT';
+  if (isExpectedFailure(outcome)) return 'LIMIT';
   return outcome.isSkipped ? '-' : 'BAD';
 }
 
@@ -120,7 +121,7 @@ function sum(numbers: readonly number[]): number {
 }
 
 /** Makes a path relative if it is inside the working directory. */
-function shown(path: string): string {
+function displayPath(path: string): string {
   const fromHere = relative(process.cwd(), path);
   return fromHere.startsWith('..') ? path : fromHere;
 }

@@ -2,7 +2,7 @@
 
 import type { Json } from '../../../machine/json.ts';
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
-import type { BenchWorkload, WorkloadOptions } from '../../check/workloads/bench-workload.ts';
+import type { WorkloadDefinition, WorkloadOptions } from '../../check/workloads/bench-workload.ts';
 import type { FaultKind } from '../../ground/faults/nemesis.ts';
 import type { AvailabilityBound } from '../../ground/history/availability-bound.ts';
 import type { Statistics } from '../../ground/history/statistics.ts';
@@ -11,7 +11,7 @@ import { maxLatencyMs } from '../../show/pages/play/protocol.ts';
 import type { InvariantResult } from '../../show/runs/traced-cluster.ts';
 
 export interface BenchOptions {
-  readonly workload: BenchWorkload;
+  readonly workload: WorkloadDefinition;
   readonly workloadOptions: WorkloadOptions;
   /** A path, not looked up in PATH. */
   readonly bin: string;

@@ -13,7 +13,7 @@ import type { Body } from '../../../maelstrom/message.ts';
 import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
 import { samplesFolder } from '../../../observe/samples/sample.ts';
 import {
-  benchTraceName,
+  harnessTraceName,
   mergeTraces,
   nodeTracesName,
   readPlacedTrace,
@@ -104,7 +104,7 @@ class Bench {
     const isFollowed =
       (options.play || options.isolateLeader) && options.nodes.length <= maxDrawnNodes;
     this.#trace = new BenchTrace({
-      file: this.#directory.openJsonLines(benchTraceName),
+      file: this.#directory.openJsonLines(harnessTraceName),
       nodes: options.nodes,
       about: aboutRun(options),
       nowMs: () => this.#clock.now(),

@@ -1,9 +1,9 @@
 /** Computes the verdict of a run, with its reasons and all figures. */
 
 import type {
-  BenchWorkload,
-  JudgeContext,
-  Judgement,
+  CheckContext,
+  WorkloadDefinition,
+  WorkloadResult,
 } from '../../check/workloads/bench-workload.ts';
 import {
   type AvailabilityBound,
@@ -39,7 +39,7 @@ export interface JudgedRun {
   readonly statistics: Statistics;
   readonly operations: readonly JudgedOperation[];
   readonly bound: AvailabilityBound;
-  readonly judgement: Judgement;
+  readonly judgement: WorkloadResult;
 }
 
 /** The verdict lists at most this many violations. */
@@ -82,11 +82,11 @@ export function judgeRun(options: BenchOptions, run: FinishedRun): JudgedRun {
  * @param places the line of each event; default: one event per line
  */
 export function judgeHistory(
-  workload: BenchWorkload,
+  workload: WorkloadDefinition,
   events: readonly HistoryEvent[],
-  context: Omit<JudgeContext, 'lineOf' | 'silenced'>,
+  context: Omit<CheckContext, 'lineOf' | 'silenced'>,
   places: readonly number[] = [],
-): Judgement {
+): WorkloadResult {
   const lines = new Map<HistoryEvent, number>();
   const clientEvents: ClientEvent[] = [];
   events.forEach((event, position) => {
@@ -99,7 +99,7 @@ export function judgeHistory(
     silenced: new Set(silencedIn(events).map(({ node }) => node)),
   };
   const judgement = workload.judge(clientEvents, whole);
-  const { modelsToTell = [] } = workload;
+  const { advisoryModels: modelsToTell = [] } = workload;
   const isToTell = judgement.verdict === 'valid' && context.consistencyModels.length === 0;
   if (!isToTell || modelsToTell.length === 0 || clientEvents.length === 0) return judgement;
   const held = workload.judge(clientEvents, { ...whole, consistencyModels: modelsToTell });
@@ -112,7 +112,7 @@ export function judgeHistory(
 }
 
 /** Like `judgeHistory`, for a history without the files of its run. */
-export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): Judgement {
+export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): WorkloadResult {
   const judgement = judgeHistory(...asked);
   const [, events] = asked;
   const count = (type: HistoryEvent['type']): number =>

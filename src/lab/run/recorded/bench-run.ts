@@ -1,9 +1,9 @@
 /** Reads a run of the bench from its directory. */
 
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
-import { benchTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
+import { harnessTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
+import type { WorkloadDefinition, WorkloadResult } from '../../check/workloads/bench-workload.ts';
 import { findWorkload, workloads } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
 import { plural } from '../../ground/counts.ts';
@@ -32,7 +32,7 @@ import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
 import { RunFault } from './run-fault.ts';
 
 export function isBenchRun(files: RunFiles): boolean {
-  return ['history.jsonl', 'results.json', benchTraceName].some((name) => files.has(name));
+  return ['history.jsonl', 'results.json', harnessTraceName].some((name) => files.has(name));
 }
 
 /** @throws RunFault when a file of it is broken */
@@ -87,7 +87,7 @@ function readRun(files: RunFiles): RunRecord {
     whyNoRoles: noTraceOfNodes,
     omitted: [
       ...(strange > 0 ? [`${strange} events of the nemesis in history.jsonl make no sense.`] : []),
-      ...(trace === null ? [`There is no ${benchTraceName}, and so no diagram.`] : []),
+      ...(trace === null ? [`There is no ${harnessTraceName}, and so no diagram.`] : []),
     ],
   });
 }
@@ -104,7 +104,7 @@ function workloadOf(
   results: BenchResults | null,
   trace: RunTrace | null,
   files: RunFiles,
-): BenchWorkload {
+): WorkloadDefinition {
   const name = results?.options?.workload ?? trace?.header.about['workload'] ?? linKv.name;
   const workload = findWorkload(name);
   if (workload !== undefined) return workload;
@@ -115,7 +115,7 @@ function workloadOf(
 interface Setting {
   readonly nodes: readonly string[];
   readonly concurrency: number;
-  readonly workload: BenchWorkload;
+  readonly workload: WorkloadDefinition;
 }
 
 /** The history; where a run broke off before it was written, what the trace has of clients. */
@@ -165,7 +165,7 @@ function judge(
 /** The verdict that the run was given, and what the checker says of it now. */
 function opinionOf(
   results: BenchResults | null,
-  judgement: Judgement | null,
+  judgement: WorkloadResult | null,
   files: RunFiles,
 ): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
   const reasons: string[] = [...(results?.reasons ?? [])];

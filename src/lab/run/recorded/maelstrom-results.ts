@@ -2,7 +2,7 @@
 
 import { type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
 import { lineCounter } from '../../check/checker/line-counter.ts';
-import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
+import type { WorkloadDefinition, WorkloadResult } from '../../check/workloads/bench-workload.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { at, numberIn, textIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';
@@ -40,8 +40,8 @@ function theirs(results: Edn | null): Verdict | null {
 /** Maelstrom's verdict beside ours; the badge shows the worse. */
 export function opinionOf(
   results: Edn | null,
-  judgement: Judgement | null,
-  workload: BenchWorkload,
+  judgement: WorkloadResult | null,
+  workload: WorkloadDefinition,
   files: RunFiles,
 ): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
   const reasons: string[] = [];
@@ -80,7 +80,7 @@ export function opinionOf(
 function differing(
   theirs: 'valid' | 'invalid',
   ours: 'valid' | 'invalid',
-  { validWord }: BenchWorkload,
+  { validWord }: WorkloadDefinition,
   isStrict: boolean,
 ): string {
   const wordOf = (verdict: string): string =>
@@ -121,7 +121,7 @@ export function messagesIn(results: Edn | null): RunRecord['statistics']['messag
 
 export function factsOf(
   results: Edn | null,
-  judgement: Judgement | null,
+  judgement: WorkloadResult | null,
 ): (readonly [name: string, value: string])[] {
   const form = results ?? undefined;
   const facts: [string, string][] = [];

@@ -4,7 +4,7 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
+import type { WorkloadDefinition, WorkloadResult } from '../../check/workloads/bench-workload.ts';
 import { findWorkload } from '../../check/workloads/index.ts';
 import { plural } from '../../ground/counts.ts';
 import {
@@ -90,14 +90,14 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
 
 type Told = Pick<RecordedHistory, 'events' | 'lines'>;
 
-function readHistory(files: RunFiles, text: string, { name, functions }: BenchWorkload): Told {
+function readHistory(files: RunFiles, text: string, { name, functions }: WorkloadDefinition): Told {
   if (text.trim() === '') return { events: [], lines: [] };
   return orSayWhere(files, name, () => readHistoryEvents(text, functions));
 }
 
 /** Null when clients have done nothing. */
 function judgeAgain(
-  workload: BenchWorkload,
+  workload: WorkloadDefinition,
   { events, lines }: Told,
   {
     nodes,
@@ -108,7 +108,7 @@ function judgeAgain(
     readonly models: readonly string[];
   },
   files: RunFiles,
-): Judgement | null {
+): WorkloadResult | null {
   if (events.every(({ process }) => process === 'nemesis')) return null;
   const context = {
     nodes,
@@ -149,7 +149,7 @@ function judge(
   events: readonly HistoryEvent[],
   nodes: readonly string[],
   { latencyMs, concurrency }: MaelstromTest,
-  { name, answersAlone }: BenchWorkload,
+  { name, answersAlone }: WorkloadDefinition,
   models: readonly string[],
 ): readonly (CompletedOperation | JudgedOperation)[] {
   const isBoundRoundRobin = concurrency !== null && concurrency % Math.max(1, nodes.length) === 0;
@@ -169,7 +169,11 @@ function judge(
  * By the log, or else by the directory, which Maelstrom names `store/WORKLOAD/TIME`, or else by what
  * clients did.
  */
-function maelstromWorkload(logged: string | null, files: RunFiles, history: string): BenchWorkload {
+function maelstromWorkload(
+  logged: string | null,
+  files: RunFiles,
+  history: string,
+): WorkloadDefinition {
   const directory = basename(dirname(realpathSync(files.directory)));
   return findWorkload(logged ?? '') ?? findWorkload(directory) ?? workloadIn(history);
 }

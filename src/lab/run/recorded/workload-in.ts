@@ -3,7 +3,7 @@
 import type { Json } from '../../../machine/json.ts';
 import { plainWord } from '../../check/checker/event-fields.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { BenchWorkload } from '../../check/workloads/bench-workload.ts';
+import type { WorkloadDefinition } from '../../check/workloads/bench-workload.ts';
 import { findWorkload } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
 import { fieldsIn } from './history-events.ts';
@@ -20,7 +20,7 @@ const workloadOf: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** lin-kv when nothing speaks for another. Reads no further than it must. */
-export function workloadIn(history: string): BenchWorkload {
+export function workloadIn(history: string): WorkloadDefinition {
   return findWorkload(nameIn(history)) ?? linKv;
 }
 

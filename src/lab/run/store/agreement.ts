@@ -7,29 +7,29 @@ import type { Clock } from '../../../replica/index.ts';
 import { hashAt, revisionOf } from './gateway.ts';
 
 /** How often to compare, in milliseconds. */
-const everyMs = 1000;
+const intervalMs = 1000;
 
-export interface AgreementOptions {
+export interface HashCheckerOptions {
   readonly names: readonly string[];
   /** In the order of `names`. */
   readonly endpoints: readonly string[];
   readonly clock: Clock;
 }
 
-export class Agreement {
-  readonly #options: AgreementOptions;
+export class HashChecker {
+  readonly #options: HashCheckerOptions;
   readonly faults: string[] = [];
   readonly #stop: () => void;
   #isComparing = false;
-  #noteFault: () => void = () => {};
+  #signalViolation: () => void = () => {};
   /** Resolves when two members differ. */
   readonly isBroken: Promise<void> = new Promise((resolve) => {
-    this.#noteFault = resolve;
+    this.#signalViolation = resolve;
   });
 
-  constructor(options: AgreementOptions) {
+  constructor(options: HashCheckerOptions) {
     this.#options = options;
-    this.#stop = options.clock.every(everyMs, () => {
+    this.#stop = options.clock.every(intervalMs, () => {
       if (!this.#isComparing) void this.compare();
     });
   }
@@ -39,9 +39,9 @@ export class Agreement {
     const { names } = this.#options;
     this.#isComparing = true;
     // Requests may fail: a member may be down, or the lowest revision may already be compacted on other members.
-    const revisions = await this.#ask(revisionOf);
-    const revision = Math.min(...revisions.map((told) => told ?? Number.POSITIVE_INFINITY));
-    const hashes = await this.#ask((endpoint) => hashAt(endpoint, revision));
+    const revisions = await this.#queryAll(revisionOf);
+    const revision = Math.min(...revisions.map((reported) => reported ?? Number.POSITIVE_INFINITY));
+    const hashes = await this.#queryAll((endpoint) => hashAt(endpoint, revision));
     this.#isComparing = false;
     const known = hashes.flatMap((answer, at) => (answer ? [{ ...answer, name: names[at] }] : []));
     const answers = new Set(known.map(({ compacted, hash }) => `${compacted} ${hash}`));
@@ -50,15 +50,15 @@ export class Agreement {
     );
     if (!differs) return answers.size === 1 && known.length === names.length;
     if (this.faults.length > 0) return false;
-    const told = known.map(({ name, hash }) => `${name} has the hash ${hash}`).join(', ');
-    this.faults.push(`members have different keys at revision ${revision}: ${told}`);
-    this.#noteFault();
+    const reported = known.map(({ name, hash }) => `${name} has the hash ${hash}`).join(', ');
+    this.faults.push(`members have different keys at revision ${revision}: ${reported}`);
+    this.#signalViolation();
     return false;
   }
 
-  #ask<T>(question: (endpoint: string) => Promise<T>): Promise<readonly (T | null)[]> {
+  #queryAll<T>(query: (endpoint: string) => Promise<T>): Promise<readonly (T | null)[]> {
     return Promise.all(
-      this.#options.endpoints.map((endpoint) => question(endpoint).catch(() => null)),
+      this.#options.endpoints.map((endpoint) => query(endpoint).catch(() => null)),
     );
   }
 

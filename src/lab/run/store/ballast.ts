@@ -6,7 +6,10 @@ import { createHash } from 'node:crypto';
 export const ballastPrefix = 'ballast/';
 
 /** Shortens a ballast value for the test's records, because all ballast would not fit in memory. */
-export function kept<Value extends string | null>(key: string, value: Value): Value | string {
+export function digestIfBallast<Value extends string | null>(
+  key: string,
+  value: Value,
+): Value | string {
   if (value === null || !key.startsWith(ballastPrefix)) return value;
   return `the value with the SHA-1 ${createHash('sha1').update(value).digest('hex')}`;
 }

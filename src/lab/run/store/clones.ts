@@ -1,24 +1,24 @@
 /** The fault `clone`: a copy of a member runs beside it, at another address. */
 
-import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
-import type { FaultContext, Span } from './fault-context.ts';
-import { WorstOrder } from './worst-order.ts';
+import { isCurrentIncarnation, type MemberCopy, takeStaleCopy } from './copying.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
+import { WorstCaseRestart } from './worst-order.ts';
 
 /**
  * Runs a clone from a stale copy. Other faults may partition or stop the real member, and an up-to-date copy could then
  * legitimately replace it, like a member that has moved.
  */
-export async function clone(context: FaultContext, span: Span): Promise<void> {
-  const copy = await takeOldCopy(context, 'clone', span.isOver);
-  const release = copy && (await context.oldCopies.wait(span.isOver));
+export async function clone(context: FaultContext, span: FaultTiming): Promise<void> {
+  const copy = await takeStaleCopy(context, 'clone', span.isOver);
+  const release = copy && (await context.staleCopyPermits.wait(span.isOver));
   if (!copy || !release) return;
-  const isFirst = context.one([true, false]);
+  const isFirst = context.pick([true, false]);
   const releaseMembers = await context.memberLocks.wait(
     isFirst ? context.members.names : [],
     span.isOver,
   );
-  if (releaseMembers !== null && isOfPresent(context, copy)) {
-    await runClone(context, copy, span, isFirst ? new WorstOrder(context, copy.name) : null);
+  if (releaseMembers !== null && isCurrentIncarnation(context, copy)) {
+    await runClone(context, copy, span, isFirst ? new WorstCaseRestart(context, copy.name) : null);
   }
   releaseMembers?.();
   release();
@@ -32,14 +32,14 @@ export async function clone(context: FaultContext, span: Span): Promise<void> {
 export async function runClone(
   context: FaultContext,
   copy: MemberCopy,
-  { pause }: Span,
-  order: WorstOrder | null = null,
+  { pause }: FaultTiming,
+  order: WorstCaseRestart | null = null,
 ): Promise<void> {
-  const { members, ledger } = context;
+  const { members, expectedWrites: ledger } = context;
   const { name, origin, path } = copy;
   const where = order === null ? 'beside it' : `in its place${order.text}`;
   const text = `a copy of ${name} from when it was ${origin} runs ${where}`;
-  const noteEnd = context.note('clone', text, []);
+  const noteEnd = context.recordFault('clone', text, []);
   await order?.begin();
   const { label, endpoint } = await members.addClone(name, path);
   await pause();

@@ -17,7 +17,7 @@ export interface Copy {
   /** The member's Raft node ID. */
   readonly node: string;
   /** The copy's current term and last log index. */
-  readonly holdings: Position;
+  readonly position: Position;
 }
 
 /** Reads a copy's node ID and log position. Returns null if a member could not start from the copy. */
@@ -27,7 +27,7 @@ export async function examineCopy(path: string): Promise<Copy | null> {
     const { replay, findings } = await examineStore(nodeDisk(path));
     if (replay === null || findings.length > 0) return null;
     const index = Math.max(replay.lastIndex, replay.snapshot?.meta.index ?? 0);
-    return { path, node, holdings: { term: replay.hardState.currentTerm, index } };
+    return { path, node, position: { term: replay.hardState.currentTerm, index } };
   } catch {
     return null;
   }
@@ -38,7 +38,7 @@ export async function isOutdated(copy: Copy, witnesses: readonly string[]): Prom
   const knows = async (directory: string): Promise<boolean> => {
     const state = await readState(nodeDisk(directory)).catch(() => null);
     const binding = bindingOf(state?.cluster ?? null, copy.node);
-    return binding !== undefined && isBefore(copy.holdings, binding.mark);
+    return binding !== undefined && isBefore(copy.position, binding.mark);
   };
   return (await Promise.all(witnesses.map(knows))).every(Boolean);
 }

@@ -13,7 +13,7 @@ const retryMs = 1000;
 export interface MemberCopy extends Copy {
   readonly name: string;
   /** The member's incarnation when the copy was taken: the number of times it had been replaced. */
-  readonly life: number;
+  readonly incarnation: number;
   /** The member's state during the copy. A running member is paused, which is equivalent to a volume snapshot. */
   readonly origin: 'stopped' | 'running';
 }
@@ -29,8 +29,10 @@ export async function takeCopy(
 ): Promise<MemberCopy | null> {
   const { members } = context;
   const path = members.dataOf(`${name}-${purpose}`);
-  const life = members.lifeOf(name);
-  const origin = members.isRunning(name) ? context.one(['stopped', 'running'] as const) : 'stopped';
+  const incarnation = members.incarnationOf(name);
+  const origin = members.isRunning(name)
+    ? context.pick(['stopped', 'running'] as const)
+    : 'stopped';
   await rm(path, { recursive: true, force: true });
   if (origin === 'stopped') await members.kill(name);
   else members.signal(name, 'SIGSTOP');
@@ -42,37 +44,41 @@ export async function takeCopy(
   if (origin === 'stopped') members.restart(name);
   else members.signal(name, 'SIGCONT');
   const copy = isCopied ? await examineCopy(path) : null;
-  return copy && { name, life, origin, ...copy };
+  return copy && { name, incarnation, origin, ...copy };
 }
 
 /** Whether the copy belongs to its member's current incarnation. */
-export const isOfPresent = ({ members }: FaultContext, { name, life }: MemberCopy): boolean =>
-  members.lifeOf(name) === life;
+export const isCurrentIncarnation = (
+  { members }: FaultContext,
+  { name, incarnation }: MemberCopy,
+): boolean => members.incarnationOf(name) === incarnation;
 
 /** Whether all other members have persisted a position that proves the copy stale. */
-export function isKnownOld(context: FaultContext, copy: MemberCopy): Promise<boolean> {
+export function isDetectablyStale(context: FaultContext, copy: MemberCopy): Promise<boolean> {
   const witnesses = context.othersThan(copy.name).map((name) => context.members.dataOf(name));
   return isOutdated(copy, witnesses);
 }
 
 /** Copies a random member, and waits until the others can detect that the copy is stale. Returns null if cancelled. */
-export async function takeOldCopy(
+export async function takeStaleCopy(
   context: FaultContext,
   purpose: string,
   isOver: IsOver,
 ): Promise<MemberCopy | null> {
   while (!isOver()) {
-    const name = context.one(context.intact);
+    const name = context.pick(context.intact);
     const release = await context.memberLocks.wait([name], isOver);
     if (release === null) break;
-    const copy = context.forgetful.has(name) ? null : await takeCopy(context, name, purpose);
+    const copy = context.membersWithoutData.has(name)
+      ? null
+      : await takeCopy(context, name, purpose);
     release();
     if (copy === null) {
       await sleep(context.clock, retryMs);
       continue;
     }
-    const isUseless = (): boolean => isOver() || !isOfPresent(context, copy);
-    if (await until(context.clock, () => isKnownOld(context, copy), isUseless)) return copy;
+    const isUseless = (): boolean => isOver() || !isCurrentIncarnation(context, copy);
+    if (await until(context.clock, () => isDetectablyStale(context, copy), isUseless)) return copy;
   }
   return null;
 }

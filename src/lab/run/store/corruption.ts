@@ -3,18 +3,24 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DamagedFiles, damagedFolder } from '../../../startup/damaged-files.ts';
-import type { FaultContext, Span } from './fault-context.ts';
-import { doHarm, drawFile, filesIn, type Harm, harms } from './file-harm.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
+import {
+  type CorruptionKind,
+  corruptFile,
+  corruptionKinds,
+  filesIn,
+  pickFile,
+} from './file-harm.ts';
 import { scrubPassesOf } from './gateway.ts';
-import { tellsDamage } from './member-logs.ts';
+import { reportsCorruption } from './member-logs.ts';
 import { until } from './sleep.ts';
 
 /** The polling interval while waiting for the repair. */
-const lookMs = 250;
+const pollIntervalMs = 250;
 
 export interface Corruption {
   readonly name: string;
-  readonly harm: Harm;
+  readonly harm: CorruptionKind;
   readonly isStopped: boolean;
   /** Chooses among the member's files. */
   readonly choose: (files: readonly string[]) => string | undefined;
@@ -24,29 +30,29 @@ export interface Corruption {
 export async function corrupt(
   context: FaultContext,
   favourite: () => Promise<string>,
-  { isOver }: Span,
+  { isOver }: FaultTiming,
 ): Promise<void> {
   const { members, undecided } = context;
-  const releaseLoss = await context.losses.wait(isOver);
+  const releaseLoss = await context.dataLossPermits.wait(isOver);
   if (releaseLoss === null) return;
   const wanted = await favourite();
   const possible = context.intact.filter((name) => !undecided.has(name));
-  const name = possible.includes(wanted) ? wanted : context.one(possible);
-  context.forgetful.add(name);
+  const name = possible.includes(wanted) ? wanted : context.pick(possible);
+  context.membersWithoutData.add(name);
   undecided.add(name);
   const release = await context.memberLocks.wait([name], isOver);
   if (release !== null) {
     const corruption = {
       name,
-      harm: context.one(harms),
+      harm: context.pick(corruptionKinds),
       // A stopped member gets --rejoin at its next start.
-      isStopped: !members.mayHeal(name) || context.one([true, false, false]),
-      choose: (files: readonly string[]) => drawFile(files, context.random),
+      isStopped: !members.mayHeal(name) || context.pick([true, false, false]),
+      choose: (files: readonly string[]) => pickFile(files, context.random),
     };
-    await damageAndWait(context, corruption, release);
+    await corruptAndWait(context, corruption, release);
   }
   undecided.delete(name);
-  context.forgetful.delete(name);
+  context.membersWithoutData.delete(name);
   releaseLoss();
 }
 
@@ -55,7 +61,7 @@ export async function corrupt(
  *
  * @param onDamaged called once the file is corrupted; other faults may then target the member
  */
-export async function damageAndWait(
+export async function corruptAndWait(
   context: FaultContext,
   corruption: Corruption,
   onDamaged: () => void = () => {},
@@ -71,21 +77,21 @@ export async function damageAndWait(
   const start = members.logs.endOf(name);
   // A member that has just started may have no file yet.
   const file = choose(filesIn(directory)) ?? 'lock';
-  const endDamage = members.expectDamage(name, file);
-  const harmed = doHarm(directory, file, harm, context.random);
+  const endDamage = members.expectCorruption(name, file);
+  const corrupted = corruptFile(directory, file, harm, context.random);
   if (isStopped) members.restart(name);
   onDamaged();
-  if (harmed === null) return endDamage();
-  const text = `${harmed.text}, while ${name} ${isStopped ? 'is stopped' : 'is running'}`;
-  const noteEnd = context.note('corrupt', text, [name]);
+  if (corrupted === null) return endDamage();
+  const text = `${corrupted.text}, while ${name} ${isStopped ? 'is stopped' : 'is running'}`;
+  const noteEnd = context.recordFault('corrupt', text, [name]);
   const isScrubbed = followScrub(members.endpointOf(name), isStopped);
   const wait = (holds: () => Promise<boolean>): Promise<boolean> =>
-    until(clock, holds, context.isStopped, lookMs);
+    until(clock, holds, context.isStopped, pollIntervalMs);
   // Readiness is not enough, because the member may not have detected the corruption yet.
-  await wait(async () => harmed.isGone() || (!harmed.mustBeFound && (await isScrubbed())));
-  if (!(await wait(() => context.takesWrites(name)))) return;
+  await wait(async () => corrupted.isGone() || (!corrupted.mustBeFound && (await isScrubbed())));
+  if (!(await wait(() => context.acceptsWrites(name)))) return;
   endDamage();
-  noteEnd(`${name} ${wayBack(members.logs.linesOf(name, start))}`);
+  noteEnd(`${name} ${describeRecovery(members.logs.linesOf(name, start))}`);
 }
 
 /** Returns a function that checks whether a whole scrub pass since this call has found no corruption. */
@@ -103,10 +109,11 @@ function followScrub(endpoint: string, isStarting: boolean): () => Promise<boole
 }
 
 /** Describes how a member recovered, as the end of a sentence. */
-function wayBack(lines: readonly string[]): string {
+function describeRecovery(lines: readonly string[]): string {
   const has = (text: string): boolean => lines.some((line) => line.includes(text));
-  if (has('quarantined its damaged files') || has('has set its damaged files aside')) return 'has quarantined its files and rejoined';
+  if (has('quarantined its damaged files') || has('has set its damaged files aside'))
+    return 'has quarantined its files and rejoined';
   if (has('replace its previous')) return 'has rejoined';
-  if (lines.some(tellsDamage)) return 'has rewritten the file';
+  if (lines.some(reportsCorruption)) return 'has rewritten the file';
   return 'has replaced the file, or does not need it';
 }

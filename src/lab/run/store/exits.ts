@@ -8,7 +8,8 @@ import { stateFile } from '../../../identity/index.ts';
  * Whether a member's fatal log line names a failure of its disk. The disk may recover between that failure and the
  * exit. Lack of space is never a valid reason to exit.
  */
-export const blamesDisk = (line: string): boolean => /^\{"level":"fatal",.*\bEIO: /.test(line);
+export const isFatalDiskError = (line: string): boolean =>
+  /^\{"level":"fatal",.*\bEIO: /.test(line);
 
 /** The fatal errors of a member that has lost data, or that contacted a foreign cluster with an empty directory. */
 const refusals = [

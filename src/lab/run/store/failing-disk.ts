@@ -96,7 +96,7 @@ export function setDisk(wanted: DiskState | DiskLimit): void {
   if (typeof wanted === 'object') return void setLimit(wanted);
   state = wanted;
   if (state !== 'works') return;
-  for (const goOn of waiting.splice(0)) goOn();
+  for (const resume of waiting.splice(0)) resume();
 }
 
 export const diskReport = (): DiskReport => ({ hasFailed });

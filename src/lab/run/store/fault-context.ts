@@ -5,7 +5,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { type IsOver, MemberLocks, Permits } from './fault-locks.ts';
 import { isHealthyVoter, isReadyVoter } from './gateway.ts';
-import type { Ledger } from './ledger.ts';
+import type { ExpectedWrites } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { until } from './sleep.ts';
 
@@ -17,7 +17,7 @@ export interface FaultContextOptions {
 }
 
 /** A fault that was injected, for the report. */
-export interface Injected {
+export interface InjectedFault {
   readonly kind: StoreFault;
   text: string;
   /** The members targeted directly. Empty if only links were affected. */
@@ -27,7 +27,7 @@ export interface Injected {
 }
 
 /** Controls the timing of a fault. */
-export interface Span {
+export interface FaultTiming {
   /** Resolves when a step of the fault has lasted long enough. */
   readonly pause: () => Promise<void>;
   /** Whether the fault phase has ended, so that no new fault may start. */
@@ -36,47 +36,47 @@ export interface Span {
 
 export class FaultContext {
   readonly members: StoreMembers;
-  readonly ledger: Ledger;
+  readonly expectedWrites: ExpectedWrites;
   readonly clock: Clock;
   readonly random: Random;
   readonly memberLocks: MemberLocks;
   /** The maximum number of members that may lose their data at once, so that a majority keeps it. */
   readonly minority: number;
   /** A fault holds one of these permits from when it destroys a member's data until that member votes again. */
-  readonly losses: Permits;
+  readonly dataLossPermits: Permits;
   /** Only one stale copy may run at a time. Two could not detect each other's staleness, and could form a majority. */
-  readonly oldCopies: Permits;
+  readonly staleCopyPermits: Permits;
   /** The members that have currently lost their data. */
-  readonly forgetful: Set<string> = new Set();
+  readonly membersWithoutData: Set<string> = new Set();
   /**
    * The members that the foreign cluster dials, or that start with --rejoin. No member may do both, because with an
    * empty directory it cannot know which cluster to rejoin.
    */
   readonly undecided: Set<string> = new Set();
-  readonly injected: Injected[] = [];
+  readonly injected: InjectedFault[] = [];
   /** The violations observed while injecting faults. */
   readonly faults: string[] = [];
-  #noteFault: () => void = () => {};
+  #signalViolation: () => void = () => {};
   /** Resolves at the first violation. */
   readonly isBroken: Promise<void> = new Promise((resolve) => {
-    this.#noteFault = resolve;
+    this.#signalViolation = resolve;
   });
   readonly #print: (line: string) => void;
   readonly #kinds: readonly StoreFault[];
   #isStopped = false;
 
-  constructor(options: FaultContextOptions, members: StoreMembers, ledger: Ledger) {
+  constructor(options: FaultContextOptions, members: StoreMembers, expectedWrites: ExpectedWrites) {
     const { clock, seed, print } = options;
     this.#kinds = options.faults;
     this.members = members;
-    this.ledger = ledger;
+    this.expectedWrites = expectedWrites;
     this.clock = clock;
     this.#print = print;
     this.random = createRandom(seed + 1);
     this.memberLocks = new MemberLocks(members.names, clock);
     this.minority = Math.floor((members.names.length - 1) / 2);
-    this.losses = new Permits(this.minority, clock);
-    this.oldCopies = new Permits(1, clock);
+    this.dataLossPermits = new Permits(this.minority, clock);
+    this.staleCopyPermits = new Permits(1, clock);
   }
 
   /** Whether faults in progress should be aborted. */
@@ -88,7 +88,7 @@ export class FaultContext {
 
   fail(fault: string): void {
     this.faults.push(fault);
-    this.#noteFault();
+    this.#signalViolation();
   }
 
   /** Whether the test has no other kind of fault. */
@@ -96,13 +96,13 @@ export class FaultContext {
     return this.#kinds.every((other) => other === kind);
   }
 
-  one<Choice>(choices: readonly Choice[]): Choice {
+  pick<Choice>(choices: readonly Choice[]): Choice {
     return choices[nextInteger(this.random, 0, choices.length)] as Choice;
   }
 
   /** The members that have their data. */
   get intact(): readonly string[] {
-    return this.members.names.filter((name) => !this.forgetful.has(name));
+    return this.members.names.filter((name) => !this.membersWithoutData.has(name));
   }
 
   othersThan(name: string): readonly string[] {
@@ -110,7 +110,11 @@ export class FaultContext {
   }
 
   /** Records the start of a fault. Returns a function that records its end, with an optional outcome. */
-  note(kind: StoreFault, text: string, members: readonly string[]): (outcome?: string) => void {
+  recordFault(
+    kind: StoreFault,
+    text: string,
+    members: readonly string[],
+  ): (outcome?: string) => void {
     const { clock } = this;
     this.#print(`${kind}: ${text}`);
     const injected = { kind, text, members, fromMs: clock.now(), toMs: Number.POSITIVE_INFINITY };
@@ -136,8 +140,10 @@ export class FaultContext {
   }
 
   /** Whether a member acknowledges a write, and is then a ready voter without an alarm. */
-  async takesWrites(name: string): Promise<boolean> {
-    return (await this.ledger.write(name)) && (await isReadyVoter(this.members.endpointOf(name)));
+  async acceptsWrites(name: string): Promise<boolean> {
+    return (
+      (await this.expectedWrites.write(name)) && (await isReadyVoter(this.members.endpointOf(name)))
+    );
   }
 
   /** Runs `action` while holding the member's lock. */

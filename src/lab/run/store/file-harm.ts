@@ -14,8 +14,8 @@ import {
 import { join } from 'node:path';
 import { nextInteger, type Random } from '../../../raft/index.ts';
 
-export const harms = ['bit', 'cut', 'missing'] as const;
-export type Harm = (typeof harms)[number];
+export const corruptionKinds = ['bit', 'cut', 'missing'] as const;
+export type CorruptionKind = (typeof corruptionKinds)[number];
 
 /** The paths of all files below a directory, relative to it. Some may be deleted by the time this returns. */
 export function filesIn(directory: string): string[] {
@@ -36,7 +36,7 @@ export const kindOf = (file: string): string =>
   file.replace(/^damaged\/.*/, 'damaged/').replace(/\d+/g, 'N');
 
 /** Picks a file. Each kind is equally likely, because otherwise the many tables would get most picks. */
-export function drawFile(files: readonly string[], random: Random): string | undefined {
+export function pickFile(files: readonly string[], random: Random): string | undefined {
   const kinds = [...new Set(files.map(kindOf))];
   if (kinds.length === 0) return undefined;
   const kind = kinds[nextInteger(random, 0, kinds.length)];
@@ -44,7 +44,7 @@ export function drawFile(files: readonly string[], random: Random): string | und
   return some[nextInteger(random, 0, some.length)];
 }
 
-export interface Harmed {
+export interface CorruptedFile {
   /** Describes the corruption, and names the file. */
   readonly text: string;
   /** Whether the member must detect the corruption. True for a flipped bit in a file that holds data. */
@@ -57,13 +57,18 @@ export interface Harmed {
 const holdsNoData = /\block$|^(damaged|reserve)\/|\.tmp$/;
 
 /** Corrupts a file. Returns null if the member has just removed it. */
-export function doHarm(directory: string, file: string, harm: Harm, random: Random): Harmed | null {
+export function corruptFile(
+  directory: string,
+  file: string,
+  corruptionKind: CorruptionKind,
+  random: Random,
+): CorruptedFile | null {
   const path = join(directory, file);
   try {
     const { ino } = statSync(path);
     const bytes = readFileSync(path);
     const isGone = (): boolean => statSync(path, { throwIfNoEntry: false })?.ino !== ino;
-    if (harm === 'missing' || bytes.length === 0) {
+    if (corruptionKind === 'missing' || bytes.length === 0) {
       rmSync(path);
       return { text: `${file} is deleted`, mustBeFound: false, isGone: () => existsSync(path) };
     }
@@ -71,7 +76,7 @@ export function doHarm(directory: string, file: string, harm: Harm, random: Rand
     const usedBytes = bytes.findLastIndex((byte) => byte !== 0) + 1;
     const offset = nextInteger(random, 0, usedBytes || bytes.length);
     const subject = usedBytes > 0 ? file : `${file}, which has only zeros,`;
-    if (harm === 'cut') {
+    if (corruptionKind === 'cut') {
       truncateSync(path, offset);
       const text = `${subject} is truncated from ${bytes.length} to ${offset} bytes`;
       return { text, mustBeFound: false, isGone };

@@ -1,9 +1,9 @@
 /** The `wipe` and `rollback` faults: a member restarts with an empty data directory, or with a stale copy. */
 
 import { renameSync, rmSync } from 'node:fs';
-import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
-import type { FaultContext, Span } from './fault-context.ts';
-import { WorstOrder } from './worst-order.ts';
+import { isCurrentIncarnation, type MemberCopy, takeStaleCopy } from './copying.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
+import { WorstCaseRestart } from './worst-order.ts';
 
 /** How the operator recovers. With `rejoinAtOnce`, the member already has --rejoin when it loses its data. */
 const remedies = ['putBack', 'putBack', 'rejoin', 'rejoinAtOnce'] as const;
@@ -15,39 +15,40 @@ const remedyTexts: { readonly [remedy in Remedy]: string } = {
   rejoinAtOnce: 'it has --rejoin',
 };
 
-export async function wipe(context: FaultContext, span: Span): Promise<void> {
-  const release = await context.losses.wait(span.isOver);
+export async function wipe(context: FaultContext, span: FaultTiming): Promise<void> {
+  const release = await context.dataLossPermits.wait(span.isOver);
   if (release === null) return;
-  await forget(context, context.one(context.intact), null, span);
+  await loseData(context, context.pick(context.intact), null, span);
   release();
 }
 
-export async function rollBack(context: FaultContext, span: Span): Promise<void> {
-  const copy = await takeOldCopy(context, 'older', span.isOver);
-  const releaseLoss = copy && (await context.losses.wait(span.isOver));
+export async function rollBack(context: FaultContext, span: FaultTiming): Promise<void> {
+  const copy = await takeStaleCopy(context, 'older', span.isOver);
+  const releaseLoss = copy && (await context.dataLossPermits.wait(span.isOver));
   if (!copy || !releaseLoss) return;
-  const releaseCopy = await context.oldCopies.wait(span.isOver);
-  const isPossible = isOfPresent(context, copy) && !context.forgetful.has(copy.name);
-  if (releaseCopy !== null && isPossible) await forget(context, copy.name, copy, span);
+  const releaseCopy = await context.staleCopyPermits.wait(span.isOver);
+  const isPossible =
+    isCurrentIncarnation(context, copy) && !context.membersWithoutData.has(copy.name);
+  if (releaseCopy !== null && isPossible) await loseData(context, copy.name, copy, span);
   releaseCopy?.();
   releaseLoss();
 }
 
 /** Simulates data loss: moves a member's data directory away, and optionally replaces it with a copy. */
-export class Loss {
+export class DataLoss {
   readonly #context: FaultContext;
   readonly #name: string;
-  readonly #aside: string;
-  readonly #endExcuse: () => void;
+  readonly #savedPath: string;
+  readonly #disallowRejection: () => void;
 
   /** The member must be stopped. */
   constructor(context: FaultContext, name: string, copy: MemberCopy | null) {
     const { members } = context;
     this.#context = context;
     this.#name = name;
-    this.#aside = members.dataOf(`${name}-aside`);
-    this.#endExcuse = members.excuseRefusals(name);
-    renameSync(members.dataOf(name), this.#aside);
+    this.#savedPath = members.dataOf(`${name}-aside`);
+    this.#disallowRejection = members.allowRejection(name);
+    renameSync(members.dataOf(name), this.#savedPath);
     if (copy !== null) renameSync(copy.path, members.dataOf(name));
   }
 
@@ -56,8 +57,8 @@ export class Loss {
     const { members } = this.#context;
     await members.kill(this.#name);
     rmSync(members.dataOf(this.#name), { recursive: true, force: true });
-    renameSync(this.#aside, members.dataOf(this.#name));
-    this.#endExcuse();
+    renameSync(this.#savedPath, members.dataOf(this.#name));
+    this.#disallowRejection();
     members.restart(this.#name);
   }
 
@@ -73,8 +74,8 @@ export class Loss {
   async end(): Promise<void> {
     await this.#context.untilHealthy([this.#name]);
     this.#context.members.setRejoining(this.#name, false);
-    this.#endExcuse();
-    rmSync(this.#aside, { recursive: true, force: true });
+    this.#disallowRejection();
+    rmSync(this.#savedPath, { recursive: true, force: true });
   }
 }
 
@@ -83,20 +84,20 @@ export class Loss {
  *
  * @param copy the replacement directory; all other members must be able to detect that it is stale
  */
-export async function forget(
+export async function loseData(
   context: FaultContext,
   name: string,
   copy: MemberCopy | null,
-  span: Span,
+  span: FaultTiming,
 ): Promise<void> {
-  context.forgetful.add(name);
-  const isFirst = context.one([true, true, false]);
+  context.membersWithoutData.add(name);
+  const isFirst = context.pick([true, true, false]);
   const release = await context.memberLocks.wait(
     isFirst ? context.members.names : [name],
     span.isOver,
   );
-  if (release !== null) await strike(context, { name, copy, isFirst, release }, span);
-  context.forgetful.delete(name);
+  if (release !== null) await injectDataLoss(context, { name, copy, isFirst, release }, span);
+  context.membersWithoutData.delete(name);
 }
 
 interface Plan {
@@ -108,18 +109,22 @@ interface Plan {
   readonly release: () => void;
 }
 
-async function strike(context: FaultContext, plan: Plan, { pause }: Span): Promise<void> {
-  const { members, ledger } = context;
+async function injectDataLoss(
+  context: FaultContext,
+  plan: Plan,
+  { pause }: FaultTiming,
+): Promise<void> {
+  const { members, expectedWrites: ledger } = context;
   const { name, copy, isFirst, release } = plan;
-  const remedy = context.undecided.has(name) ? 'putBack' : context.one(remedies);
+  const remedy = context.undecided.has(name) ? 'putBack' : context.pick(remedies);
   if (remedy !== 'putBack') context.undecided.add(name);
-  const order = isFirst ? new WorstOrder(context, name) : null;
+  const order = isFirst ? new WorstCaseRestart(context, name) : null;
   const what = copy ? `a copy from when it was ${copy.origin}` : 'an empty directory';
   const text = `${name} starts on ${what}${order?.text ?? ''}; ${remedyTexts[remedy]}`;
-  const noteEnd = context.note(copy ? 'rollback' : 'wipe', text, [name]);
+  const noteEnd = context.recordFault(copy ? 'rollback' : 'wipe', text, [name]);
 
   await (order?.begin() ?? members.kill(name));
-  const loss = new Loss(context, name, copy);
+  const loss = new DataLoss(context, name, copy);
   if (remedy === 'rejoinAtOnce') members.setRejoining(name, true);
   members.restart(name);
 

@@ -2,15 +2,15 @@
 
 import { afterPrefix } from '../../../store/api/prefix.ts';
 
-const longestMs = 8000;
+const defaultTimeoutMs = 8000;
 /** The timeout for requests that are retried soon. */
-const briefMs = 2000;
+const shortTimeoutMs = 2000;
 
 async function post(
   endpoint: string,
   path: string,
   body: object,
-  timeoutMs = longestMs,
+  timeoutMs = defaultTimeoutMs,
 ): Promise<string> {
   const response = await fetch(`http://${endpoint}/v3/${path}`, {
     method: 'POST',
@@ -62,7 +62,7 @@ export async function revisionOf(endpoint: string): Promise<number> {
 
 async function metricsOf(endpoint: string): Promise<string> {
   const response = await fetch(`http://${endpoint}/metrics`, {
-    signal: AbortSignal.timeout(longestMs),
+    signal: AbortSignal.timeout(defaultTimeoutMs),
   });
   return await response.text();
 }
@@ -73,7 +73,7 @@ export async function scrubPassesOf(endpoint: string): Promise<number> {
 }
 
 /** Returns the number of leader changes that a member has seen, or null if it currently has no leader. */
-export async function leadersOf(endpoint: string): Promise<string | null> {
+export async function leaderChangesOf(endpoint: string): Promise<string | null> {
   const text = await metricsOf(endpoint);
   if (!/^etcd_server_has_leader 1$/m.test(text)) return null;
   return /^etcd_server_leader_changes_seen_total (\d+)$/m.exec(text)?.[1] ?? null;
@@ -106,11 +106,13 @@ export async function isHealthyVoter(endpoint: string): Promise<boolean> {
 /** Whether a member is a ready voter that lists no alarm. */
 export async function isReadyVoter(endpoint: string): Promise<boolean> {
   const isReady = async (): Promise<boolean> => {
-    const signal = AbortSignal.timeout(briefMs);
+    const signal = AbortSignal.timeout(shortTimeoutMs);
     const response = await fetch(`http://${endpoint}/readyz`, { signal });
     await response.text();
     if (!response.ok) return false;
-    const { alarms = [] } = JSON.parse(await post(endpoint, 'maintenance/alarm', {}, briefMs));
+    const { alarms = [] } = JSON.parse(
+      await post(endpoint, 'maintenance/alarm', {}, shortTimeoutMs),
+    );
     return alarms.length === 0;
   };
   return (await isReady().catch(() => false)) && (await isHealthyVoter(endpoint));
@@ -118,7 +120,7 @@ export async function isReadyVoter(endpoint: string): Promise<boolean> {
 
 /** Returns a member's cluster ID, or null if the member has not joined a cluster yet. */
 export async function clusterIdOf(endpoint: string): Promise<string | null> {
-  const { header } = JSON.parse(await post(endpoint, 'maintenance/status', {}, briefMs));
+  const { header } = JSON.parse(await post(endpoint, 'maintenance/status', {}, shortTimeoutMs));
   return Number(header.raft_term ?? 0) === 0 ? null : header.cluster_id;
 }
 
@@ -128,7 +130,7 @@ export async function putOnce(
   key: string,
 ): Promise<{ readonly revision: number; readonly clusterId: string }> {
   const request = { key: btoa(key), value: btoa('x') };
-  const { header } = JSON.parse(await post(endpoint, 'kv/put', request, briefMs));
+  const { header } = JSON.parse(await post(endpoint, 'kv/put', request, shortTimeoutMs));
   return { revision: Number(header.revision), clusterId: header.cluster_id };
 }
 
@@ -143,7 +145,7 @@ export const isNoSpace = (error: unknown): boolean =>
 /** Resolves to the revision of the deletion. */
 export async function deletePrefix(endpoint: string, prefix: string): Promise<number> {
   const request = { key: btoa(prefix), range_end: btoa(afterPrefix(prefix) ?? '') };
-  const { header } = JSON.parse(await post(endpoint, 'kv/deleterange', request, briefMs));
+  const { header } = JSON.parse(await post(endpoint, 'kv/deleterange', request, shortTimeoutMs));
   return Number(header.revision);
 }
 
@@ -157,11 +159,11 @@ export async function keysAt(endpoint: string): Promise<ReadonlyMap<string, numb
 
 export async function compact(endpoint: string, revision: number): Promise<void> {
   // Use the short timeout, because the caller then tries another member.
-  await post(endpoint, 'kv/compaction', { revision: String(revision) }, briefMs);
+  await post(endpoint, 'kv/compaction', { revision: String(revision) }, shortTimeoutMs);
 }
 
 /** Updates an existing key, and keeps its lease. */
-export async function putAgain(endpoint: string, key: string, value: string): Promise<void> {
+export async function putKeepingLease(endpoint: string, key: string, value: string): Promise<void> {
   await post(endpoint, 'kv/put', { key: btoa(key), value: btoa(value), ignore_lease: true });
 }
 
@@ -186,7 +188,7 @@ export async function listLeases(
 }
 
 /** Returns a lease's remaining TTL in seconds, and its sorted keys. */
-export async function lookAtLease(
+export async function leaseTimeToLive(
   endpoint: string,
   lease: bigint,
 ): Promise<{ readonly leftSeconds: number; readonly keys: readonly string[] }> {

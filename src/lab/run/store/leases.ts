@@ -7,8 +7,8 @@ import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { connect, type Lease, type StoreClient } from '../../../store/client/index.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
-import { listLeases, lookAtLease, putAgain, renew } from './gateway.ts';
-import { happens, sleep } from './sleep.ts';
+import { leaseTimeToLive, listLeases, putKeepingLease, renew } from './gateway.ts';
+import { resolvesInTime, sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
 import { Watcher } from './watcher.ts';
 
@@ -18,12 +18,12 @@ const prefix = 'leased/';
 const renewalMs = 1000;
 
 /** Leases with at most this TTL are repeatedly renewed around their deadline, until a renewal comes too late. */
-const briefSeconds = 3;
+const shortTtlSeconds = 3;
 /** The window around a short lease's deadline in which it is renewed, in milliseconds. */
-const atLastMs = { before: 700, after: 500 };
+const deadlineWindowMs = { before: 700, after: 500 };
 
 /** The polling interval for the list of leases, in milliseconds. */
-const lookMs = 500;
+const pollIntervalMs = 500;
 
 export class LeaseTest {
   readonly #endpoints: readonly string[];
@@ -33,8 +33,8 @@ export class LeaseTest {
   readonly #watcher: Watcher;
   readonly times: LeaseTimes = new LeaseTimes();
   readonly #ages = new LeaseAges();
-  readonly #stopLooking: () => void;
-  #isLooking = false;
+  readonly #stopPolling: () => void;
+  #isPolling = false;
   #isClosed = false;
   count = 0;
 
@@ -58,16 +58,16 @@ export class LeaseTest {
       onEvent,
     });
     let at = 0;
-    this.#stopLooking = clock.every(lookMs, () => {
-      if (!this.#isLooking) void this.#look(endpoints[at++ % endpoints.length] as string);
+    this.#stopPolling = clock.every(pollIntervalMs, () => {
+      if (!this.#isPolling) void this.#poll(endpoints[at++ % endpoints.length] as string);
     });
   }
 
-  async #look(endpoint: string): Promise<void> {
-    this.#isLooking = true;
+  async #poll(endpoint: string): Promise<void> {
+    this.#isPolling = true;
     const found = await listLeases(endpoint).catch(() => null);
     if (found !== null) this.#ages.answered(found.term, found.ids, this.#clock.now());
-    this.#isLooking = false;
+    this.#isPolling = false;
   }
 
   get faults(): readonly string[] {
@@ -97,13 +97,14 @@ export class LeaseTest {
         // The client library also renews the lease, but does not expose when.
         await this.#renew(endpointAt(at), key, lease);
         if (at > 0) continue;
-        const found = await lookAtLease(endpointAt(at + 1), lease.id).catch(() => null);
+        const found = await leaseTimeToLive(endpointAt(at + 1), lease.id).catch(() => null);
         // On a slow link, the store grants more time than was asked for.
-        if (found !== null) this.times.told(key, lease.ttlSeconds, found, this.#clock.now());
+        if (found !== null)
+          this.times.checkTimeToLive(key, lease.ttlSeconds, found, this.#clock.now());
         // Revoke every second one of the earlier leases. The others expire without any keys.
         if (first % 2 === 0) await earlier.release();
         // This put keeps the key's lease, so an unknown outcome does not matter.
-        await putAgain(endpointAt(at), key, 'y').catch(() => {});
+        await putKeepingLease(endpointAt(at), key, 'y').catch(() => {});
       }
     } catch {
       // The key may or may not exist.
@@ -112,10 +113,10 @@ export class LeaseTest {
       client.close();
       if (lease !== null) this.#ages.renewed(lease.id, lease.ttlSeconds);
     }
-    if (ttlSeconds > briefSeconds) return;
+    if (ttlSeconds > shortTtlSeconds) return;
     for (let at = 0; await this.#renew(endpointAt(at), key, lease); at++) {
       if (limit.leftMs === 0) return;
-      const { before, after } = atLastMs;
+      const { before, after } = deadlineWindowMs;
       const lateMs = nextInteger(this.#random, -before, after);
       await limit.sleep(1000 * ttlSeconds + lateMs);
     }
@@ -126,7 +127,7 @@ export class LeaseTest {
     const startMs = this.#clock.now();
     const left = await renew(endpoint, lease.id).catch(() => null);
     this.#ages.renewed(lease.id, lease.ttlSeconds);
-    if (left === 0) this.times.saidToBeOver(key, this.#clock.now());
+    if (left === 0) this.times.reportedExpired(key, this.#clock.now());
     else if (left !== null) this.times.renewed(key, lease.ttlSeconds, startMs);
     return left !== 0;
   }
@@ -148,7 +149,7 @@ export class LeaseTest {
         if (left > 0) await sleep(this.#clock, 100);
       }
     };
-    await happens(this.#clock, untilGone());
+    await resolvesInTime(this.#clock, untilGone());
     if (left > 0 && !this.#isClosed && this.#ages.faults.length === 0) {
       this.times.faults.push(`${left} keys and leases still exist after their TTL`);
     }
@@ -157,7 +158,7 @@ export class LeaseTest {
 
   close(): void {
     this.#isClosed = true;
-    this.#stopLooking();
+    this.#stopPolling();
     this.#client.close();
     this.#watcher.close();
   }
@@ -170,22 +171,22 @@ export class LeaseTimes {
   /** The earliest time at which each lease may expire. */
   readonly #notBeforeMs = new Map<string, number>();
   /** The time and revision at which each key was deleted. */
-  readonly #gone = new Map<string, { readonly revision: number; readonly ms: number }>();
+  readonly #deleted = new Map<string, { readonly revision: number; readonly ms: number }>();
   readonly faults: string[] = [];
 
   /** A lease lasts at least its time to live from the moment of the request. */
   renewed(key: string, ttlSeconds: number, askedMs: number): void {
     this.#notBeforeMs.set(key, askedMs + 1000 * ttlSeconds);
-    const gone = this.#gone.get(key);
-    if (gone !== undefined) this.#judge(key, 'was renewed after it had ended,', gone.ms);
+    const gone = this.#deleted.get(key);
+    if (gone !== undefined) this.#checkNotEarly(key, 'was renewed after it had ended,', gone.ms);
   }
 
-  saidToBeOver(key: string, nowMs: number): void {
-    this.#judge(key, 'was reported as expired', nowMs);
+  reportedExpired(key: string, nowMs: number): void {
+    this.#checkNotEarly(key, 'was reported as expired', nowMs);
   }
 
   /** Checks a TimeToLive response that was requested after both keys had been attached. */
-  told(
+  checkTimeToLive(
     key: string,
     ttlSeconds: number,
     { leftSeconds, keys }: { readonly leftSeconds: number; readonly keys: readonly string[] },
@@ -205,21 +206,21 @@ export class LeaseTimes {
 
   changed({ key, value, revision }: StoreEvent, nowMs: number): void {
     // A put recreates a key that may have expired with its earlier lease.
-    if (value !== null) return void this.#gone.delete(key);
-    this.#gone.set(key, { revision, ms: nowMs });
+    if (value !== null) return void this.#deleted.delete(key);
+    this.#deleted.set(key, { revision, ms: nowMs });
     const name = key.replace(/\/second$/, '');
     // Deletions within a revision are in key order, so the first key has already been recorded.
-    if (this.#gone.get(name)?.revision !== revision) {
+    if (this.#deleted.get(name)?.revision !== revision) {
       this.faults.push(`${name} and ${key} shared a lease, but were not deleted in one revision`);
     }
-    this.#judge(name, 'ended', nowMs);
+    this.#checkNotEarly(name, 'ended', nowMs);
   }
 
   forget(key: string): void {
     this.#notBeforeMs.delete(key);
   }
 
-  #judge(key: string, what: string, ms: number): void {
+  #checkNotEarly(key: string, what: string, ms: number): void {
     const earlyMs = (this.#notBeforeMs.get(key) ?? 0) - ms;
     this.#notBeforeMs.delete(key);
     if (earlyMs > 0) this.faults.push(`the lease of ${key} ${what} ${earlyMs.toFixed(0)} ms early`);
@@ -227,7 +228,7 @@ export class LeaseTimes {
 }
 
 /** Caps the time that is counted between two responses. */
-const mostMs = 1000;
+const maxGapMs = 1000;
 
 /** How old a lease may become without a renewal, in milliseconds. */
 const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
@@ -250,7 +251,7 @@ export class LeaseAges {
 
   /** Records a member's response with its term and its leases. */
   answered(term: number, ids: readonly bigint[], nowMs: number): void {
-    const passedMs = Math.min(mostMs, nowMs - this.#answeredMs);
+    const passedMs = Math.min(maxGapMs, nowMs - this.#answeredMs);
     this.#answeredMs = nowMs;
     if (term > this.#term) for (const lease of this.#leases.values()) lease.ageMs = 0;
     this.#term = Math.max(term, this.#term);

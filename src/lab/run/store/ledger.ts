@@ -11,7 +11,7 @@ import type { TimeLimit } from './time-limit.ts';
 const pauseMs = 250;
 
 /** The key prefixes for the cluster under test and for the foreign cluster. */
-const ledgerPrefixes = { own: 'kept/', stranger: 'stranger/' } as const;
+const keyPrefixes = { own: 'kept/', stranger: 'stranger/' } as const;
 
 export interface Cluster {
   readonly names: readonly string[];
@@ -19,9 +19,9 @@ export interface Cluster {
   readonly endpoints: readonly string[];
 }
 
-export class Ledger {
+export class ExpectedWrites {
   readonly #cluster: Cluster;
-  readonly #owner: keyof typeof ledgerPrefixes;
+  readonly #owner: keyof typeof keyPrefixes;
   /** The revision with which each key was acknowledged. */
   readonly #acknowledged = new Map<string, number>();
   /** The keys that were refused with NOSPACE. */
@@ -30,7 +30,7 @@ export class Ledger {
   readonly clusterIds: Map<string, string> = new Map();
   #count = 0;
 
-  constructor(cluster: Cluster, owner: keyof typeof ledgerPrefixes) {
+  constructor(cluster: Cluster, owner: keyof typeof keyPrefixes) {
     this.#cluster = cluster;
     this.#owner = owner;
   }
@@ -38,19 +38,19 @@ export class Ledger {
   /** Repeatedly writes through each member, and records its cluster ID. */
   async run(limit: Pick<TimeLimit, 'leftMs' | 'sleep'>): Promise<void> {
     const { names, endpoints } = this.#cluster;
-    const stayAt = async (endpoint: string, at: number): Promise<void> => {
+    const writeThrough = async (endpoint: string, at: number): Promise<void> => {
       while (limit.leftMs > 0) {
-        await this.#askForCluster(names[at] as string, endpoint);
+        await this.#pollClusterId(names[at] as string, endpoint);
         await this.write(names[at] as string, endpoint);
         await limit.sleep(pauseMs * names.length);
       }
     };
-    await Promise.all(endpoints.map(stayAt));
+    await Promise.all(endpoints.map(writeThrough));
   }
 
   /** Resolves to whether a new key was acknowledged. */
   async write(name: string, endpoint: string = this.#endpointOf(name)): Promise<boolean> {
-    const key = `${ledgerPrefixes[this.#owner]}${this.#count++}`;
+    const key = `${keyPrefixes[this.#owner]}${this.#count++}`;
     const answer = await putOnce(endpoint, key).catch((error: unknown) => {
       if (isNoSpace(error)) this.#refused.add(key);
       return null;
@@ -65,7 +65,7 @@ export class Ledger {
     return this.#cluster.endpoints[this.#cluster.names.indexOf(name)] as string;
   }
 
-  async #askForCluster(name: string, endpoint: string): Promise<void> {
+  async #pollClusterId(name: string, endpoint: string): Promise<void> {
     this.#noteCluster(name, await clusterIdOf(endpoint).catch(() => null));
   }
 
@@ -74,26 +74,26 @@ export class Ledger {
   }
 
   /** Verifies the keys of each reachable member. Call this after the last write. */
-  async judge(): Promise<string[]> {
+  async check(): Promise<string[]> {
     const faults = this.#cluster.names.map(async (name): Promise<string[]> => {
       const endpoint = this.#endpointOf(name);
       const keys = await keysAt(endpoint).catch(() => null);
       if (keys === null) return [];
-      await this.#askForCluster(name, endpoint);
-      const foreign = this.#owner === 'own' ? [ledgerPrefixes.stranger] : ownPrefixes;
-      return judgeKeys(name, keys, this.#acknowledged, foreign, this.#refused);
+      await this.#pollClusterId(name, endpoint);
+      const foreign = this.#owner === 'own' ? [keyPrefixes.stranger] : ownPrefixes;
+      return checkKeys(name, keys, this.#acknowledged, foreign, this.#refused);
     });
-    return [...(await Promise.all(faults)).flat(), ...judgeClusterIds(this.clusterIds)];
+    return [...(await Promise.all(faults)).flat(), ...checkClusterIds(this.clusterIds)];
   }
 }
 
-const ownPrefixes: readonly string[] = [ledgerPrefixes.own, loadPrefix];
+const ownPrefixes: readonly string[] = [keyPrefixes.own, loadPrefix];
 
 /**
  * @param keys all keys of a member, with their mod revisions
  * @param foreign the key prefixes that were written only to the other cluster
  */
-export function judgeKeys(
+export function checkKeys(
   name: string,
   keys: ReadonlyMap<string, number>,
   acknowledged: ReadonlyMap<string, number>,
@@ -104,20 +104,20 @@ export function judgeKeys(
     .filter(([key, revision]) => keys.get(key) !== revision)
     .map(([key, revision]) => `${key} of revision ${revision}`);
   const mixed = [...keys.keys()].filter((key) => foreign.some((start) => key.startsWith(start)));
-  const undead = [...refused].filter((key) => keys.has(key));
-  const say = (what: string, [first, ...more]: readonly string[]): string[] =>
+  const appliedDespiteRejection = [...refused].filter((key) => keys.has(key));
+  const describe = (what: string, [first, ...more]: readonly string[]): string[] =>
     first === undefined
       ? []
       : [`${name} ${what}: ${first}${more.length > 0 ? `, and ${more.length} more` : ''}`];
   return [
-    ...say('has lost an acknowledged write', lost),
-    ...say('has a write that was refused with NOSPACE', undead),
-    ...say('has a key of the other cluster', mixed),
+    ...describe('has lost an acknowledged write', lost),
+    ...describe('has a write that was refused with NOSPACE', appliedDespiteRejection),
+    ...describe('has a key of the other cluster', mixed),
   ];
 }
 
 /** @param ids maps each cluster_id to the first member that reported it */
-export function judgeClusterIds(ids: ReadonlyMap<string, string>): string[] {
-  const told = [...ids].map(([id, name]) => `${name} reported ${id}`);
-  return told.length > 1 ? [`cluster_id has changed: ${told.join(', then ')}`] : [];
+export function checkClusterIds(ids: ReadonlyMap<string, string>): string[] {
+  const reported = [...ids].map(([id, name]) => `${name} reported ${id}`);
+  return reported.length > 1 ? [`cluster_id has changed: ${reported.join(', then ')}`] : [];
 }

@@ -14,7 +14,7 @@ import {
   limitVariable,
   usedBytes,
 } from './disk-limit.ts';
-import { marks } from './member-logs.ts';
+import { logMarkers } from './member-logs.ts';
 
 let limit: DiskLimit | null = JSON.parse(process.env[limitVariable] ?? 'null');
 /** A lower bound of the free space. Counting is slow, so only a write that needs more triggers a recount. */
@@ -60,7 +60,7 @@ function claim(fd: number, length: number, position: unknown): () => void {
   const bytes = Math.max(0, inBlocks(end) - inBlocks(stats.size));
   if (bytes > knownBytes) knownBytes = freeBytes(limit);
   if (bytes > knownBytes) {
-    const line = `${marks.noSpace} for ${bytes} bytes, in a file of ${stats.size}\n`;
+    const line = `${logMarkers.noSpace} for ${bytes} bytes, in a file of ${stats.size}\n`;
     if (limit.takenBytes === 0) writeSync(2, line);
     const error = new Error('ENOSPC: no space left on device, write');
     throw Object.assign(error, { code: 'ENOSPC', syscall: 'write' });

@@ -13,14 +13,14 @@ import { parseEndpoints } from '../../../store/client/endpoints.ts';
 import { anyDrawnKey, drawTransaction } from '../../check/store/drawn-transactions.ts';
 import type { Call, Condition, Watched } from '../../check/store/judge.ts';
 import {
+  checkRejectedRange,
   drawRange,
-  judgeRefusal,
-  type Known,
   type RangeRead,
+  type RevisionBounds,
   readRange,
 } from '../../check/store/ranges.ts';
 import type { Write } from '../../check/store/timeline.ts';
-import { watchShortly } from './short-watch.ts';
+import { runShortWatches } from './short-watch.ts';
 import { sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
 import { send, sendDrawn } from './transactions.ts';
@@ -99,7 +99,7 @@ export class Load {
       if (kind < 4)
         await this.#watch(channel, maxWatchMs, () => sleep(clock, this.#draw(maxWatchMs)));
       else if (kind < 30) await this.#readRange(channel);
-      else if (kind < 45) await this.#transactAnyhow(channel);
+      else if (kind < 45) await this.#sendRandomTransaction(channel);
       else await this.#transact(channel);
     }
     channel.close();
@@ -119,7 +119,7 @@ export class Load {
     return this.#draw(8) > 0 ? this.#key() : anyDrawnKey(this.#random, prefix);
   }
 
-  get #known(): Known {
+  get #known(): RevisionBounds {
     return { compacted: this.#options.compactRevision(), newest: this.#newest };
   }
 
@@ -158,19 +158,19 @@ export class Load {
       writes: kind < 4 ? [] : this.#writes(id),
     };
     const startMs = this.#options.clock.now();
-    this.#note({ id, ...drawn, startMs, answer: await send(channel, drawn) });
+    this.#record({ id, ...drawn, startMs, answer: await send(channel, drawn) });
   }
 
   /** Sends a random transaction that may use any feature of the API. */
-  async #transactAnyhow(channel: Channel): Promise<void> {
+  async #sendRandomTransaction(channel: Channel): Promise<void> {
     const id = this.#nextId++;
     const drawn = drawTransaction(this.#random, id, prefix, this.#known);
     const startMs = this.#options.clock.now();
     const answer = await sendDrawn(channel, drawn);
-    this.#note({ id, condition: null, reads: [], writes: [], startMs, answer, drawn });
+    this.#record({ id, condition: null, reads: [], writes: [], startMs, answer, drawn });
   }
 
-  #note(call: Omit<Call, 'endMs'>): void {
+  #record(call: Omit<Call, 'endMs'>): void {
     const { answer } = call;
     this.calls.push({ ...call, endMs: this.#options.clock.now() });
     if (answer.kind === 'ok') this.#newest = Math.max(this.#newest, answer.revision);
@@ -184,7 +184,7 @@ export class Load {
     const startMs = clock.now();
     const response = await readRange(channel, request);
     if (typeof response === 'string') {
-      this.refusals.push(...judgeRefusal(request, response, compactRevision()));
+      this.refusals.push(...checkRejectedRange(request, response, compactRevision()));
       return;
     }
     if (response === null) return;
@@ -195,11 +195,11 @@ export class Load {
     const [reads, values] = [kvs.map(({ key }) => key), kvs.map(({ value }) => value)];
     const revision = response.header?.revision ?? 0;
     const answer = { kind: 'ok', revision, succeeded: true, values } as const;
-    this.#note({ id: this.#nextId++, condition: null, reads, writes: [], startMs, answer });
+    this.#record({ id: this.#nextId++, condition: null, reads, writes: [], startMs, answer });
   }
 
   /** Runs watches pinned to one member, including while it is partitioned or installing a snapshot. */
-  async stayAt(endpoint: string, limit: TimeLimit): Promise<void> {
+  async watchMember(endpoint: string, limit: TimeLimit): Promise<void> {
     const channel = new Channel(parseEndpoints([endpoint], undefined));
     while (limit.leftMs > 0) {
       const wait = (): Promise<void> => limit.sleep(this.#draw(maxLongWatchMs));
@@ -209,7 +209,11 @@ export class Load {
   }
 
   /** Resolves to false if the stream has failed. */
-  async #watch(channel: Channel, longestMs: number, wait: () => Promise<void>): Promise<boolean> {
+  async #watch(
+    channel: Channel,
+    maxDurationMs: number,
+    wait: () => Promise<void>,
+  ): Promise<boolean> {
     const { clock, compactRevision } = this.#options;
     const compacted = Math.max(1, compactRevision());
     const startRevision =
@@ -226,8 +230,8 @@ export class Load {
         filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#draw(8)] ?? [],
       }),
     );
-    const options = { requests, wait, timeoutMs: longestMs + timeoutMs, compactRevision };
-    const watched = await watchShortly(channel, clock, options);
+    const options = { requests, wait, timeoutMs: maxDurationMs + timeoutMs, compactRevision };
+    const watched = await runShortWatches(channel, clock, options);
     if (watched !== null) this.watched.push(...watched);
     return watched !== null;
   }

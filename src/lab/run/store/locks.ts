@@ -9,7 +9,7 @@ import { sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
 
 /** An interval during which a client held the lock. */
-export interface Hold {
+export interface LockInterval {
   readonly key: string;
   /** The time at which the client received the lock response. `revision` is that response's revision. */
   readonly fromMs: number;
@@ -29,7 +29,7 @@ export class LockTest {
   readonly #endpoints: readonly string[];
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly holds: Hold[] = [];
+  readonly holds: LockInterval[] = [];
 
   constructor(endpoints: readonly string[], clock: Clock, seed: number) {
     this.#endpoints = endpoints;
@@ -64,7 +64,10 @@ export class LockTest {
 }
 
 /** Checks mutual exclusion and fairness: only the client with the oldest key may hold the lock. */
-export function judgeLocks(holds: readonly Hold[], events: readonly StoreEvent[]): string[] {
+export function checkLocks(
+  holds: readonly LockInterval[],
+  events: readonly StoreEvent[],
+): string[] {
   const faults: string[] = [];
   /** The existing lock keys, in creation order. */
   const waiting = new Set<string>();
@@ -77,7 +80,7 @@ export function judgeLocks(holds: readonly Hold[], events: readonly StoreEvent[]
     const [first] = waiting;
     if (first !== undefined && !firstSince.has(first)) firstSince.set(first, revision);
   }
-  let last: Hold | null = null;
+  let last: LockInterval | null = null;
   for (const hold of [...holds].sort((a, b) => a.fromMs - b.fromMs)) {
     const { key, revision, fromMs, untilMs } = hold;
     if ((firstSince.get(key) ?? Number.POSITIVE_INFINITY) > revision) {

@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The markers that the test and limited-disk.ts write into a log. */
-export const marks = {
+export const logMarkers = {
   damaged: 'test: corrupted file:',
   whole: 'test: the corruption is repaired',
   noSpace: 'test: a write failed with ENOSPC',
@@ -39,29 +39,29 @@ export class MemberLogs {
 }
 
 /** Whether a log line reports corruption of the member's own files or keys. */
-export const tellsDamage = (line: string): boolean =>
+export const reportsCorruption = (line: string): boolean =>
   /"msg":"this member is damaged|"(cause|reason)":"[^"]* is damaged: /.test(line);
 
 /** Checks a member's log. The member must not report corruption that was not injected, or fill its own disk. */
-export function judgeLog(name: string, lines: readonly string[]): string[] {
+export function checkMemberLog(name: string, lines: readonly string[]): string[] {
   let isDamaged = false;
   const files = new Set<string>();
   const falseAlarm = lines.findIndex((line) => {
-    if (line.startsWith(marks.damaged)) {
+    if (line.startsWith(logMarkers.damaged)) {
       isDamaged = true;
-      files.add(line.slice(marks.damaged.length + 1));
-    } else if (line === marks.whole) isDamaged = false;
-    if (isDamaged || !tellsDamage(line)) return false;
+      files.add(line.slice(logMarkers.damaged.length + 1));
+    } else if (line === logMarkers.whole) isDamaged = false;
+    if (isDamaged || !reportsCorruption(line)) return false;
     // The scrub may report a repair some time after it was made.
     return (
       !line.includes('is written again') || ![...files].some((file) => line.includes(`/${file} `))
     );
   });
-  const full = lines.findIndex((line) => line.startsWith(marks.noSpace));
-  const say = (at: number, what: string): string[] =>
+  const full = lines.findIndex((line) => line.startsWith(logMarkers.noSpace));
+  const describe = (at: number, what: string): string[] =>
     at < 0 ? [] : [`${name} ${what}: see line ${at + 1} of ${name}.log`];
   return [
-    ...say(falseAlarm, 'reported corruption that was not injected'),
-    ...say(full, 'has filled its own disk'),
+    ...describe(falseAlarm, 'reported corruption that was not injected'),
+    ...describe(full, 'has filled its own disk'),
   ];
 }

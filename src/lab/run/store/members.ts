@@ -7,11 +7,11 @@ import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../replica/index.ts';
 import { freePort } from '../bench/free-ports.ts';
 import { type DiskLimit, limitVariable } from './disk-limit.ts';
-import { blamesDisk, hasCluster, isRefusal } from './exits.ts';
+import { hasCluster, isFatalDiskError, isRefusal } from './exits.ts';
 import type { DiskReport, DiskState } from './failing-disk.ts';
-import { judgeLog, MemberLogs, marks } from './member-logs.ts';
+import { checkMemberLog, logMarkers, MemberLogs } from './member-logs.ts';
 import { PeerLinks } from './peer-links.ts';
-import { happens } from './sleep.ts';
+import { resolvesInTime } from './sleep.ts';
 
 export interface MembersOptions {
   readonly names: readonly string[];
@@ -46,11 +46,14 @@ export class StoreMembers {
   readonly #clientPorts = new Map<string, number>();
   readonly #peerUrls = new Map<string, string>();
   /** The members that are killed, removed, or have a failing disk. */
-  readonly #mayEnd = new Set<string>();
+  readonly #mayExit = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();
   /** Members that may exit because the cluster rejects them. The next field tracks their processes. */
-  readonly #excuses = new Set<{ readonly name: string; readonly when: 'always' | 'ifEmpty' }>();
+  readonly #allowedRejections = new Set<{
+    readonly name: string;
+    readonly when: 'always' | 'ifEmpty';
+  }>();
   readonly #mayBeRefused = new WeakSet<ChildProcess>();
   /** Processes whose data directory was not bound to a cluster when they started. */
   readonly #startedEmpty = new WeakSet<ChildProcess>();
@@ -60,13 +63,13 @@ export class StoreMembers {
   #mayHeal = false;
   readonly #damaged = new Set<string>();
   readonly #limits = new Map<string, DiskLimit>();
-  readonly #lives = new Map<string, number>();
-  #second: StoreMembers | null = null;
+  readonly #incarnations = new Map<string, number>();
+  #foreignCluster: StoreMembers | null = null;
   #isClosed = false;
   readonly #faults: string[] = [];
   #noteEnd: () => void = () => {};
   /** Resolves at the first unexpected exit of a member. */
-  readonly oneHasEnded: Promise<void> = new Promise((resolve) => {
+  readonly unexpectedExit: Promise<void> = new Promise((resolve) => {
     this.#noteEnd = resolve;
   });
 
@@ -79,7 +82,7 @@ export class StoreMembers {
 
   /** Violations by the member processes, such as unexpected exits and false corruption reports. */
   get faults(): readonly string[] {
-    const logged = this.names.flatMap((name) => judgeLog(name, this.logs.linesOf(name)));
+    const logged = this.names.flatMap((name) => checkMemberLog(name, this.logs.linesOf(name)));
     return [...this.#faults, ...logged];
   }
 
@@ -135,10 +138,10 @@ export class StoreMembers {
   async startSecondCluster(): Promise<StoreMembers> {
     const directory = join(this.#options.directory, 'stranger');
     mkdirSync(join(directory, 'data'), { recursive: true });
-    this.#second = await StoreMembers.prepare({ ...this.#options, directory });
-    if (this.#isClosed) await this.#second.close();
-    this.#second.startAll();
-    return this.#second;
+    this.#foreignCluster = await StoreMembers.prepare({ ...this.#options, directory });
+    if (this.#isClosed) await this.#foreignCluster.close();
+    this.#foreignCluster.startAll();
+    return this.#foreignCluster;
   }
 
   /** Starts a process with a member's name, on a copy of its directory and at other addresses. */
@@ -204,11 +207,11 @@ export class StoreMembers {
         : spawn(bin, flags, { detached, stdio: ['ignore', log, log] });
     closeSync(log);
     this.#processes.set(name, child);
-    this.#mayEnd.delete(name);
+    this.#mayExit.delete(name);
     if (isEmpty) this.#startedEmpty.add(child);
-    this.#excuse();
+    this.#applyAllowedRejections();
     child.once('exit', (status, signal) => {
-      if (this.#mayEnd.has(name)) return;
+      if (this.#mayExit.has(name)) return;
       // The fatal line may not be the last, because connections can still log after it.
       const line =
         this.logs.linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
@@ -216,30 +219,30 @@ export class StoreMembers {
       const isClone = !this.names.includes(name);
       const isExpected = isClone
         ? isRefusal(line) || status === 0 || /was removed/.test(line)
-        : this.#hadBadDisk.has(child) && blamesDisk(line);
+        : this.#hadBadDisk.has(child) && isFatalDiskError(line);
       if (this.#mayBeRefused.has(child) && status === 1 && isRefusal(line)) this.#refused.add(name);
       else if (!isExpected) {
         this.#faults.push(`${name} exited unexpectedly (${signal ?? status}): see ${name}.log`);
         this.#noteEnd();
       }
       this.#options.clock.after(restartMs, () => {
-        if (!this.#mayEnd.has(name) && this.#processes.get(name) === child) this.restart(name);
+        if (!this.#mayExit.has(name) && this.#processes.get(name) === child) this.restart(name);
       });
     });
   }
 
   #getsRejoin(name: string, isEmpty: boolean): boolean {
     if (this.#rejoining.has(name) || this.#damaged.has(name)) return true;
-    const isExcused = [...this.#excuses].some(
+    const isExcused = [...this.#allowedRejections].some(
       (it) => it.name === name && (it.when === 'always' || isEmpty),
     );
     // No --rejoin for a wiped member: a second cluster may connect to it, and it could not tell which one to rejoin.
-    const isReplaced = isEmpty && this.lifeOf(name) > 0;
+    const isReplaced = isEmpty && this.incarnationOf(name) > 0;
     return this.#mayHeal && this.names.includes(name) && !isExcused && !isReplaced;
   }
 
   /** Gives members --rejoin from their next start on. */
-  letHeal(): void {
+  enableSelfHealing(): void {
     this.#mayHeal = true;
   }
 
@@ -251,13 +254,13 @@ export class StoreMembers {
   }
 
   /** Records that a member's file is being corrupted. Returns a function to call after the repair. */
-  expectDamage(name: string, file: string): () => void {
+  expectCorruption(name: string, file: string): () => void {
     this.#damaged.add(name);
-    this.endLife(name);
-    this.logs.add(name, `${marks.damaged} ${file}`);
+    this.nextIncarnation(name);
+    this.logs.add(name, `${logMarkers.damaged} ${file}`);
     return () => {
       this.#damaged.delete(name);
-      this.logs.add(name, marks.whole);
+      this.logs.add(name, logMarkers.whole);
     };
   }
 
@@ -266,16 +269,16 @@ export class StoreMembers {
    *
    * @param when with `ifEmpty`, applies only to processes whose directory was not bound to a cluster at startup
    */
-  excuseRefusals(name: string, when: 'always' | 'ifEmpty' = 'always'): () => void {
-    const excuse = { name, when };
-    this.#excuses.add(excuse);
+  allowRejection(name: string, when: 'always' | 'ifEmpty' = 'always'): () => void {
+    const allowance = { name, when };
+    this.#allowedRejections.add(allowance);
     this.#refused.delete(name);
-    this.#excuse();
-    return () => void this.#excuses.delete(excuse);
+    this.#applyAllowedRejections();
+    return () => void this.#allowedRejections.delete(allowance);
   }
 
-  #excuse(): void {
-    for (const { name, when } of this.#excuses) {
+  #applyAllowedRejections(): void {
+    for (const { name, when } of this.#allowedRejections) {
       const child = this.#processes.get(name);
       if (child && (when === 'always' || this.#startedEmpty.has(child)))
         this.#mayBeRefused.add(child);
@@ -296,47 +299,47 @@ export class StoreMembers {
   setRejoining(name: string, isRejoining: boolean): void {
     if (!isRejoining) return void this.#rejoining.delete(name);
     this.#rejoining.add(name);
-    this.endLife(name);
+    this.nextIncarnation(name);
   }
 
   /** Returns a member's incarnation: the number of times it has been replaced. */
-  lifeOf(name: string): number {
-    return this.#lives.get(name) ?? 0;
+  incarnationOf(name: string): number {
+    return this.#incarnations.get(name) ?? 0;
   }
 
   /** Call this before a member is replaced. Existing copies of its directory then belong to an old incarnation. */
-  endLife(name: string): void {
-    this.#lives.set(name, this.lifeOf(name) + 1);
+  nextIncarnation(name: string): void {
+    this.#incarnations.set(name, this.incarnationOf(name) + 1);
   }
 
   /** Returns the last log lines of each member. */
-  lastWords(): string {
-    const words = this.names.flatMap((name) =>
+  logTails(): string {
+    const tails = this.names.flatMap((name) =>
       this.logs
         .linesOf(name)
         .slice(-3)
         .map((line) => `  ${name}: ${line}`),
     );
-    return words.join('\n') || '  (the logs are empty)';
+    return tails.join('\n') || '  (the logs are empty)';
   }
 
   /** Allows a member's process to exit without that counting as a violation. */
-  letEnd(name: string): void {
-    this.#mayEnd.add(name);
+  allowExit(name: string): void {
+    this.#mayExit.add(name);
   }
 
   /** Resolves when the process has ended. */
   async kill(name: string): Promise<void> {
-    this.letEnd(name);
+    this.allowExit(name);
     const child = this.#processes.get(name);
     child?.kill('SIGKILL');
-    await endOf(child);
+    await waitForExit(child);
   }
 
   /** Synchronously kills all members, including paused ones, when the test process exits. */
   abandon(): void {
     for (const child of this.#processes.values()) child.kill('SIGKILL');
-    this.#second?.abandon();
+    this.#foreignCluster?.abandon();
     this.#removeData();
   }
 
@@ -352,7 +355,7 @@ export class StoreMembers {
 
   /** Makes the disk of a member fail. Only for this package's own store. */
   breakDisk(name: string, state: Exclude<DiskState, 'works'>): void {
-    if (state !== 'full') this.letEnd(name);
+    if (state !== 'full') this.allowExit(name);
     const child = this.#processes.get(name);
     if (child && state === 'failing') this.#hadBadDisk.add(child);
     child?.send(state, () => {});
@@ -365,20 +368,20 @@ export class StoreMembers {
   }
 
   /** Ends a disk fault. A member whose log I/O failed must exit, and is then restarted. */
-  async mendDisk(name: string): Promise<void> {
+  async repairDisk(name: string): Promise<void> {
     const child = this.#processes.get(name);
     const report = await new Promise<DiskReport | null>((resolve) => {
-      void endOf(child).then(() => resolve(null));
+      void waitForExit(child).then(() => resolve(null));
       child?.once('message', (message) => resolve(message as DiskReport));
       child?.send('works' satisfies DiskState, () => {});
     });
     if (report?.hasFailed === false) {
-      this.#mayEnd.delete(name);
+      this.#mayExit.delete(name);
       return;
     }
     // A corrupted member does not exit when its replica halts. It requests approval to repair itself.
     if (this.#damaged.has(name)) await this.kill(name);
-    else if (!(await happens(this.#options.clock, endOf(child)))) {
+    else if (!(await resolvesInTime(this.#options.clock, waitForExit(child)))) {
       this.#faults.push(`${name} kept running after its disk failed`);
       await this.kill(name);
     }
@@ -412,13 +415,13 @@ export class StoreMembers {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#processes.keys()].map((name) => this.kill(name)));
-    await this.#second?.close();
+    await this.#foreignCluster?.close();
     this.links.close();
     this.#removeData();
   }
 }
 
-async function endOf(child: ChildProcess | undefined): Promise<void> {
+async function waitForExit(child: ChildProcess | undefined): Promise<void> {
   if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
   await new Promise((resolve) => child.once('exit', resolve));
 }

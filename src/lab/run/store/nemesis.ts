@@ -8,8 +8,8 @@ import { corrupt } from './corruption.ts';
 import {
   FaultContext,
   type FaultContextOptions,
-  type Injected,
-  type Span,
+  type FaultTiming,
+  type InjectedFault,
 } from './fault-context.ts';
 import {
   identityFaults,
@@ -18,13 +18,13 @@ import {
   type StoreFault,
 } from './fault-kinds.ts';
 import { rollBack, wipe } from './forgetting.ts';
-import { foundWith } from './founding-faults.ts';
+import { bootstrapWithFault } from './founding-faults.ts';
 import { changeMember, isLeader } from './gateway.ts';
-import type { Ledger } from './ledger.ts';
+import type { ExpectedWrites } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
 import { type Compact, SmallDisks } from './small-disks.ts';
-import { Stranger } from './stranger.ts';
+import { ForeignCluster } from './stranger.ts';
 import { thinLinks } from './thin-link.ts';
 import type { TimeLimit } from './time-limit.ts';
 
@@ -34,7 +34,7 @@ const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
 const maxDelayMs = 1000;
 
 /** How long to look for the leader, in milliseconds. */
-const lookMs = 300;
+const leaderLookupTimeoutMs = 300;
 
 export interface NemesisOptions extends FaultContextOptions {
   readonly names: readonly string[];
@@ -47,22 +47,22 @@ export class Nemesis {
   readonly #options: NemesisOptions;
   readonly #members: StoreMembers;
   readonly #context: FaultContext;
-  readonly #stranger: Stranger;
+  readonly #foreignCluster: ForeignCluster;
   readonly #smallDisks: SmallDisks | null;
   readonly #faults: readonly StoreFault[];
 
-  constructor(options: NemesisOptions, members: StoreMembers, ledger: Ledger) {
+  constructor(options: NemesisOptions, members: StoreMembers, expectedWrites: ExpectedWrites) {
     this.#options = options;
     this.#members = members;
-    this.#context = new FaultContext(options, members, ledger);
-    this.#stranger = new Stranger(this.#context);
+    this.#context = new FaultContext(options, members, expectedWrites);
+    this.#foreignCluster = new ForeignCluster(this.#context);
     const { minority } = this.#context;
     this.#faults = options.faults.filter((it) => minority > 0 || !minorityFaults.includes(it));
-    if (this.#faults.includes('corrupt')) members.letHeal();
+    if (this.#faults.includes('corrupt')) members.enableSelfHealing();
     this.#smallDisks = this.#faults.includes('space') ? new SmallDisks(this.#context) : null;
   }
 
-  get injected(): readonly Injected[] {
+  get injected(): readonly InjectedFault[] {
     return this.#context.injected;
   }
 
@@ -72,10 +72,10 @@ export class Nemesis {
   }
 
   /** Bootstraps the cluster, with an identity fault if any is enabled. Resolves when that fault has ended. */
-  async found(): Promise<void> {
+  async bootstrap(): Promise<void> {
     const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
     if (possible.length === 0) return this.#members.startAll();
-    await foundWith(this.#context.one(possible), this.#context, this.#stranger);
+    await bootstrapWithFault(this.#context.pick(possible), this.#context, this.#foreignCluster);
     // Later faults depend on this: a member that has never contacted its peers cannot detect their data loss.
     await this.#context.untilHealthy(this.#members.names);
   }
@@ -88,7 +88,7 @@ export class Nemesis {
   /** Resolves when all members, also those of a second cluster, have caught up and vote. */
   async untilHealthy(): Promise<void> {
     await this.#context.untilHealthy(this.#members.names);
-    await this.#stranger.untilHealthy();
+    await this.#foreignCluster.untilHealthy();
   }
 
   /** Aborts all faults in progress. */
@@ -97,8 +97,8 @@ export class Nemesis {
   }
 
   /** The violations that the faults have observed. Call this when they are over. */
-  async judge(): Promise<string[]> {
-    return [...(await this.#stranger.judge()), ...this.#context.faults];
+  async check(): Promise<string[]> {
+    return [...(await this.#foreignCluster.check()), ...this.#context.faults];
   }
 
   async #repeat(fault: StoreFault, limit: TimeLimit, compact: Compact): Promise<void> {
@@ -112,7 +112,7 @@ export class Nemesis {
   }
 
   /** Injects one fault, and resolves when it has ended. */
-  async #inject(fault: StoreFault, span: Span, compact: Compact): Promise<void> {
+  async #inject(fault: StoreFault, span: FaultTiming, compact: Compact): Promise<void> {
     switch (fault) {
       case 'wipe':
         return wipe(this.#context, span);
@@ -121,11 +121,11 @@ export class Nemesis {
       case 'clone':
         return clone(this.#context, span);
       case 'stranger':
-        await this.#stranger.cross(span);
+        await this.#foreignCluster.crossConnect(span);
         // The fault `stranger` cuts links, as a partition does. Without this pause, members could hardly rejoin.
         return span.pause();
       case 'thin': {
-        const member = (await this.#perhapsLeader()) || this.#context.one(this.#options.names);
+        const member = (await this.#perhapsLeader()) || this.#context.pick(this.#options.names);
         return thinLinks(this.#context, member, span);
       }
       case 'corrupt':
@@ -146,7 +146,7 @@ export class Nemesis {
 
   /** Logs a fault. Returns a function that ends the fault and records the end time. */
   #note(kind: StoreFault, text: string, members: readonly string[], end: End): End {
-    const noteEnd = this.#context.note(kind, text, members);
+    const noteEnd = this.#context.recordFault(kind, text, members);
     return async () => {
       await end();
       noteEnd();
@@ -158,14 +158,14 @@ export class Nemesis {
     if (fault === 'partition') return this.#partition();
     const context = this.#context;
     const { names } = this.#options;
-    if (fault === 'slow') return this.#slow(context.one(names));
+    if (fault === 'slow') return this.#slow(context.pick(names));
     const leader = await this.#perhapsLeader();
-    if (fault === 'clock') return this.#setClock(leader || context.one(names));
+    if (fault === 'clock') return this.#setClock(leader || context.pick(names));
     const { free } = context.memberLocks;
     if (free.length === 0) return async () => {};
     const nodes = free.includes(leader) ? [leader] : drawTarget(free, context.random).nodes;
     const release = context.memberLocks.take(nodes);
-    const end = await this.#strike(fault, nodes);
+    const end = await this.#injectProcessFault(fault, nodes);
     return async () => {
       await end();
       release();
@@ -177,7 +177,7 @@ export class Nemesis {
    * clients and in-flight commands.
    */
   async #perhapsLeader(): Promise<string> {
-    return this.#context.one([true, false]) ? await this.#findLeader() : '';
+    return this.#context.pick([true, false]) ? await this.#findLeader() : '';
   }
 
   /** The leader's name, or '' if no member says that it leads. */
@@ -187,7 +187,7 @@ export class Nemesis {
       if (await isLeader(endpoint)) return names[at] as string;
       throw new Error('not the leader');
     });
-    const none = sleep(clock, lookMs).then(() => '');
+    const none = sleep(clock, leaderLookupTimeoutMs).then(() => '');
     return await Promise.race([Promise.any(answers).catch(() => none), none]);
   }
 
@@ -215,14 +215,14 @@ export class Nemesis {
     return this.#note('clock', text, [], async () => this.#members.setClock(member, 0));
   }
 
-  async #strike(fault: ProcessFault, nodes: readonly string[]): Promise<End> {
+  async #injectProcessFault(fault: ProcessFault, nodes: readonly string[]): Promise<End> {
     const members = this.#members;
     if (fault === 'disk') return this.#breakDisks(nodes);
     const forEach = (action: (name: string) => void) => async () => nodes.forEach(action);
     if (fault === 'pause') {
       for (const name of nodes) members.signal(name, 'SIGSTOP');
-      const goOn = forEach((name) => members.signal(name, 'SIGCONT'));
-      return this.#note(fault, nodes.join(', '), nodes, goOn);
+      const resume = forEach((name) => members.signal(name, 'SIGCONT'));
+      return this.#note(fault, nodes.join(', '), nodes, resume);
     }
     const restart = forEach((name) => members.restart(name));
     const end = this.#note(fault, nodes.join(', '), nodes, restart);
@@ -234,29 +234,29 @@ export class Nemesis {
     const members = this.#members;
     const state = diskStates[nextInteger(this.#context.random, 0, diskStates.length)] ?? 'full';
     for (const name of nodes) members.breakDisk(name, state);
-    const mend = async (name: string): Promise<void> => {
-      if (state !== 'lost') return members.mendDisk(name);
+    const repair = async (name: string): Promise<void> => {
+      if (state !== 'lost') return members.repairDisk(name);
       await members.kill(name);
       members.restart(name);
     };
     return this.#note('disk', `${state}: ${nodes.join(', ')}`, nodes, async () => {
-      await Promise.all(nodes.map(mend));
+      await Promise.all(nodes.map(repair));
     });
   }
 
   /** Removes a member, and adds it again without its data. */
-  async #replace({ pause, isOver }: Span): Promise<void> {
+  async #replace({ pause, isOver }: FaultTiming): Promise<void> {
     const [context, members] = [this.#context, this.#members];
-    const releaseLoss = await context.losses.wait(isOver);
+    const releaseLoss = await context.dataLossPermits.wait(isOver);
     if (releaseLoss === null) return;
     const leader = await this.#perhapsLeader();
-    const name = context.intact.includes(leader) ? leader : context.one(context.intact);
-    context.forgetful.add(name);
+    const name = context.intact.includes(leader) ? leader : context.pick(context.intact);
+    context.membersWithoutData.add(name);
     const release = await context.memberLocks.wait([name], isOver);
     if (release !== null) {
-      const noteEnd = context.note('member', `${name} is replaced`, [name]);
-      members.letEnd(name);
-      members.endLife(name);
+      const noteEnd = context.recordFault('member', `${name} is replaced`, [name]);
+      members.allowExit(name);
+      members.nextIncarnation(name);
       await this.#change('remove', name);
       await members.kill(name);
       await pause();
@@ -266,7 +266,7 @@ export class Nemesis {
       await context.untilHealthy([name]);
       noteEnd();
     }
-    context.forgetful.delete(name);
+    context.membersWithoutData.delete(name);
     releaseLoss();
   }
 

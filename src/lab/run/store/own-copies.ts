@@ -8,14 +8,14 @@ import { rangeRequest } from '../../../store/api/kv.ts';
 import { Channel } from '../../../store/client/channel.ts';
 import { parseEndpoints } from '../../../store/client/endpoints.ts';
 import { readRange } from '../../check/store/ranges.ts';
-import { leadersOf } from './gateway.ts';
+import { leaderChangesOf } from './gateway.ts';
 import type { TimeLimit } from './time-limit.ts';
 import { send } from './transactions.ts';
 
 /** The longest time between two writes, in milliseconds. */
 const maxPauseMs = 1000;
 
-export class OwnCopies {
+export class LocalReadTest {
   readonly #endpoints: readonly string[];
   readonly #random: Random;
   readonly faults: string[] = [];
@@ -26,7 +26,7 @@ export class OwnCopies {
   }
 
   async run(limit: TimeLimit): Promise<void> {
-    const stay = async (endpoint: string): Promise<void> => {
+    const runClient = async (endpoint: string): Promise<void> => {
       const channel = new Channel(parseEndpoints([endpoint], undefined));
       while (limit.leftMs > 0) {
         await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
@@ -34,12 +34,12 @@ export class OwnCopies {
       }
       channel.close();
     };
-    await Promise.all(this.#endpoints.map(stay));
+    await Promise.all(this.#endpoints.map(runClient));
   }
 
   async #writeAndRead(channel: Channel, endpoint: string): Promise<void> {
-    const leaders = await leadersOf(endpoint).catch(() => null);
-    if (leaders === null) return;
+    const leaderChanges = await leaderChangesOf(endpoint).catch(() => null);
+    if (leaderChanges === null) return;
     const key = `own/${endpoint}`;
     const write = { condition: null, reads: [], writes: [{ key, value: 'x' }] };
     const written = await send(channel, write);
@@ -48,7 +48,10 @@ export class OwnCopies {
     if (found === null || typeof found === 'string') return;
     const revision = found.kvs[0]?.modRevision ?? 0;
     // A stale read is allowed if the member lost its leader in between.
-    if (revision >= written.revision || leaders !== (await leadersOf(endpoint).catch(() => null)))
+    if (
+      revision >= written.revision ||
+      leaderChanges !== (await leaderChangesOf(endpoint).catch(() => null))
+    )
       return;
     this.faults.push(
       `the member at ${endpoint} acknowledged revision ${written.revision} of ${key}, but a later serializable read returned revision ${revision}`,

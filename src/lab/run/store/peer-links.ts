@@ -15,8 +15,8 @@ const headerBytes = 5;
 interface Link {
   readonly from: string;
   readonly to: string;
-  readonly caller: Socket;
-  readonly called: Socket;
+  readonly inbound: Socket;
+  readonly outbound: Socket;
   /** The dialer's data, throttled to the link's bandwidth. */
   readonly sent: Readable;
 }
@@ -42,7 +42,7 @@ export class PeerLinks {
   /** Starts the proxy for a member. Returns the port that its peers should dial. */
   async open(to: string, port: number): Promise<number> {
     this.#ports.set(to, port);
-    const server = createServer((caller) => this.#called(caller, to));
+    const server = createServer((inbound) => this.#accept(inbound, to));
     this.#servers.push(server);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return (server.address() as { readonly port: number }).port;
@@ -57,13 +57,13 @@ export class PeerLinks {
   divert(member: string, port: number | null): void {
     if (port === null) this.#diversions.delete(member);
     else this.#diversions.set(member, port);
-    for (const { to, called } of this.#links) if (to === member) called.destroy();
+    for (const { to, outbound } of this.#links) if (to === member) outbound.destroy();
   }
 
   /** Cuts these links, and repairs all others. */
   cut(grudge: Grudge): void {
     this.#grudge = grudge;
-    for (const link of this.#links) this.#follow(link);
+    for (const link of this.#links) this.#applyPartition(link);
   }
 
   /** Delays everything from and to a member by `ms`. Null removes the delay. */
@@ -101,56 +101,56 @@ export class PeerLinks {
     return this.#grudge.get(to)?.has(from) === true;
   }
 
-  #follow(link: Link): void {
+  #applyPartition(link: Link): void {
     if (this.#isCut(link)) link.sent.pause();
     else link.sent.resume();
   }
 
   /** Accepts a connection, and waits for the handshake frame, which identifies the dialer. */
-  #called(caller: Socket, to: string): void {
-    caller.on('error', () => {});
+  #accept(inbound: Socket, to: string): void {
+    inbound.on('error', () => {});
     let first = Buffer.alloc(0);
     const take = (chunk: Buffer): void => {
       first = Buffer.concat([first, chunk]);
       if (first.length < headerBytes) return;
       const end = headerBytes - 1 + first.readUInt32BE();
       if (first.length < end) return;
-      caller.off('data', take);
+      inbound.off('data', take);
       const { from = '' } = JSON.parse(first.toString('utf8', headerBytes, end)) as {
         from?: string;
       };
-      this.#connect({ from, to }, caller, this.#diversions.get(to) ?? this.portOf(to), first);
+      this.#connect({ from, to }, inbound, this.#diversions.get(to) ?? this.portOf(to), first);
     };
-    caller.on('data', take);
+    inbound.on('data', take);
   }
 
-  #connect(ends: Pick<Link, 'from' | 'to'>, caller: Socket, port: number, first: Buffer): void {
-    const called = connect({ host: '127.0.0.1', port, noDelay: true });
-    const sent = caller.pipe(this.#bandwidth(ends.from, ends.to).share());
-    const answered = called.pipe(this.#bandwidth(ends.to, ends.from).share());
-    const link = { ...ends, caller, called, sent };
+  #connect(ends: Pick<Link, 'from' | 'to'>, inbound: Socket, port: number, first: Buffer): void {
+    const outbound = connect({ host: '127.0.0.1', port, noDelay: true });
+    const sent = inbound.pipe(this.#bandwidth(ends.from, ends.to).share());
+    const answered = outbound.pipe(this.#bandwidth(ends.to, ends.from).share());
+    const link = { ...ends, inbound, outbound, sent };
     this.#links.add(link);
-    called.on('error', () => {});
-    called.write(first);
+    outbound.on('error', () => {});
+    outbound.write(first);
     const forward = this.#delaying(ends, (chunk) => {
-      if (!called.write(chunk)) sent.pause();
+      if (!outbound.write(chunk)) sent.pause();
     });
     sent.on('data', forward);
-    called.on('drain', () => this.#follow(link));
+    outbound.on('drain', () => this.#applyPartition(link));
     answered.on(
       'data',
-      this.#delaying(ends, (chunk) => void caller.write(chunk)),
+      this.#delaying(ends, (chunk) => void inbound.write(chunk)),
     );
-    caller.on('close', () => called.destroy());
-    called.on('close', () => {
+    inbound.on('close', () => outbound.destroy());
+    outbound.on('close', () => {
       this.#links.delete(link);
-      for (const stream of [caller, sent, answered]) stream.destroy();
+      for (const stream of [inbound, sent, answered]) stream.destroy();
     });
-    this.#follow(link);
+    this.#applyPartition(link);
   }
 
   close(): void {
     for (const server of this.#servers) server.close();
-    for (const { caller } of this.#links) caller.destroy();
+    for (const { inbound } of this.#links) inbound.destroy();
   }
 }

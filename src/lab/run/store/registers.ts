@@ -17,7 +17,7 @@ import type { ClientEvent } from '../../ground/history/history.ts';
 type Operation = Pick<ClientEvent, 'f' | 'key' | 'value'>;
 
 /** Returns synthetic writes that initialize every key to null, which represents a missing key. */
-function beginningOf(calls: readonly Call[]): ClientEvent[] {
+function initialWrites(calls: readonly Call[]): ClientEvent[] {
   const keys = new Set(calls.flatMap((call) => operationsOf(call).map(({ key }) => key)));
   const firstMs = calls.reduce((ms, { startMs }) => Math.min(ms, startMs), Number.MAX_VALUE);
   const time = Math.round(firstMs * 1e6) - 1;
@@ -50,7 +50,7 @@ export function registerEvents(calls: readonly Call[], isPlain = false): ClientE
   });
   // Events with the same time count as concurrent.
   moments.sort((a, b) => a.atMs - b.atMs || Number(a.isEnd) - Number(b.isEnd));
-  const events = beginningOf(calls);
+  const events = initialWrites(calls);
   const processes = new Map<Operation, number>();
   const free: number[] = [];
   let count = 0;
@@ -108,7 +108,7 @@ export function checkRegisters(calls: readonly Call[]): Registers {
 }
 
 /** The smallest invalid part of the first invalid key's history. */
-export function smallestFault({ keys }: CheckResult): CheckResult | null {
+export function minimalCounterexample({ keys }: CheckResult): CheckResult | null {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;
     const part: MinimalPart = minimize(key.history, key.counterexample, { strict: false });

@@ -10,8 +10,8 @@ import { completedOperations, computeStatistics } from '../../ground/history/sta
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { writeRunPages } from '../../show/runs/write-run-pages.ts';
 import type { RunDirectory } from '../bench/run-directory.ts';
-import type { Injected } from './fault-context.ts';
-import { checkRegisters, registerEvents, smallestFault } from './registers.ts';
+import type { InjectedFault } from './fault-context.ts';
+import { checkRegisters, minimalCounterexample, registerEvents } from './registers.ts';
 
 export interface StoreReport {
   readonly directory: RunDirectory;
@@ -20,7 +20,7 @@ export interface StoreReport {
   readonly calls: readonly Call[];
   /** The violations that the checkers have found. */
   readonly faults: readonly string[];
-  readonly injected: readonly Injected[];
+  readonly injected: readonly InjectedFault[];
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -51,7 +51,7 @@ export function writeReport(report: StoreReport): readonly string[] {
   const found = faults.length === 0 || calls.length === 0 ? null : checkRegisters(calls);
   const asked = callEvents(calls);
   const { messages: _, ...statistics } = computeStatistics(asked, noMessages, ['read', 'txn']);
-  const smallest = found && smallestFault(found.checked);
+  const smallest = found && minimalCounterexample(found.checked);
   const more = faults.length - maxReasons;
   const record: RunRecord = {
     title: `store: ${plural(names.length, 'member')}`,
@@ -84,7 +84,7 @@ export function writeReport(report: StoreReport): readonly string[] {
 
 const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
 
-function toFault({ kind, text, fromMs, toMs }: Injected, startMs: number): Fault {
+function toFault({ kind, text, fromMs, toMs }: InjectedFault, startMs: number): Fault {
   return { kind, text, fromMs: fromMs - startMs, toMs: toMs - startMs };
 }
 

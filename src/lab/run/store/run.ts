@@ -9,28 +9,28 @@ import type { Clock } from '../../../replica/index.ts';
 import { connect, type StoreClient } from '../../../store/client/index.ts';
 import {
   type Call,
-  judgeBackups,
-  judgeCalls,
-  judgeRevisions,
-  judgeWatches,
+  checkBackups,
+  checkCalls,
+  checkRevisions,
+  checkWatches,
 } from '../../check/store/judge.ts';
-import { judgeRanges } from '../../check/store/ranges.ts';
+import { checkRanges } from '../../check/store/ranges.ts';
 import { RunDirectory } from '../bench/run-directory.ts';
-import { Agreement } from './agreement.ts';
+import { HashChecker } from './agreement.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { isReadyVoter } from './gateway.ts';
 import { LeaseTest } from './leases.ts';
-import { Ledger } from './ledger.ts';
+import { ExpectedWrites } from './ledger.ts';
 import { Load, prefix, rotated } from './load.ts';
-import { judgeLocks, LockTest } from './locks.ts';
+import { checkLocks, LockTest } from './locks.ts';
 import { ManyKeys } from './many-keys.ts';
 import { StoreMembers } from './members.ts';
 import { Nemesis } from './nemesis.ts';
-import { OwnCopies } from './own-copies.ts';
+import { LocalReadTest } from './own-copies.ts';
 import { storeCallsName, writeReport } from './report.ts';
-import { happens, until } from './sleep.ts';
+import { resolvesInTime, until } from './sleep.ts';
 import { TimeLimit } from './time-limit.ts';
-import { Upkeep } from './upkeep.ts';
+import { MaintenanceTest } from './upkeep.ts';
 import { UserTest } from './users.ts';
 import { historyOf, Watcher } from './watcher.ts';
 
@@ -73,7 +73,7 @@ const maxRenewedSeconds = 8;
 /** The longest time between two new leases, in milliseconds. */
 const maxBetweenLeasesMs = 1000;
 /** The maximum fault-free period at the end of a run. Many bugs appear only when many requests succeed. */
-const maxCalmSeconds = 20;
+const maxFaultFreeSeconds = 20;
 
 export async function runStoreTest(options: StoreTestOptions): Promise<StoreTestResult> {
   const directory = new RunDirectory(options.store, 'store', options.startedAt);
@@ -90,20 +90,20 @@ export async function runStoreTest(options: StoreTestOptions): Promise<StoreTest
 }
 
 /** Thrown when the cluster fails to start. */
-export class MembersFailure extends Error {}
+export class ClusterStartError extends Error {}
 
 class StoreTest {
   readonly #options: StoreTestOptions;
   readonly #members: StoreMembers;
   readonly #directory: RunDirectory;
   readonly #watchers: Watcher[] = [];
-  readonly #upkeep: Upkeep;
+  readonly #maintenance: MaintenanceTest;
   readonly #users: UserTest;
   readonly #locks: LockTest;
-  readonly #copies: OwnCopies;
+  readonly #localReads: LocalReadTest;
   readonly #manyKeys: ManyKeys;
-  readonly #agreement: Agreement;
-  readonly #ledger: Ledger;
+  readonly #hashChecker: HashChecker;
+  readonly #expectedWrites: ExpectedWrites;
   readonly #nemesis: Nemesis;
   /** This promise resolves, and the signal below is aborted, when a violation is detected during the run. */
   readonly #isBroken: Promise<void>;
@@ -120,21 +120,21 @@ class StoreTest {
     this.#options = options;
     this.#members = members;
     this.#directory = directory;
-    this.#ledger = new Ledger(members, 'own');
-    this.#nemesis = new Nemesis(options, members, this.#ledger);
+    this.#expectedWrites = new ExpectedWrites(members, 'own');
+    this.#nemesis = new Nemesis(options, members, this.#expectedWrites);
     this.#startMs = options.clock.now();
     const { endpoints } = members;
     this.#users = new UserTest(endpoints, options.seed);
     this.#locks = new LockTest(endpoints, options.clock, options.seed);
-    this.#copies = new OwnCopies(endpoints, options.seed);
+    this.#localReads = new LocalReadTest(endpoints, options.seed);
     this.#manyKeys = new ManyKeys(endpoints, options.seed);
-    this.#agreement = new Agreement({ ...options, endpoints });
+    this.#hashChecker = new HashChecker({ ...options, endpoints });
     const broken = new AbortController();
-    this.#isBroken = Promise.race([this.#agreement.isBroken, this.#nemesis.isBroken]);
+    this.#isBroken = Promise.race([this.#hashChecker.isBroken, this.#nemesis.isBroken]);
     this.#broken = broken.signal;
     void this.#isBroken.then(() => broken.abort());
     this.#over = AbortSignal.any([options.interrupt, broken.signal]);
-    this.#upkeep = new Upkeep({
+    this.#maintenance = new MaintenanceTest({
       ...options,
       endpoints,
       users: this.#users,
@@ -145,36 +145,39 @@ class StoreTest {
 
   async run(): Promise<StoreTestResult> {
     const { endpoints } = this.#members;
-    if (!(await this.#found())) return await this.#judgeFounding();
-    const compactRevision = (): number => this.#upkeep.compactRevision;
+    if (!(await this.#bootstrap())) return await this.#reportFailedBootstrap();
+    const compactRevision = (): number => this.#maintenance.compactRevision;
     for (let at = 0; at < watcherCount; at++) this.#watch(String(at), rotated(endpoints, at), 2);
     const { clock, seed } = this.#options;
     const leases = new LeaseTest(endpoints, clock, seed, compactRevision);
     const load = new Load({ ...this.#options, endpoints, compactRevision });
     await this.#manyKeys.fill();
-    await this.#disturb(load, leases);
-    await this.#upkeep.compactLast();
-    const last = await this.#rest(this.#untilWritten(), 'the store accepts no writes');
+    await this.#runWithFaults(load, leases);
+    await this.#maintenance.compactLast();
+    const last = await this.#awaitRecovery(this.#untilWritten(), 'the store accepts no writes');
     // The histories of all members are compared, too.
     for (const [at, name] of this.#members.names.entries()) {
       this.#watch(`at ${name}`, [endpoints[at] as string], Math.max(2, compactRevision()));
     }
     const watching = this.#watchers.map((watcher) => watcher.until(last ?? 0));
-    await this.#rest(Promise.all(watching), 'some watches stopped receiving events');
+    await this.#awaitRecovery(Promise.all(watching), 'some watches stopped receiving events');
     if (!this.#over.aborted) {
-      const areListed = (): Promise<boolean> => this.#upkeep.areListed(this.#members.names);
-      await this.#demand(areListed, 'a member does not list all members');
-      await this.#rest(this.#nemesis.untilHealthy(), 'a member does not catch up and vote');
-      if (this.#options.bin === null) await this.#demandWhole();
+      const areListed = (): Promise<boolean> => this.#maintenance.areListed(this.#members.names);
+      await this.#expectEventually(areListed, 'a member does not list all members');
+      await this.#awaitRecovery(
+        this.#nemesis.untilHealthy(),
+        'a member does not catch up and vote',
+      );
+      if (this.#options.bin === null) await this.#expectHealthyCluster();
     }
     this.#nemesis.stop();
-    this.#agreement.close();
-    await this.#upkeep.compare(this.#over.aborted);
+    this.#hashChecker.close();
+    await this.#maintenance.compare(this.#over.aborted);
     for (const watcher of this.#watchers) watcher.close();
-    const ofIdentity = await this.#judgeIdentity();
+    const identityViolations = await this.#checkIdentity();
     // An unfinished fault may have left corrupted files.
     if (this.#options.bin === null && this.#unfinished === '') await this.#members.verify();
-    return this.#judge(load, leases, last ?? 0, ofIdentity);
+    return this.#checkResults(load, leases, last ?? 0, identityViolations);
   }
 
   /**
@@ -182,22 +185,22 @@ class StoreTest {
    *
    * @throws MembersFailure when the store does not work without any fault
    */
-  async #found(): Promise<boolean> {
-    const { oneHasEnded } = this.#members;
+  async #bootstrap(): Promise<boolean> {
+    const { unexpectedExit: oneHasEnded } = this.#members;
     let isWanted = true;
-    const written = this.#nemesis.found().then(() => (isWanted ? this.#untilWritten() : 0));
+    const written = this.#nemesis.bootstrap().then(() => (isWanted ? this.#untilWritten() : 0));
     const begin = Promise.race([written, oneHasEnded]);
-    const hasBegun = await happens(this.#options.clock, begin, this.#isBroken);
+    const hasBegun = await resolvesInTime(this.#options.clock, begin, this.#isBroken);
     const { faults } = this.#members;
     if (hasBegun && faults.length === 0) return true;
     isWanted = false;
     this.#giveUp();
     this.#nemesis.stop();
-    this.#agreement.close();
+    this.#hashChecker.close();
     if (!hasBegun) this.#faults.push(`the cluster failed to bootstrap${this.#unfinished}`);
     if (this.#nemesis.injected.length > 0) return false;
     const [why = 'the members do not serve clients: see their logs'] = faults;
-    throw new MembersFailure(`${why} in ${this.#directory.path}\n${this.#members.lastWords()}`);
+    throw new ClusterStartError(`${why} in ${this.#directory.path}\n${this.#members.logTails()}`);
   }
 
   /** Names the faults from which the store has not recovered. */
@@ -224,8 +227,8 @@ class StoreTest {
   }
 
   /** Waits for something that must happen once all faults have ended. Records a violation on timeout. */
-  async #rest<T>(something: Promise<T>, fault: string): Promise<T | null> {
-    if (await happens(this.#options.clock, something, this.#isBroken)) return something;
+  async #awaitRecovery<T>(promise: Promise<T>, fault: string): Promise<T | null> {
+    if (await resolvesInTime(this.#options.clock, promise, this.#isBroken)) return promise;
     this.#giveUp();
     if (this.#broken.aborted) return null;
     this.#faults.push(`${fault}${this.#unfinished}, although all faults are over`);
@@ -233,23 +236,23 @@ class StoreTest {
   }
 
   /** Polls until `holds` is true. The polling must stop at the timeout, or this process would never exit. */
-  async #demand(holds: () => Promise<boolean>, fault: string): Promise<void> {
+  async #expectEventually(holds: () => Promise<boolean>, fault: string): Promise<void> {
     let isOver = false;
     const asking = until(this.#options.clock, holds, () => isOver);
-    await this.#rest(asking, fault);
+    await this.#awaitRecovery(asking, fault);
     isOver = true;
   }
 
   /** All members must be ready, list no alarm, and have the same keys. */
-  async #demandWhole(): Promise<void> {
+  async #expectHealthyCluster(): Promise<void> {
     const readiness = this.#members.names.map((name) =>
-      this.#demand(
+      this.#expectEventually(
         () => isReadyVoter(this.#members.endpointOf(name)),
         `${name} is not ready, or lists an alarm`,
       ),
     );
-    const agreement = this.#demand(
-      () => this.#agreement.compare(),
+    const agreement = this.#expectEventually(
+      () => this.#hashChecker.compare(),
       'the members do not report the same key hash',
     );
     await Promise.all([...readiness, agreement]);
@@ -261,30 +264,32 @@ class StoreTest {
   }
 
   #watch(name: string, endpoints: readonly string[], from: number): void {
-    const compactRevision = (): number => this.#upkeep.compactRevision;
+    const compactRevision = (): number => this.#maintenance.compactRevision;
     this.#watchers.push(new Watcher({ name, endpoints, prefix: '', from, compactRevision }));
   }
 
   /** Runs the workloads and faults. Resolves after the time limit, once all faults, leases and requests have ended. */
-  async #disturb(load: Load, leases: LeaseTest): Promise<void> {
+  async #runWithFaults(load: Load, leases: LeaseTest): Promise<void> {
     const { clock, timeLimitSeconds, seed } = this.#options;
     const over = this.#over;
     const limit = new TimeLimit(clock, timeLimitSeconds, over);
     const random = createRandom(seed + 3);
     const running = load.run();
-    const calmSeconds = Math.min(maxCalmSeconds, timeLimitSeconds / 3);
-    const faultLimit = new TimeLimit(clock, timeLimitSeconds - calmSeconds, over);
+    const faultFreeSeconds = Math.min(maxFaultFreeSeconds, timeLimitSeconds / 3);
+    const faultLimit = new TimeLimit(clock, timeLimitSeconds - faultFreeSeconds, over);
     const tests = [
-      this.#upkeep,
+      this.#maintenance,
       this.#users,
       this.#locks,
-      this.#copies,
+      this.#localReads,
       this.#manyKeys,
-      this.#ledger,
+      this.#expectedWrites,
     ];
     const others = tests.map((test) => test.run(limit));
-    others.push(...this.#members.endpoints.map((endpoint) => load.stayAt(endpoint, limit)));
-    others.push(this.#nemesis.run(faultLimit, (revision) => this.#upkeep.compactUpTo(revision)));
+    others.push(...this.#members.endpoints.map((endpoint) => load.watchMember(endpoint, limit)));
+    others.push(
+      this.#nemesis.run(faultLimit, (revision) => this.#maintenance.compactUpTo(revision)),
+    );
     while (limit.leftMs > 0) {
       const renewedMs = 1000 * nextInteger(random, 0, maxRenewedSeconds + 1);
       const { least, most } = leaseTtlSeconds;
@@ -295,7 +300,7 @@ class StoreTest {
       others.push(leases.abandon(limit, ttlSeconds, renewedMs));
       await limit.sleep(nextInteger(random, 0, maxBetweenLeasesMs));
     }
-    await this.#rest(Promise.all(others), 'a member does not recover');
+    await this.#awaitRecovery(Promise.all(others), 'a member does not recover');
     if (this.#faults.length > 0 || this.#broken.aborted) this.#nemesis.stop();
     // The clients keep running during this wait, to observe any lasting effect of the faults.
     if (!over.aborted) await Promise.race([leases.end(), this.#isBroken]);
@@ -305,14 +310,14 @@ class StoreTest {
   }
 
   /** Checks for lost writes, keys from the foreign cluster, and changed cluster IDs. */
-  async #judgeIdentity(): Promise<string[]> {
-    return [...(await this.#ledger.judge()), ...(await this.#nemesis.judge())];
+  async #checkIdentity(): Promise<string[]> {
+    return [...(await this.#expectedWrites.check()), ...(await this.#nemesis.check())];
   }
 
-  async #judgeFounding(): Promise<StoreTestResult> {
+  async #reportFailedBootstrap(): Promise<StoreTestResult> {
     const faults = [
-      ...(await this.#judgeIdentity()),
-      ...this.#agreement.faults,
+      ...(await this.#checkIdentity()),
+      ...this.#hashChecker.faults,
       ...this.#members.faults,
       ...this.#faults,
     ];
@@ -330,34 +335,34 @@ class StoreTest {
     };
   }
 
-  #judge(
+  #checkResults(
     { calls, ranges, watched: short, refusals }: Load,
     leases: LeaseTest,
     last: number,
-    ofIdentity: readonly string[],
+    identityViolations: readonly string[],
   ): StoreTestResult {
-    const { compactions, backups } = this.#upkeep;
+    const { compactions, backups } = this.#maintenance;
     const watched = this.#watchers.flatMap(({ parts }) => parts);
     const all = historyOf(watched);
     const own = all.filter(({ key }) => key.startsWith(prefix));
     const events = own.filter(({ value }) => value !== 'marker');
     const faults = [
-      ...ofIdentity,
-      ...this.#agreement.faults,
+      ...identityViolations,
+      ...this.#hashChecker.faults,
       ...this.#members.faults,
       ...this.#faults,
-      ...judgeCalls(calls, events),
-      ...judgeRanges(ranges, own),
-      ...judgeRanges(this.#manyKeys.ranges, all),
-      ...judgeRevisions(all, last),
-      ...judgeWatches(watched, all),
-      ...judgeWatches(short, own),
+      ...checkCalls(calls, events),
+      ...checkRanges(ranges, own),
+      ...checkRanges(this.#manyKeys.ranges, all),
+      ...checkRevisions(all, last),
+      ...checkWatches(watched, all),
+      ...checkWatches(short, own),
       ...this.#watchers.flatMap((watcher) => watcher.faults),
-      ...judgeBackups(backups, all),
-      ...judgeLocks(this.#locks.holds, all),
+      ...checkBackups(backups, all),
+      ...checkLocks(this.#locks.holds, all),
       ...leases.faults,
-      ...this.#upkeep.faults,
-      ...this.#copies.faults,
+      ...this.#maintenance.faults,
+      ...this.#localReads.faults,
       ...refusals,
     ];
     this.#write(storeCallsName, calls);

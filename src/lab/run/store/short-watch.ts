@@ -15,7 +15,7 @@ import type { Watched } from '../../check/store/judge.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 
 /** The interval between progress requests, in milliseconds. */
-const askMs = 50;
+const progressIntervalMs = 50;
 
 export interface ShortWatches {
   /** If there are several requests, the first has an explicit watch ID and is cancelled immediately. */
@@ -29,7 +29,7 @@ export interface ShortWatches {
 }
 
 /** Resolves to each watch's events, or to null if the stream fails and nothing can be checked. */
-export async function watchShortly(
+export async function runShortWatches(
   channel: Channel,
   clock: Clock,
   { requests, wait, timeoutMs, compactRevision }: ShortWatches,
@@ -39,7 +39,7 @@ export async function watchShortly(
   const seen = requests.map((): StoreEvent[] => []);
   const cancelled = requests.length > 1 ? (requests[0]?.watchId ?? null) : null;
   /** Maps each watch ID to its index in `requests`. */
-  const places = new Map<number | bigint, number>();
+  const indexes = new Map<number | bigint, number>();
   const afterCancel: StoreEvent[] = [];
   let isOver = false;
   let end = (_until: number | null): void => {};
@@ -52,13 +52,13 @@ export async function watchShortly(
   const onMessage = (bytes: Buffer): void => {
     if (isOver) return;
     const { created, canceled, watchId, header, events } = watchResponse.decode(bytes);
-    if (created) places.set(watchId, places.size);
-    const place = places.get(watchId) ?? -1;
-    const request = requests[place];
+    if (created) indexes.set(watchId, indexes.size);
+    const index = indexes.get(watchId) ?? -1;
+    const request = requests[index];
     for (const { type, kv, prevKv } of events) {
       const { key = '', value = '', modRevision: revision = 0 } = kv ?? {};
       const isKnown = prevKv !== undefined || revision > compactRevision();
-      seen[place]?.push({
+      seen[index]?.push({
         key,
         value: type === eventTypes.delete ? null : value,
         revision,
@@ -66,7 +66,7 @@ export async function watchShortly(
         ...(request?.prevKv && isKnown && { before: prevKv?.value ?? null }),
       });
     }
-    if (canceled && watchId === cancelled) seen[place] = afterCancel;
+    if (canceled && watchId === cancelled) seen[index] = afterCancel;
     else if (canceled) end(null);
     else if (!created && watchId === -1) end(header?.revision ?? 0);
   };
@@ -77,11 +77,11 @@ export async function watchShortly(
     stream.send(watchRequest.encode({ cancelRequest: { watchId: cancelled } }));
   }
   await wait();
-  const ask = (): void => {
+  const requestProgress = (): void => {
     if (!isOver) stream.send(watchRequest.encode({ progressRequest: {} }));
   };
-  ask();
-  const stopAsking = clock.every(askMs, ask);
+  requestProgress();
+  const stopAsking = clock.every(progressIntervalMs, requestProgress);
   const until = await ended;
   stopAsking();
   stream.cancel();

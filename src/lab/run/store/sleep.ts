@@ -9,27 +9,27 @@ export const sleep = (clock: Clock, ms: number): Promise<void> =>
  * The timeout for recovery after all faults have ended, in milliseconds. Recovery normally takes seconds, so exceeding
  * this means that the store is stuck, even on a slow machine.
  */
-const patienceMs = 120_000;
+const recoveryTimeoutMs = 120_000;
 
 /** The shorter timeout once a violation has been detected, because the store may never recover. */
-const shortPatienceMs = 5000;
+const shortTimeoutMs = 5000;
 
 /**
  * Waits for a promise, and resolves to false on timeout. Time during which the machine is suspended does not count.
  *
  * @param isBroken resolves when a violation is detected, which shortens the timeout
  */
-export async function happens(
+export async function resolvesInTime(
   clock: Clock,
-  something: Promise<unknown>,
+  promise: Promise<unknown>,
   isBroken?: Promise<void>,
 ): Promise<boolean> {
   let hasHappened = false;
-  let leftMs = patienceMs;
+  let leftMs = recoveryTimeoutMs;
   void isBroken?.then(() => {
-    leftMs = Math.min(leftMs, shortPatienceMs);
+    leftMs = Math.min(leftMs, shortTimeoutMs);
   });
-  const end = something.then(() => {
+  const end = promise.then(() => {
     hasHappened = true;
   });
   for (; leftMs > 0 && !hasHappened; leftMs -= 1000) {

@@ -9,7 +9,7 @@ import { nextInteger } from '../../../raft/index.ts';
 import { drawTarget } from '../../ground/faults/targets.ts';
 import { ballastPrefix } from './ballast.ts';
 import { usedBytes } from './disk-limit.ts';
-import type { FaultContext, Span } from './fault-context.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
 import { deletePrefix, isNoSpace, putLarge, revisionOf } from './gateway.ts';
 import { until } from './sleep.ts';
 
@@ -42,12 +42,12 @@ export class SmallDisks {
   }
 
   /** Fills the small disks, and frees space again. Resolves when their members accept writes. */
-  async fill(compact: Compact, { pause, isOver }: Span): Promise<void> {
+  async fill(compact: Compact, { pause, isOver }: FaultTiming): Promise<void> {
     const context = this.#context;
-    const isTaken = context.one([true, false]);
+    const isTaken = context.pick([true, false]);
     const disks = `the ${this.#sizeBytes / mebibyte} MiB of ${this.#names.join(', ')}`;
     const other = isTaken ? ', and another program uses the remaining space' : '';
-    const noteEnd = context.note('space', `clients fill ${disks}${other}`, []);
+    const noteEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
     let isLate = false;
     // Other faults may slow the clients down so much that their writes would take the rest of the test.
     if (!context.isOnly('space')) {
@@ -67,12 +67,12 @@ export class SmallDisks {
     this.#limit(false);
     await freeing;
     // The majority must recover without more space.
-    const anyTakesWrites = () => context.takesWrites(context.one(context.members.names));
+    const anyTakesWrites = () => context.acceptsWrites(context.pick(context.members.names));
     await until(context.clock, anyTakesWrites, context.isStopped);
     let enlarged = '';
     for (const name of this.#names) {
       const hasRecovered = async (): Promise<boolean> => {
-        if (await context.takesWrites(name)) return true;
+        if (await context.acceptsWrites(name)) return true;
         if (enlarged === '' && this.#staysBehind(name)) {
           enlarged = `; ${name} lagged until its disk was enlarged`;
           this.#sizeBytes *= 2;
@@ -107,7 +107,7 @@ export class SmallDisks {
    * Writes until the store returns NOSPACE, or has accepted more than a small disk holds, which is allowed if only a
    * minority has small disks. Returns a description of the outcome.
    */
-  async #write(isOver: Span['isOver']): Promise<string> {
+  async #write(isOver: FaultTiming['isOver']): Promise<string> {
     const context = this.#context;
     let bytes = 0;
     let isRefused = false;
@@ -115,7 +115,7 @@ export class SmallDisks {
       const key = `${ballastPrefix}${this.#keyCount++}`;
       // Random bytes cannot be compressed.
       const value = randomBytes((valueBytes * 3) / 4).toString('base64');
-      const error = await putLarge(context.one(context.members.endpoints), key, value).catch(
+      const error = await putLarge(context.pick(context.members.endpoints), key, value).catch(
         String,
       );
       if (isNoSpace(error)) isRefused = true;
@@ -132,7 +132,7 @@ export class SmallDisks {
     const context = this.#context;
     let revision: number | null = null;
     const attempt = async (): Promise<boolean> => {
-      const endpoint = context.one(context.members.endpoints);
+      const endpoint = context.pick(context.members.endpoints);
       revision ??= await deletePrefix(endpoint, ballastPrefix).catch(async (error) => {
         // A deletion that has timed out may have used the space, so follow the error's advice.
         if (String(error).includes('Compact the history'))

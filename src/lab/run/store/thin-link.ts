@@ -4,7 +4,7 @@ import { nextInteger } from '../../../raft/index.ts';
 import { putRequest, type RequestOp, requestOp, txnRequest } from '../../../store/api/kv.ts';
 import { Channel } from '../../../store/client/channel.ts';
 import { parseEndpoints } from '../../../store/client/endpoints.ts';
-import type { FaultContext, Span } from './fault-context.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
 import { sleep } from './sleep.ts';
 import { sendDrawn } from './transactions.ts';
 
@@ -21,13 +21,17 @@ const storedShare = 1 / 32;
 
 const keyCount = 8;
 
-export async function thinLinks(context: FaultContext, member: string, span: Span): Promise<void> {
+export async function thinLinks(
+  context: FaultContext,
+  member: string,
+  span: FaultTiming,
+): Promise<void> {
   const { links, endpoints } = context.members;
-  const rate = context.one(megabits);
+  const rate = context.pick(megabits);
   const bytesPerSecond = rate * 125_000;
-  const noteEnd = context.note('thin', `${rate} Mbit/s from and to ${member}`, []);
+  const noteEnd = context.recordFault('thin', `${rate} Mbit/s from and to ${member}`, []);
   const channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
-  const load = context.one(loads) * bytesPerSecond;
+  const load = context.pick(loads) * bytesPerSecond;
   let isOver = false;
   const end = span.pause().then(() => {
     isOver = true;
@@ -35,7 +39,7 @@ export async function thinLinks(context: FaultContext, member: string, span: Spa
   links.thin({ member, bytesPerSecond });
   while (!isOver) {
     const bytes = nextInteger(context.random, 1, Math.min(maxBytes, 2 * load));
-    void writeLarge(context, context.one(channels), bytes);
+    void writeLarge(context, context.pick(channels), bytes);
     await Promise.race([end, sleep(context.clock, (1000 * bytes) / load)]);
   }
   links.thin(null);

@@ -6,13 +6,13 @@ import type { KeyValue } from '../../../store/mvcc/requests.ts';
 import { type Backup as BackupFile, readBackup } from '../../../store/server/backup/read-backup.ts';
 import type { Backup } from '../../check/store/judge.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
-import { kept } from './ballast.ts';
+import { digestIfBallast } from './ballast.ts';
 import { backUp, compact, listMembers } from './gateway.ts';
 import { rotated } from './load.ts';
 import type { TimeLimit } from './time-limit.ts';
 import type { UserTest } from './users.ts';
 
-export interface UpkeepOptions {
+export interface MaintenanceTestOptions {
   readonly endpoints: readonly string[];
   readonly seed: number;
   /** The path for temporary backup files. */
@@ -25,15 +25,15 @@ export interface UpkeepOptions {
 /** The longest time between two operations of a kind, in milliseconds. */
 const maxPauseMs = 3000;
 
-export class Upkeep {
-  readonly #options: UpkeepOptions;
+export class MaintenanceTest {
+  readonly #options: MaintenanceTestOptions;
   /** The highest revision for which a compaction was requested. */
   compactRevision = 0;
   compactions = 0;
   readonly backups: Backup[] = [];
   readonly faults: string[] = [];
 
-  constructor(options: UpkeepOptions) {
+  constructor(options: MaintenanceTestOptions) {
     this.#options = options;
   }
 
@@ -94,9 +94,9 @@ export class Upkeep {
   /** Whether each member lists all members, with their client URLs. */
   async areListed(names: readonly string[]): Promise<boolean> {
     const { endpoints } = this.#options;
-    const right = names.map((name, at) => `${name} http://${endpoints[at]}`).sort();
+    const expected = names.map((name, at) => `${name} http://${endpoints[at]}`).sort();
     const lists = await Promise.all(endpoints.map((one) => listMembers(one).catch(() => [])));
-    return lists.every((list) => list.join() === right.join());
+    return lists.every((list) => list.join() === expected.join());
   }
 
   /**
@@ -119,7 +119,7 @@ export class Upkeep {
       this.backups.push({ revision, pairs });
       if (isLast) {
         const names = access.users.map(({ name }) => name);
-        this.faults.push(...this.#options.users.judge(endpoint, names));
+        this.faults.push(...this.#options.users.check(endpoint, names));
       }
       if (!hasLeases && left > 0) {
         this.faults.push(`the member at ${endpoint} still has ${left} expired leases`);
@@ -137,7 +137,7 @@ function newestState(backup: BackupFile) {
   for (const { key, kv, isDeletion } of backup.events()) {
     if (isDeletion) newest.delete(key);
     // The test's history comes from the client's events, which carry no lease ids.
-    else newest.set(key, { ...kv, value: kept(key, kv.value), lease: 0n });
+    else newest.set(key, { ...kv, value: digestIfBallast(key, kv.value), lease: 0n });
   }
   const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const { revision, access } = backup;

@@ -21,7 +21,7 @@ export class UserTest {
   async run(limit: TimeLimit): Promise<void> {
     for (let at = 0; limit.leftMs > 0; at++) {
       const endpoint = this.#endpoints[at % this.#endpoints.length] as string;
-      const known = [...this.#users].filter(([, isThere]) => isThere).map(([name]) => name);
+      const known = [...this.#users].filter(([, exists]) => exists).map(([name]) => name);
       const old = known[nextInteger(this.#random, 0, 3 * known.length + 1)];
       await this.#change(endpoint, old === undefined ? 'add' : 'delete', old ?? `user${at}`);
       await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
@@ -30,20 +30,20 @@ export class UserTest {
 
   async #change(endpoint: string, what: 'add' | 'delete', name: string): Promise<void> {
     this.#users.delete(name);
-    const isThere = await changeUser(endpoint, what, name).then(
+    const exists = await changeUser(endpoint, what, name).then(
       () => what === 'add',
       // "Not found" means that the store has lost the user. Keep expecting it, so that the final check fails.
       (error: Error) => (/not found/.test(error.message) ? true : null),
     );
-    if (isThere !== null) this.#users.set(name, isThere);
+    if (exists !== null) this.#users.set(name, exists);
   }
 
   /** @param found the users that a member knows */
-  judge(member: string, found: readonly string[]): string[] {
-    return [...this.#users].flatMap(([name, isThere]) => {
-      if (found.includes(name) === isThere) return [];
-      const right = isThere ? 'lacks a user that was added' : 'has a user that was deleted';
-      return [`the member at ${member} ${right}: ${name}`];
+  check(member: string, found: readonly string[]): string[] {
+    return [...this.#users].flatMap(([name, exists]) => {
+      if (found.includes(name) === exists) return [];
+      const problem = exists ? 'lacks a user that was added' : 'has a user that was deleted';
+      return [`the member at ${member} ${problem}: ${name}`];
     });
   }
 }

@@ -3,7 +3,7 @@
 import { connect, type StoreClient } from '../../../store/client/index.ts';
 import type { Watched } from '../../check/store/judge.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
-import { kept } from './ballast.ts';
+import { digestIfBallast } from './ballast.ts';
 
 export interface WatcherOptions {
   readonly name: string;
@@ -55,7 +55,10 @@ export class Watcher {
     this.#parts.push({ name, from, seen });
     for await (const event of this.#client.watch({ prefix }, { from })) {
       const { key, revision } = event;
-      const [value, before] = [kept(key, event.value ?? null), kept(key, event.before ?? null)];
+      const [value, before] = [
+        digestIfBallast(key, event.value ?? null),
+        digestIfBallast(key, event.before ?? null),
+      ];
       // The state before the compacted revision is no longer known.
       const isKnown = event.before !== undefined || revision > compactRevision();
       const isOld = isRepeated(seen, key, revision);

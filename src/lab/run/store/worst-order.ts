@@ -10,7 +10,7 @@ import type { FaultContext } from './fault-context.ts';
 const maxWrites = 4;
 
 /** The caller must hold the locks of all members. */
-export class WorstOrder {
+export class WorstCaseRestart {
   readonly #context: FaultContext;
   readonly #name: string;
   /** The members that lack the write, and those that have it. */
@@ -31,7 +31,7 @@ export class WorstOrder {
 
   /** Performs the write, and then leaves only the lagging members running. */
   async begin(): Promise<void> {
-    const { members, ledger } = this.#context;
+    const { members, expectedWrites: ledger } = this.#context;
     await Promise.all(this.#behind.map((other) => members.kill(other)));
     for (let at = 0; at < maxWrites; at++) if (await ledger.write(this.#name)) break;
     await Promise.all([this.#name, ...this.#witnesses].map((other) => members.kill(other)));

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  benchTraceName,
+  harnessTraceName,
   mergeTraces,
   nodeTracesName,
   readPlacedTrace,
@@ -19,7 +19,7 @@ import type { RunTrace } from './run-record.ts';
  */
 export function openRunTrace(directory: string): RunTrace | null {
   const places = [
-    { file: benchTraceName, path: directory },
+    { file: harnessTraceName, path: directory },
     { file: nodeTracesName, path: join(directory, nodeTracesName) },
   ];
   const there = places.find(({ file }) => existsSync(join(directory, file)));

@@ -4,7 +4,7 @@
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
-import { canonical, Numbering, type Renaming } from './canonical.ts';
+import { canonical, Interner, type Renaming } from './canonical.ts';
 import { lastOnDisk } from './disk.ts';
 import { type LogFacts, logFacts } from './entry-key.ts';
 import type { LocalInput, SmallMessage } from './local-input.ts';
@@ -47,30 +47,30 @@ const inputLimit = 2 ** 24;
 export class Automaton {
   readonly #world: World;
   readonly #renamings: readonly Renaming[];
-  readonly #memories = new Numbering();
-  readonly #inputs = new Numbering();
+  readonly #nodeStates = new Interner();
+  readonly #inputs = new Interner();
   readonly #receivers: (NodeId | undefined)[] = [];
   readonly #facts: (NodeFacts | undefined)[] = [];
-  readonly #factNumbers = new Numbering();
+  readonly #factNumbers = new Interner();
   readonly #steps = new Map<number, LocalStep>();
-  readonly #renamedMemories: number[][];
+  readonly #renamedNodeStates: number[][];
   readonly #renamedInputs: number[][];
 
   /** @param renamings permutations of node names under which states count as equal */
   constructor(world: World, renamings: readonly Renaming[]) {
     this.#world = world;
     this.#renamings = renamings;
-    this.#renamedMemories = renamings.map(() => []);
+    this.#renamedNodeStates = renamings.map(() => []);
     this.#renamedInputs = renamings.map(() => []);
   }
 
   /** The number of distinct node states, and of steps that ran in the core. */
   get size(): { readonly memories: number; readonly steps: number } {
-    return { memories: this.#memories.size, steps: this.#steps.size };
+    return { memories: this.#nodeStates.size, steps: this.#steps.size };
   }
 
   add(memory: NodeMemory): number {
-    return this.#memories.numberOf(textOf(memory));
+    return this.#nodeStates.numberOf(textOf(memory));
   }
 
   addInput(input: LocalInput): number {
@@ -80,7 +80,7 @@ export class Automaton {
   }
 
   memoryOf(node: number): NodeMemory {
-    return JSON.parse(this.#memories.textOf(node)) as NodeMemory;
+    return JSON.parse(this.#nodeStates.textOf(node)) as NodeMemory;
   }
 
   inputOf(input: number): LocalInput {
@@ -116,13 +116,13 @@ export class Automaton {
     const key = node * inputLimit + input;
     let step = this.#steps.get(key);
     if (step === undefined) {
-      step = this.#carryOut(node, input);
+      step = this.#execute(node, input);
       this.#steps.set(key, step);
     }
     return step;
   }
 
-  #carryOut(node: number, input: number): LocalStep {
+  #execute(node: number, input: number): LocalStep {
     try {
       const { memory, sent, events } = stepNode(
         this.#world,
@@ -143,7 +143,13 @@ export class Automaton {
 
   /** The same node state with the node names permuted. */
   renamed(node: number, renaming: number): number {
-    return renamedNumber(this.#renamedMemories, this.#memories, this.#renamings, node, renaming);
+    return renamedNumber(
+      this.#renamedNodeStates,
+      this.#nodeStates,
+      this.#renamings,
+      node,
+      renaming,
+    );
   }
 
   renamedInput(input: number, renaming: number): number {
@@ -153,7 +159,7 @@ export class Automaton {
 
 function renamedNumber(
   tables: readonly number[][],
-  numbering: Numbering,
+  numbering: Interner,
   renamings: readonly Renaming[],
   number: number,
   renaming: number,

@@ -55,25 +55,25 @@ function permutations(ids: readonly NodeId[]): readonly (readonly NodeId[])[] {
 }
 
 /** Interns strings: numbers each distinct string in order of appearance. */
-export class Numbering {
+export class Interner {
   readonly #numbers = new Map<string, number>();
-  readonly #texts: string[] = [];
+  readonly #strings: string[] = [];
 
   get size(): number {
-    return this.#texts.length;
+    return this.#strings.length;
   }
 
   numberOf(text: string): number {
     const known = this.#numbers.get(text);
     if (known !== undefined) return known;
-    const number = this.#texts.length;
+    const number = this.#strings.length;
     this.#numbers.set(text, number);
-    this.#texts.push(text);
+    this.#strings.push(text);
     return number;
   }
 
   textOf(number: number): string {
-    const text = this.#texts[number];
+    const text = this.#strings[number];
     if (text === undefined) throw new RangeError(`no string is interned as ${number}`);
     return text;
   }

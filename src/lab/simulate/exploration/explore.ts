@@ -3,13 +3,13 @@
  * shortest path.
  */
 
-import { narrate, type Tale } from './narrate.ts';
+import { type Counterexample, describeCounterexample } from './narrate.ts';
 import { BrokenRule } from './promises.ts';
-import { type Action, type Row, Space } from './space.ts';
+import { type Action, type Row, StateSpace } from './space.ts';
 import { StateSet } from './state-set.ts';
 import type { World } from './world.ts';
 
-export interface Figures {
+export interface ExplorationStats {
   /** Distinct states, where states that differ only in node names count once. */
   readonly states: number;
   /** Steps between states, including those back to known states. */
@@ -28,36 +28,36 @@ export type Verdict =
   | { readonly kind: 'complete' }
   /** The search reached the state limit without finding a violation. */
   | { readonly kind: 'bounded' }
-  | { readonly kind: 'violation'; readonly rule: string; readonly tale: Tale };
+  | { readonly kind: 'violation'; readonly rule: string; readonly tale: Counterexample };
 
 export interface Exploration {
   readonly world: World;
   readonly verdict: Verdict;
-  readonly figures: Figures;
+  readonly figures: ExplorationStats;
 }
 
 export interface Limits {
   readonly maxStates: number;
   /** Called periodically during the search. */
-  readonly onProgress?: (figures: Figures) => void;
+  readonly onProgress?: (figures: ExplorationStats) => void;
 }
 
 const statesPerReport = 50_000;
 
 export function explore(world: World, limits: Limits): Exploration {
-  let space: Space;
+  let space: StateSpace;
   try {
-    space = new Space(world);
+    space = new StateSpace(world);
   } catch (error) {
     if (!(error instanceof BrokenRule)) throw error;
     // The prelude already breaks the rule.
     const tale = { beginning: [], steps: [], end: error.message };
-    return { world, verdict: { kind: 'violation', rule: error.rule, tale }, figures: noFigures };
+    return { world, verdict: { kind: 'violation', rule: error.rule, tale }, figures: emptyStats };
   }
   return new Explorer(space, limits).run();
 }
 
-const noFigures: Figures = {
+const emptyStats: ExplorationStats = {
   states: 0,
   transitions: 0,
   depth: 0,
@@ -67,14 +67,14 @@ const noFigures: Figures = {
 };
 
 class Explorer {
-  readonly #space: Space;
+  readonly #space: StateSpace;
   readonly #limits: Limits;
   readonly #states = new StateSet();
   #transitions = 0;
   #cuts = 0;
   #depth = 0;
 
-  constructor(space: Space, limits: Limits) {
+  constructor(space: StateSpace, limits: Limits) {
     this.#space = space;
     this.#limits = limits;
   }
@@ -89,15 +89,15 @@ class Explorer {
         layerEnd = this.#states.size;
       }
       const verdict = this.#expand(index);
-      if (verdict !== null) return { world, verdict, figures: this.#figures() };
+      if (verdict !== null) return { world, verdict, figures: this.#stats() };
       if (this.#states.size >= this.#limits.maxStates) {
-        return { world, verdict: { kind: 'bounded' }, figures: this.#figures() };
+        return { world, verdict: { kind: 'bounded' }, figures: this.#stats() };
       }
       if (index % statesPerReport === statesPerReport - 1) {
-        this.#limits.onProgress?.(this.#figures());
+        this.#limits.onProgress?.(this.#stats());
       }
     }
-    return { world, verdict: { kind: 'complete' }, figures: this.#figures() };
+    return { world, verdict: { kind: 'complete' }, figures: this.#stats() };
   }
 
   #expand(index: number): Verdict | null {
@@ -110,7 +110,7 @@ class Explorer {
       else if (step.kind === 'to') this.#states.add(space.representative(step.row), index);
       else {
         const path = this.#pathTo(index);
-        const tale = narrate(space, path, step.rule);
+        const tale = describeCounterexample(space, path, step.rule);
         return { kind: 'violation', rule: step.rule, tale };
       }
     }
@@ -137,7 +137,7 @@ class Explorer {
     return actions;
   }
 
-  #figures(): Figures {
+  #stats(): ExplorationStats {
     const { memories, steps } = this.#space.automaton.size;
     return {
       states: this.#states.size,

@@ -4,9 +4,9 @@ import type { Entry } from '../../../raft/index.ts';
 import type { NodeFacts } from './automaton.ts';
 import { type EntryKey, entryKey, type LogFacts } from './entry-key.ts';
 import type { LocalInput, SmallMessage } from './local-input.ts';
-import type { Action, Space } from './space.ts';
+import type { Action, StateSpace } from './space.ts';
 
-export interface Tale {
+export interface Counterexample {
   /** One line for each action. The last action breaks the rule. */
   readonly steps: readonly string[];
   /** The rule that is broken. */
@@ -16,7 +16,11 @@ export interface Tale {
 }
 
 /** @param path leads to the state before the action that breaks the rule */
-export function narrate(space: Space, path: readonly Action[], rule: string): Tale {
+export function describeCounterexample(
+  space: StateSpace,
+  path: readonly Action[],
+  rule: string,
+): Counterexample {
   const steps: string[] = [];
   let row = space.initial;
   for (const action of path) {
@@ -36,7 +40,7 @@ export function narrate(space: Space, path: readonly Action[], rule: string): Ta
   return { beginning: space.factsOf(space.initial).map(describeNode), steps, end };
 }
 
-function describe(space: Space, { place, input, spends }: Action): string {
+function describe(space: StateSpace, { place, input, spends }: Action): string {
   const id = space.world.nodes[place]?.id ?? '?';
   const taken = space.automaton.inputOf(input);
   if (taken.kind !== 'receive') return `${id} ${describeInput(taken)}`;

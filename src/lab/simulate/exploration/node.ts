@@ -28,7 +28,7 @@ import { canonical } from './canonical.ts';
 import { type Disk, noBytes, OpenDisk, type Persist } from './disk.ts';
 import { type EntryKey, entryKey } from './entry-key.ts';
 import type { LocalInput, SmallMessage } from './local-input.ts';
-import { BrokenRule, checkDisk, checkPromise, type Promised } from './promises.ts';
+import { BrokenRule, checkDisk, checkSentMessage, type SentVote } from './promises.ts';
 import type { NodeStart, World } from './world.ts';
 
 export interface NodeMemory {
@@ -37,9 +37,9 @@ export interface NodeMemory {
   /** Oldest first. */
   readonly writes: readonly Persist[];
   /** A vote that was sent and is not on disk; null when there is none. */
-  readonly promised: Promised | null;
+  readonly promised: SentVote | null;
   /** The number of restarts; always 0 when it makes no difference. */
-  readonly life: number;
+  readonly incarnation: number;
 }
 
 /** Results of a step that the rules for the whole world need. */
@@ -71,8 +71,8 @@ function restart(
   world: World,
   id: NodeId,
   disk: Disk,
-  promised: Promised | null,
-  life: number,
+  promised: SentVote | null,
+  incarnation: number,
 ): NodeMemory {
   const raft = Raft.create<number>({
     id,
@@ -84,9 +84,9 @@ function restart(
   const core = {
     ...(abstractCore(raft.view) as AbstractCore),
     // A real node picks this at random, so that each incarnation has a different number. (raft.ts)
-    readSequence: 1000 * life,
+    readSequence: 1000 * incarnation,
   };
-  return { core, disk, writes: [], promised, life };
+  return { core, disk, writes: [], promised, incarnation };
 }
 
 /**
@@ -96,10 +96,14 @@ function restart(
  * @throws InvariantViolation when the core finds one of its own invariants broken
  */
 export function stepNode(world: World, memory: NodeMemory, input: LocalInput): Outcome {
-  const { core, disk, promised, life } = memory;
+  const { core, disk, promised, incarnation } = memory;
   if (input.kind === 'crash') {
-    const nextLife = world.budgets.reads > 0 ? life + 1 : life;
-    return { memory: restart(world, core.id, disk, promised, nextLife), sent: [], events: [] };
+    const nextIncarnation = world.budgets.reads > 0 ? incarnation + 1 : incarnation;
+    return {
+      memory: restart(world, core.id, disk, promised, nextIncarnation),
+      sent: [],
+      events: [],
+    };
   }
   const run = new NodeRun(world, memory, input.kind);
   run.take(input);
@@ -109,20 +113,20 @@ export function stepNode(world: World, memory: NodeMemory, input: LocalInput): O
 class NodeRun {
   readonly #world: World;
   readonly #raft: Raft<number>;
-  readonly #life: number;
+  readonly #incarnation: number;
   readonly #isInstant: boolean;
   readonly #disk: OpenDisk;
   readonly #driver: Driver<number>;
-  #promised: Promised | null;
+  #promised: SentVote | null;
   readonly #sent: SmallMessage[] = [];
   readonly #events: NodeEvent[] = [];
 
   constructor(world: World, memory: NodeMemory, kind: LocalInput['kind']) {
-    const { core, disk, writes, promised, life } = memory;
+    const { core, disk, writes, promised, incarnation } = memory;
     this.#world = world;
     this.#disk = new OpenDisk(disk, writes);
     this.#promised = promised;
-    this.#life = life;
+    this.#incarnation = incarnation;
     this.#isInstant = !world.slowDisks.includes(core.id);
     if (kind === 'timeout') expireElectionTimer(core);
     if (kind === 'timeout') expireContacts(core, world.settings);
@@ -202,7 +206,12 @@ class NodeRun {
   #send(message: SmallMessage): void {
     const isPreVote = message.kind === 'preVoteRequest' || message.kind === 'preVoteResponse';
     if (isPreVote && this.#world.preVotes === 'granted') return;
-    this.#promised = checkPromise(message, this.#raft.view, this.#disk.contents, this.#promised);
+    this.#promised = checkSentMessage(
+      message,
+      this.#raft.view,
+      this.#disk.contents,
+      this.#promised,
+    );
     if (this.#world.nodes.some(({ id }) => id === message.to)) {
       this.#sent.push(message.kind === 'snapshotRequest' ? { ...message, data: noBytes } : message);
     }
@@ -214,7 +223,7 @@ class NodeRun {
     checkDisk(view, disk);
     const { hardState } = disk;
     const isKept = this.#promised !== null && this.#promised.term >= hardState.currentTerm;
-    const isShown =
+    const isOnDisk =
       hardState.currentTerm === this.#promised?.term &&
       hardState.votedFor === this.#promised?.candidate;
     return {
@@ -222,8 +231,8 @@ class NodeRun {
         core: abstractCore(view) as AbstractCore,
         disk,
         writes: renumbered(this.#disk.pending.map(withoutBytes)),
-        promised: isKept && !isShown ? this.#promised : null,
-        life: this.#life,
+        promised: isKept && !isOnDisk ? this.#promised : null,
+        incarnation: this.#incarnation,
       },
       sent: this.#sent,
       events: this.#events,

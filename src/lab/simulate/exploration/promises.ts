@@ -20,18 +20,18 @@ export class BrokenRule extends Error {
 }
 
 /** A vote that was sent to other nodes. */
-export interface Promised {
+export interface SentVote {
   readonly term: number;
   readonly candidate: string;
 }
 
 /** Checks a message that is being sent. Returns the latest vote that this node has sent. */
-export function checkPromise(
+export function checkSentMessage(
   message: Message<number>,
   view: RaftView,
   disk: Disk,
-  promised: Promised | null,
-): Promised | null {
+  promised: SentVote | null,
+): SentVote | null {
   const { term, from } = message;
   const { currentTerm } = disk.hardState;
   switch (message.kind) {
@@ -62,7 +62,7 @@ export function checkPromise(
   return promised;
 }
 
-function checkVote(vote: Promised, from: string, disk: Disk, promised: Promised | null): void {
+function checkVote(vote: SentVote, from: string, disk: Disk, promised: SentVote | null): void {
   const { term, candidate } = vote;
   const { currentTerm, votedFor } = disk.hardState;
   if (promised?.term === term && promised.candidate !== candidate) {

@@ -53,7 +53,7 @@ export function advance(history: History, change: Change): History {
   const { changed, nodes } = change;
   const leaders = noteLeader(history, changed, nodes);
   for (const other of nodes) if (other.id !== changed.id) checkLogMatching(changed, other);
-  const reads = noteQuestion(history, change);
+  const reads = noteReadRequest(history, change);
   const committed = noteCommitted(history, change);
   checkCompleteness(committed, nodes);
   checkMembership(committed, change);
@@ -76,7 +76,7 @@ function noteLeader(
     const hasVoted = ({ diskTerm, diskVote }: NodeFacts): boolean =>
       diskTerm > term || (diskTerm === term && diskVote === id);
     const voters = nodes.filter(hasVoted).map((node) => node.id);
-    if (!isAgreed(membership, (voter) => voters.includes(voter))) {
+    if (!hasQuorum(membership, (voter) => voters.includes(voter))) {
       throw new BrokenRule(
         'a leader has the votes of a majority',
         `${id} leads term ${term}; ${voters.join(' and ') || 'nobody'} may have voted for it`,
@@ -132,21 +132,21 @@ function noteCommitted({ committed }: History, change: Change): History['committ
   };
   // Ignore membership entries that the core appended as a result of this commit.
   const lastAsOf = Math.max(commitIndex, lastOf(before.log));
-  if (!isAgreed(membershipAsOf(committed, change, lastAsOf), has)) {
+  if (!hasQuorum(membershipAsOf(committed, change, lastAsOf), has)) {
     throw new BrokenRule(
       'committed entries are durable on a quorum',
       `${id} considers ${code} committed at ${commitIndex}`,
     );
   }
-  const news = log.keys.slice(committed.length - log.base, commitIndex - log.base);
-  return [...committed, ...news.map((entry) => ({ entry, inTerm: term }))];
+  const added = log.keys.slice(committed.length - log.base, commitIndex - log.base);
+  return [...committed, ...added.map((entry) => ({ entry, inTerm: term }))];
 }
 
 function codeOf(committed: History['committed'], index: number): string {
   return JSON.stringify(committed[index - 1]?.entry ?? null);
 }
 
-function isAgreed({ voters, outgoing }: Membership, has: (voter: NodeId) => boolean): boolean {
+function hasQuorum({ voters, outgoing }: Membership, has: (voter: NodeId) => boolean): boolean {
   const isMajority = (group: readonly NodeId[]): boolean =>
     2 * group.filter(has).length > group.length;
   return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing));
@@ -215,12 +215,12 @@ function checkEvents(committed: History['committed'], { changed, events }: Chang
 }
 
 function noteRefused({ refused }: History, events: readonly NodeEvent[]): readonly number[] {
-  const news = events.flatMap((event) =>
+  const added = events.flatMap((event) =>
     event.kind === 'refused' && event.isDefinite && isProposal(event.request)
       ? [event.request]
       : [],
   );
-  return news.length === 0 ? refused : [...refused, ...news].sort((x, y) => x - y);
+  return added.length === 0 ? refused : [...refused, ...added].sort((x, y) => x - y);
 }
 
 /** A definitely refused proposal is never committed. */
@@ -235,7 +235,7 @@ function checkRefused(committed: History['committed'], refused: readonly number[
   }
 }
 
-function noteQuestion({ reads, committed }: History, change: Change): History['reads'] {
+function noteReadRequest({ reads, committed }: History, change: Change): History['reads'] {
   const { changed, asked, hasCrashed } = change;
   const left = hasCrashed ? reads.filter((read) => read.node !== changed.id) : reads;
   if (asked === null) return left;

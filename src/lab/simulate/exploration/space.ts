@@ -7,7 +7,7 @@
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
 import { Automaton, type NodeFacts } from './automaton.ts';
-import { canonical, Numbering, renamingsOf } from './canonical.ts';
+import { canonical, Interner, renamingsOf } from './canonical.ts';
 import type { LocalAction, LocalInput } from './local-input.ts';
 import { startNode } from './node.ts';
 import { BrokenRule } from './promises.ts';
@@ -43,19 +43,19 @@ export type Step =
 const budgetBits = 3;
 const budgetMask = (1 << budgetBits) - 1;
 
-export class Space {
+export class StateSpace {
   readonly world: World;
   readonly automaton: Automaton;
   readonly initial: Row;
   readonly #ids: readonly NodeId[];
-  readonly #histories = new Numbering();
+  readonly #histories = new Interner();
   readonly #historyValues: History[] = [];
   readonly #renamedHistories: number[][];
   readonly #renamings: ReturnType<typeof renamingsOf>;
   /** Permutations of node names that do not change the world, except the identity. */
   readonly symmetries: readonly number[];
   /** `#positionUnder[renaming][position]` is the position of the node that takes this position's name. */
-  readonly #placeUnder: readonly (readonly number[])[];
+  readonly #positionUnder: readonly (readonly number[])[];
   readonly #historySteps = new Map<string, number>();
   readonly #firstMembership: Membership;
 
@@ -64,7 +64,7 @@ export class Space {
     this.#ids = world.nodes.map(({ id }) => id);
     this.#renamings = renamingsOf(this.#ids);
     this.#renamedHistories = this.#renamings.map(() => []);
-    this.#placeUnder = this.#renamings.map((map) =>
+    this.#positionUnder = this.#renamings.map((map) =>
       this.#ids.map((name) => this.#ids.findIndex((id) => map.get(id) === name)),
     );
     this.automaton = new Automaton(world, this.#renamings);
@@ -85,19 +85,20 @@ export class Space {
     let row: Row = [...nodes, this.#numberOfHistory(emptyHistory), budgets];
     for (const step of world.prelude) {
       if (step.kind === 'lose') row = row.slice(0, this.#ids.length + 2);
-      if (step.kind === 'act') row = this.#insist(row, this.#free(step.node, step.action));
+      if (step.kind === 'act')
+        row = this.#takeOrThrow(row, this.#unbudgetedAction(step.node, step.action));
       if (step.kind === 'settle') row = this.#settle(row, step);
     }
     return row;
   }
 
-  #free(node: NodeId, action: LocalAction): Action {
+  #unbudgetedAction(node: NodeId, action: LocalAction): Action {
     const input = this.automaton.addInput(action);
     const place = this.#ids.indexOf(node);
     return { place, input, kind: action.kind, spends: null, asked: null };
   }
 
-  #insist(row: Row, action: Action): Row {
+  #takeOrThrow(row: Row, action: Action): Row {
     const step = this.take(row, action);
     if (step.kind === 'to') return step.row;
     if (step.kind === 'broken') throw new BrokenRule(step.rule, step.detail);
@@ -115,7 +116,7 @@ export class Space {
         return among.includes(message.from) && (only?.includes(message.kind) ?? true);
       });
       if (next === undefined) return settled;
-      settled = this.#insist(settled, next);
+      settled = this.#takeOrThrow(settled, next);
     }
   }
 
@@ -280,27 +281,27 @@ export class Space {
 
   /** Symmetry reduction: maps all states that differ only in node names to the same state. */
   representative(row: Row): Row {
-    let least = row;
+    let smallest = row;
     for (const renaming of this.symmetries) {
-      if (!this.#mayBeLess(row, renaming, least)) continue;
+      if (!this.#mayBeLess(row, renaming, smallest)) continue;
       const renamed = this.#renamed(row, renaming);
-      if (isLess(renamed, least)) least = renamed;
+      if (isLess(renamed, smallest)) smallest = renamed;
     }
-    return least;
+    return smallest;
   }
 
   /** Compares only the nodes, because renaming the rest is slower. */
-  #mayBeLess(row: Row, renaming: number, least: Row): boolean {
+  #mayBeLess(row: Row, renaming: number, smallest: Row): boolean {
     for (let place = 0; place < this.#ids.length; place++) {
       const node = this.#renamedNode(row, renaming, place);
-      const other = least[place] ?? 0;
+      const other = smallest[place] ?? 0;
       if (node !== other) return node < other;
     }
     return true;
   }
 
   #renamedNode(row: Row, renaming: number, place: number): number {
-    return this.automaton.renamed(row[this.#placeUnder[renaming]?.[place] ?? 0] ?? 0, renaming);
+    return this.automaton.renamed(row[this.#positionUnder[renaming]?.[place] ?? 0] ?? 0, renaming);
   }
 
   #renamed(row: Row, renaming: number): Row {

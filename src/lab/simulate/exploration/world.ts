@@ -122,7 +122,7 @@ const noBudgets: Budgets = {
 };
 
 /** The fields that a world must set; the others have defaults. */
-export type WorldSketch = Partial<
+export type WorldOptions = Partial<
   Omit<World, 'name' | 'aim' | 'nodes' | 'voters' | 'budgets' | 'settings'>
 > & {
   readonly name: string;
@@ -134,8 +134,8 @@ export type WorldSketch = Partial<
   readonly settings?: Partial<Settings>;
 };
 
-export function worldOf(sketch: WorldSketch): World {
-  const { ids, starts, ...rest } = sketch;
+export function worldOf(options: WorldOptions): World {
+  const { ids, starts, ...rest } = options;
   return {
     voters: ids,
     learners: [],
@@ -150,8 +150,8 @@ export function worldOf(sketch: WorldSketch): World {
     maxInFlight: 12,
     ...rest,
     nodes: starts ?? ids.map((id) => startOf(id)),
-    budgets: { ...noBudgets, ...sketch.budgets },
-    settings: { ...smallSettings, ...sketch.settings },
+    budgets: { ...noBudgets, ...options.budgets },
+    settings: { ...smallSettings, ...options.settings },
   };
 }
 

@@ -42,7 +42,7 @@ const figure8 = {
   mayTimeOut: [c],
 };
 
-const ofElections: readonly World[] = [
+const electionWorlds: readonly World[] = [
   worldOf({
     name: 'elections',
     aim: 'Three nodes campaign against each other, and one may crash.',
@@ -111,7 +111,7 @@ const ofElections: readonly World[] = [
   }),
 ];
 
-const ofLogs: readonly World[] = [
+const logWorlds: readonly World[] = [
   worldOf({
     ...figure8,
     name: 'figure-8',
@@ -187,7 +187,7 @@ const ofLogs: readonly World[] = [
   }),
 ];
 
-const ofRequests: readonly World[] = [
+const requestWorlds: readonly World[] = [
   worldOf({
     name: 'deposed-reads',
     aim: 'A leader is asked to read while another is elected and commits.',
@@ -256,7 +256,7 @@ const ofRequests: readonly World[] = [
   }),
 ];
 
-const ofMemberships: readonly World[] = [
+const membershipWorlds: readonly World[] = [
   worldOf({
     name: 'third-voter',
     aim: 'The cluster grows from two voters to three, with an election during the change.',
@@ -326,8 +326,8 @@ const ofMemberships: readonly World[] = [
 ];
 
 export const worlds: readonly World[] = [
-  ...ofElections,
-  ...ofLogs,
-  ...ofRequests,
-  ...ofMemberships,
+  ...electionWorlds,
+  ...logWorlds,
+  ...requestWorlds,
+  ...membershipWorlds,
 ];

@@ -5,7 +5,7 @@
  * recognise as stale. In a reckless run, any fault can hit any node, and writes may be lost.
  */
 
-import { holdings } from '../../../identity/positions.ts';
+import { localPosition } from '../../../identity/positions.ts';
 import {
   bindingOf,
   type ClusterRecord,
@@ -20,7 +20,7 @@ import { nothingSurvives } from '../../ground/disk/survival.ts';
 import { shuffle } from '../../ground/faults/targets.ts';
 import { Machine, type World } from './site.ts';
 
-export const accidents = [
+export const faultKinds = [
   'crash',
   'partition',
   'wipe',
@@ -29,7 +29,7 @@ export const accidents = [
   'stranger',
   'damage',
 ] as const;
-export type Accident = (typeof accidents)[number];
+export type FaultKind = (typeof faultKinds)[number];
 
 interface Copy {
   readonly disk: SimulatedDisk;
@@ -46,10 +46,10 @@ interface Loss {
   readonly generation: number;
 }
 
-export class Accidents {
+export class FaultInjector {
   readonly #world: World;
   readonly #site: readonly Machine[];
-  readonly #strangers: readonly Machine[];
+  readonly #otherCluster: readonly Machine[];
   readonly #isReckless: boolean;
   readonly #copies = new Map<Machine, Copy>();
   readonly #losses = new Map<Machine, Loss>();
@@ -61,20 +61,20 @@ export class Accidents {
   constructor(
     world: World,
     site: readonly Machine[],
-    strangers: readonly Machine[],
+    otherCluster: readonly Machine[],
     isReckless: boolean,
   ) {
     this.#world = world;
     this.#site = site;
-    this.#strangers = strangers;
+    this.#otherCluster = otherCluster;
     this.#isReckless = isReckless;
   }
 
-  strike(accident: Accident): void {
+  inject(fault: FaultKind): void {
     this.#noteRecoveries();
     const [machine, ...others] = shuffle(this.#site, this.#world.random) as [Machine, ...Machine[]];
     const some = [machine, ...others.filter(() => this.#chance(0.4))];
-    switch (accident) {
+    switch (fault) {
       case 'crash':
         for (const each of some) this.#stopForAWhile(each);
         return;
@@ -82,13 +82,13 @@ export class Accidents {
         return this.#partition(some.map(({ address }) => address));
       case 'wipe':
       case 'rollback':
-        return this.#forget(this.#isReckless ? some : [machine], accident === 'wipe');
+        return this.#loseData(this.#isReckless ? some : [machine], fault === 'wipe');
       case 'clone':
         return this.#clone(machine);
       case 'stranger':
-        return this.#confuse(machine);
+        return this.#misroute(machine);
       case 'damage':
-        for (const each of some) this.#damage(each);
+        for (const each of some) this.#corrupt(each);
         return;
     }
   }
@@ -103,12 +103,12 @@ export class Accidents {
     return nextFraction(this.#world.random) < probability;
   }
 
-  #later(action: () => void, mostMs: number = this.#chance(0.5) ? 500 : 8000): void {
+  #later(action: () => void, maxMs: number = this.#chance(0.5) ? 500 : 8000): void {
     const end = (): void => {
       if (this.#endings.delete(end)) action();
     };
     this.#endings.add(end);
-    this.#world.clock.after(nextInteger(this.#world.random, mostMs / 10, mostMs), end);
+    this.#world.clock.after(nextInteger(this.#world.random, maxMs / 10, maxMs), end);
   }
 
   #stopForAWhile(machine: Machine): void {
@@ -117,11 +117,11 @@ export class Accidents {
   }
 
   #partition(addresses: readonly string[]): void {
-    const { hosts, tell } = this.#world;
-    tell(`${addresses.join(', ')}: cut off`);
+    const { hosts, log } = this.#world;
+    log(`${addresses.join(', ')}: cut off`);
     hosts.partition(addresses);
     this.#later(() => {
-      tell('the partition ends');
+      log('the partition ends');
       hosts.partition([]);
     });
   }
@@ -132,7 +132,11 @@ export class Accidents {
       const core = machine.process?.core;
       if (!core || (machine.hasForgotten && !this.#isReckless)) continue;
       const generation = generationOf(machine);
-      this.#copies.set(machine, { disk: machine.copyDisk(), holdings: holdings(core), generation });
+      this.#copies.set(machine, {
+        disk: machine.copyDisk(),
+        holdings: localPosition(core),
+        generation,
+      });
     }
   }
 
@@ -140,7 +144,7 @@ export class Accidents {
    * Wipes or rolls back the machines' disks. Half of the calls use the worst-case order: some members stop and miss
    * writes, then the others stop, and the members that lost data restart together with the lagging ones.
    */
-  #forget(machines: readonly Machine[], isWiped: boolean): void {
+  #loseData(machines: readonly Machine[], isWiped: boolean): void {
     const copies = machines.map((machine) => (isWiped ? null : this.#copies.get(machine)));
     const replaceDisks = (): void => {
       for (const [at, machine] of machines.entries()) {
@@ -162,13 +166,13 @@ export class Accidents {
 
   /** @param copy null for an empty disk */
   #replaceDisk(machine: Machine, copy: Copy | null): void {
-    if (!this.#isReckless && !this.#mayForget(machine, copy)) return;
+    if (!this.#isReckless && !this.#mayLoseData(machine, copy)) return;
     const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
     const isPutBack = isAdmitted && !machine.hasForgotten && this.#chance(0.3);
     const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
     const original = isPutBack ? machine.disk : null;
     this.#stopForAWhile(machine);
-    this.#world.tell(
+    this.#world.log(
       `${machine.address} gets ${copy === null ? 'an empty disk' : 'its older copy'}`,
     );
     this.#losses.set(machine, { original, generation });
@@ -181,19 +185,19 @@ export class Accidents {
   #putBack(machine: Machine, original: SimulatedDisk): void {
     if (this.#losses.get(machine)?.original !== original) return;
     machine.stop();
-    this.#world.tell(`${machine.address} gets its own directory back`);
+    this.#world.log(`${machine.address} gets its own directory back`);
     this.#losses.delete(machine);
     machine.disk = original;
     machine.hasForgotten = false;
     machine.start();
   }
 
-  #mayForget(machine: Machine, copy: Copy | null): boolean {
+  #mayLoseData(machine: Machine, copy: Copy | null): boolean {
     // The approval of a repair request may be in flight.
     const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
     if (machine.hasForgotten || isAnyDamaged) return false;
-    const isFounded = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
-    if (!isFounded) return copy === null;
+    const isBootstrapped = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
+    if (!isBootstrapped) return copy === null;
     const records = this.#site
       .filter((other) => other !== machine && !other.hasForgotten)
       .flatMap((other) => savedCluster(other) ?? []);
@@ -203,30 +207,32 @@ export class Accidents {
         copy === null || (!!mark && generation === copy.generation && isBefore(copy.holdings, mark))
       );
     };
-    const isOne = records.every(({ id }) => id === records[0]?.id);
-    return records.length >= majority(this.#site.length) && isOne && records.every(isOutdated);
+    const isSameCluster = records.every(({ id }) => id === records[0]?.id);
+    return (
+      records.length >= majority(this.#site.length) && isSameCluster && records.every(isOutdated)
+    );
   }
 
   /** Any run may corrupt any number of nodes, because the approval protocol alone must keep a majority intact. */
-  #damage(machine: Machine): void {
-    const { tell } = this.#world;
+  #corrupt(machine: Machine): void {
+    const { log } = this.#world;
     const { process } = machine;
     // A clone could approve the repair in place of a member that has lost its data, and then vanish.
     const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
     if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
-    tell(`${machine.address} detects corruption`);
+    log(`${machine.address} detects corruption`);
     process.guard.noteFiles('a file is damaged', false);
-    process.guard.petition(async (consent) => {
+    process.guard.petition(async (approval) => {
       const disk = machine.newDisk();
       await writeState(mountDisk(disk), {
-        cluster: consent.cluster,
+        cluster: approval.cluster,
         pledge: null,
         isRejoining: true,
       });
       if (machine.process !== process) return;
       const generation = generationOf(machine) + 1;
       this.#stopForAWhile(machine);
-      tell(`${machine.address} quarantines its files`);
+      log(`${machine.address} quarantines its files`);
       this.#losses.set(machine, { original: null, generation });
       Object.assign(machine, { disk, hasForgotten: true, mayRejoin: true });
     });
@@ -248,7 +254,7 @@ export class Accidents {
 
   /** Starts a clone at another address. In a reckless run, the member's address may be redirected to the clone. */
   #clone(machine: Machine): void {
-    const { hosts, tell } = this.#world;
+    const { hosts, log } = this.#world;
     if (machine.hasForgotten || savedCluster(machine) === null) return;
     const address = `${machine.address}-clone${++this.#cloneCount}`;
     const clone = new Machine(this.#world, machine.node, address, machine.addresses);
@@ -258,7 +264,7 @@ export class Accidents {
     clone.start();
     this.clones.add(clone);
     if (isReached) {
-      tell(`${machine.address} is redirected to ${address}`);
+      log(`${machine.address} is redirected to ${address}`);
       hosts.redirect(machine.address, address);
     }
     this.#later(() => {
@@ -269,14 +275,14 @@ export class Accidents {
   }
 
   /** Redirects a member's address to the node with the same name in the other cluster, or vice versa. */
-  #confuse(machine: Machine): void {
-    const { hosts, tell } = this.#world;
-    const namesake = this.#strangers.find(({ node }) => node === machine.node) as Machine;
+  #misroute(machine: Machine): void {
+    const { hosts, log } = this.#world;
+    const namesake = this.#otherCluster.find(({ node }) => node === machine.node) as Machine;
     const [from, to] = this.#chance(0.5) ? [machine, namesake] : [namesake, machine];
-    tell(`${from.address} is redirected to ${to.address}`);
+    log(`${from.address} is redirected to ${to.address}`);
     hosts.redirect(from.address, to.address);
     this.#later(() => {
-      tell(`${from.address} is no longer redirected`);
+      log(`${from.address} is no longer redirected`);
       hosts.redirect(from.address, null);
     });
   }

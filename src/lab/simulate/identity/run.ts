@@ -14,7 +14,7 @@ import {
 } from '../../../raft/index.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
-import { type Accident, Accidents, accidents, savedCluster } from './accidents.ts';
+import { FaultInjector, type FaultKind, faultKinds, savedCluster } from './accidents.ts';
 import { createSite, type Machine, type World } from './site.ts';
 
 export interface IdentityResult {
@@ -48,11 +48,11 @@ class Run {
   readonly #random: Random;
   readonly #isReckless: boolean;
   readonly #site: readonly Machine[];
-  readonly #strangers: readonly Machine[];
-  readonly #accidents: Accidents;
-  readonly #story: string[] = [];
+  readonly #otherCluster: readonly Machine[];
+  readonly #faults: FaultInjector;
+  readonly #trace: string[] = [];
   /** For each write that was applied, how many came before it, and the last of them. */
-  readonly #places = new Map<string, string>();
+  readonly #positions = new Map<string, string>();
   /** The acknowledged writes of each site. */
   readonly #acknowledged = new Map<ReadonlyMap<string, string>, string[]>();
   /** The machines that have answered a read since this was last cleared. */
@@ -69,77 +69,77 @@ class Run {
     const world: World = {
       clock,
       random,
-      hosts: new Hosts(clock, random, this.#one([1, 5, 20])),
-      diskMs: this.#one([0, 2, 20]),
-      snapshotEntries: this.#one([10, 1000]),
-      tell: (line) => this.#tell(line),
-      onApply: (machine, write, earlier) => this.#checkPlace(machine, write, earlier),
+      hosts: new Hosts(clock, random, this.#pick([1, 5, 20])),
+      diskMs: this.#pick([0, 2, 20]),
+      snapshotEntries: this.#pick([10, 1000]),
+      log: (line) => this.#log(line),
+      onApply: (machine, write, earlier) => this.#checkPosition(machine, write, earlier),
       onStanding: (machine, standing) => {
         const reason = standing.kind === 'lost' ? `: ${standing.reason}` : '';
-        this.#tell(`  ${machine.address} is ${standing.kind}${reason}`);
+        this.#log(`  ${machine.address} is ${standing.kind}${reason}`);
         const isIntact =
           !machine.hasForgotten && !this.#isReckless && machine.process?.guard.cluster;
         if (reason !== '' && isIntact)
-          this.#break('an intact member is not treated as having lost data', reason.slice(2));
+          this.#fail('an intact member is not treated as having lost data', reason.slice(2));
       },
       onHalted: ({ address }, reason) => {
         // The core may find out by itself that a leader lacks committed entries.
-        if (this.#isReckless) this.#tell(`  ${address} halts: ${reason.split('\n')[0]}`);
-        else this.#break('no node stops by itself', `${address}: ${reason}`);
+        if (this.#isReckless) this.#log(`  ${address} halts: ${reason.split('\n')[0]}`);
+        else this.#fail('no node stops by itself', `${address}: ${reason}`);
       },
     };
-    const count = this.#one([3, 3, 5]);
+    const count = this.#pick([3, 3, 5]);
     this.#site = createSite(world, 'a', count);
-    this.#strangers = createSite(world, 'b', count);
-    this.#accidents = new Accidents(world, this.#site, this.#strangers, this.#isReckless);
+    this.#otherCluster = createSite(world, 'b', count);
+    this.#faults = new FaultInjector(world, this.#site, this.#otherCluster, this.#isReckless);
   }
 
   async run(): Promise<IdentityResult> {
     const clock = this.#clock;
-    const kinds = accidents.filter(() => nextFraction(this.#random) < 0.7);
-    const hasStrangers = kinds.includes('stranger');
-    clock.every(requestMs, () => this.#ask());
-    if (hasStrangers) {
-      for (const machine of this.#strangers) machine.start();
-      await this.#untilServing(this.#strangers, recoveryMs);
+    const kinds = faultKinds.filter(() => nextFraction(this.#random) < 0.7);
+    const hasOtherCluster = kinds.includes('stranger');
+    clock.every(requestMs, () => this.#sendRequests());
+    if (hasOtherCluster) {
+      for (const machine of this.#otherCluster) machine.start();
+      await this.#untilServing(this.#otherCluster, recoveryMs);
     }
-    const spreadMs = this.#one([10, 1000, 5000]);
+    const spreadMs = this.#pick([10, 1000, 5000]);
     for (const machine of this.#site) {
       clock.after(nextInteger(this.#random, 0, spreadMs), () => machine.start());
     }
-    await this.#disturb(kinds);
-    this.#tell('the faults end');
-    this.#accidents.end();
-    if (this.#isReckless) await this.#pass(10_000);
-    else await this.#recover(hasStrangers ? [...this.#site, ...this.#strangers] : this.#site);
+    await this.#injectFaults(kinds);
+    this.#log('the faults end');
+    this.#faults.end();
+    if (this.#isReckless) await this.#advance(10_000);
+    else await this.#recover(hasOtherCluster ? [...this.#site, ...this.#otherCluster] : this.#site);
     return {
       seed: this.#seed,
       isReckless: this.#isReckless,
       violation: this.#violation,
-      story: this.#story,
+      story: this.#trace,
       acknowledged: this.#acknowledgedAt(this.#site[0] as Machine).length,
     };
   }
 
-  async #disturb(kinds: readonly Accident[]): Promise<void> {
+  async #injectFaults(kinds: readonly FaultKind[]): Promise<void> {
     const endMs = this.#clock.now() + faultyMs;
-    const everyMs = this.#one([500, 1500, 4000]);
-    const stopCopying = this.#clock.every(this.#one(copyMs), () => this.#accidents.takeCopies());
+    const everyMs = this.#pick([500, 1500, 4000]);
+    const stopCopying = this.#clock.every(this.#pick(copyMs), () => this.#faults.takeCopies());
     // Bootstrap is brief, so some runs inject faults more often at the start.
-    let early = this.#one([0, 4]);
+    let early = this.#pick([0, 4]);
     while (kinds.length > 0 && this.#clock.now() < endMs && this.#violation === null) {
-      await this.#pass(nextInteger(this.#random, 0, early-- > 0 ? 100 : everyMs));
-      this.#accidents.strike(this.#one(kinds));
+      await this.#advance(nextInteger(this.#random, 0, early-- > 0 ? 100 : everyMs));
+      this.#faults.inject(this.#pick(kinds));
     }
     stopCopying();
   }
 
   async #recover(machines: readonly Machine[]): Promise<void> {
     if (await this.#untilServing(machines, recoveryMs)) return;
-    this.#helpAfterFounding();
+    this.#repairFailedBootstrap();
     if (await this.#untilServing(machines, recoveryMs)) return;
     const silent = machines.filter((it) => !this.#serving.has(it)).map(({ address }) => address);
-    this.#break(
+    this.#fail(
       'every node recovers after the faults end',
       `not serving as voters: ${silent.join(', ')}`,
     );
@@ -149,8 +149,8 @@ class Run {
    * Acts as an operator. Wiping an initial member during bootstrap may leave the others in a cluster that has no quorum
    * and has accepted no write.
    */
-  #helpAfterFounding(): void {
-    if (!this.#story.some((line) => line.endsWith('an empty disk'))) return;
+  #repairFailedBootstrap(): void {
+    if (!this.#trace.some((line) => line.endsWith('an empty disk'))) return;
     const [serving] = this.#site.filter((machine) => this.#serving.has(machine));
     if (serving === undefined && this.#acknowledgedAt(this.#site[0] as Machine).length > 0) return;
     const id = serving && savedCluster(serving)?.id;
@@ -159,7 +159,7 @@ class Run {
     );
     for (const machine of stuck) machine.stop();
     for (const machine of stuck) {
-      this.#tell(`an operator wipes ${machine.address}`);
+      this.#log(`an operator wipes ${machine.address}`);
       Object.assign(machine, { disk: machine.newDisk(), hasForgotten: true, mayRejoin: true });
       machine.start();
     }
@@ -171,20 +171,20 @@ class Run {
     const isOver = (): boolean =>
       this.#violation !== null || machines.every((machine) => this.#serving.has(machine));
     this.#serving.clear();
-    while (!isOver() && this.#clock.now() < endMs) await this.#pass(500);
+    while (!isOver() && this.#clock.now() < endMs) await this.#advance(500);
     return isOver();
   }
 
-  async #pass(ms: number): Promise<void> {
+  async #advance(ms: number): Promise<void> {
     if (this.#violation === null) await this.#clock.advance(ms);
   }
 
   /** Sends a write and a read, each to a random machine. */
-  #ask(): void {
-    const all = [...this.#site, ...this.#strangers, ...this.#accidents.clones];
+  #sendRequests(): void {
+    const all = [...this.#site, ...this.#otherCluster, ...this.#faults.clones];
     const running = all.filter(({ process }) => process?.replica);
     if (running.length === 0) return;
-    const [writer, reader] = [this.#one(running), this.#one(running)];
+    const [writer, reader] = [this.#pick(running), this.#pick(running)];
     const command = `${writer.address}#${++this.#writes}`;
     void writer.process?.replica
       ?.submit({ kind: 'command', command }, timeoutMs)
@@ -200,7 +200,7 @@ class Run {
       const seen = new Set(outcome.result.split(' '));
       const lost = before.find((write) => !seen.has(write));
       if (lost === undefined || this.#isReckless) return;
-      this.#break('no acknowledged write is lost', `a read at ${reader.address} lacks ${lost}`);
+      this.#fail('no acknowledged write is lost', `a read at ${reader.address} lacks ${lost}`);
     });
   }
 
@@ -211,25 +211,25 @@ class Run {
   }
 
   /** If each write has one predecessor everywhere, no machine has parts of two histories. */
-  #checkPlace({ address }: Machine, write: string, earlier: readonly string[]): void {
+  #checkPosition({ address }: Machine, write: string, earlier: readonly string[]): void {
     const place = `${earlier.length} writes that end with ${earlier.at(-1) ?? 'none'}`;
-    const known = this.#places.get(write) ?? place;
-    this.#places.set(write, known);
+    const known = this.#positions.get(write) ?? place;
+    this.#positions.set(write, known);
     if (known === place) return;
     const detail = `${address} applies ${write} after ${place}, and another node after ${known}`;
-    this.#break('two histories never mix', detail);
+    this.#fail('two histories never mix', detail);
   }
 
-  #one<Item>(items: readonly Item[]): Item {
+  #pick<Item>(items: readonly Item[]): Item {
     return items[nextInteger(this.#random, 0, items.length)] as Item;
   }
 
-  #tell(line: string): void {
+  #log(line: string): void {
     if (this.#violation === null)
-      this.#story.push(`${this.#clock.now().toFixed(0).padStart(6)} ms  ${line}`);
+      this.#trace.push(`${this.#clock.now().toFixed(0).padStart(6)} ms  ${line}`);
   }
 
-  #break(rule: string, detail: string): void {
+  #fail(rule: string, detail: string): void {
     this.#violation ??= { rule, detail };
   }
 }

@@ -14,7 +14,7 @@ export interface World {
   readonly diskMs: number;
   readonly snapshotEntries: number;
   /** Adds a line to the trace of the run. */
-  readonly tell: (line: string) => void;
+  readonly log: (line: string) => void;
   readonly onApply: (machine: Machine, write: string, earlier: readonly string[]) => void;
   readonly onStanding: (machine: Machine, standing: Standing) => void;
   readonly onHalted: (machine: Machine, reason: string) => void;
@@ -60,7 +60,7 @@ export class Machine {
     if (this.process !== null) return;
     const world = this.#world;
     const { node, first, address, addresses, disk, mayRejoin } = this;
-    world.tell(`${address} starts${mayRejoin ? ', and may rejoin' : ''}`);
+    world.log(`${address} starts${mayRejoin ? ', and may rejoin' : ''}`);
     const process: Process = new Process({
       ...world,
       node,
@@ -79,9 +79,9 @@ export class Machine {
   stop(): void {
     const { process } = this;
     if (process === null) return;
-    const { random, hosts, tell } = this.#world;
+    const { random, hosts, log } = this.#world;
     const isPowerCut = nextFraction(random) < 0.3;
-    tell(`${this.address} ${isPowerCut ? 'loses power' : 'is killed'}`);
+    log(`${this.address} ${isPowerCut ? 'loses power' : 'is killed'}`);
     this.process = null;
     process.clock.end();
     process.replica?.stop();

@@ -79,7 +79,7 @@ export async function wrongState(cluster: Cluster): Promise<void> {
   await world.until('live', 'all nodes apply a new command', () =>
     servers.every(({ process }) => (process?.holder.state.count ?? 0) > committedCount),
   );
-  const server = world.rng.one(servers);
+  const server = world.rng.pick(servers);
   const { id, node, process } = server;
   if (process === null || node === null) return;
   const isWrong = /state is wrong/;

@@ -51,7 +51,7 @@ export class Cluster implements ClusterConfig {
 
   /** Starts these servers if they are down, and waits until they are ready. */
   async start(servers: readonly Server[] = this.shuffled(), rule: Rule = 'live'): Promise<void> {
-    const maxDelayMs = this.world.rng.one([1, 50, 1500]);
+    const maxDelayMs = this.world.rng.pick([1, 50, 1500]);
     for (const server of servers.filter(({ process }) => process === null)) {
       server.start();
       await this.world.sleepUpTo(maxDelayMs);
@@ -67,7 +67,7 @@ export class Cluster implements ClusterConfig {
     servers: readonly Server[] = this.servers,
   ): Promise<void> {
     return this.world.retry(what, () => {
-      const { node } = this.world.rng.one(servers);
+      const { node } = this.world.rng.pick(servers);
       return node === null ? Promise.reject() : operation(node);
     });
   }

@@ -16,7 +16,7 @@ function filesIn(volume: Volume, folder: string): Files {
 }
 
 export async function restore(old: Cluster): Promise<Cluster> {
-  const source = old.world.rng.one(old.servers);
+  const source = old.world.rng.pick(old.servers);
   const backup = join(backupFolder, 'latest');
   const { committedCount } = old.audit;
   await old.retry('a backup is written', (node) => node.backup(backup), [source]);
@@ -27,7 +27,7 @@ export async function restore(old: Cluster): Promise<Cluster> {
 
 export async function loseQuorum(old: Cluster): Promise<Cluster> {
   const { world } = old;
-  const survivor = world.rng.one(old.servers);
+  const survivor = world.rng.pick(old.servers);
   const appliedCount = survivor.process?.holder.state.count ?? 0;
   // A follower may apply a command before its own sync has ended.
   await world.clock.advance(1000);
@@ -70,10 +70,10 @@ async function startSuccessor(
     for (const [name, bytes] of files) volume.replace(join(backupFolder, name), bytes);
   }
   // At first, one address still belongs to a node of the old cluster.
-  const stale = world.rng.one(old.servers);
+  const stale = world.rng.pick(old.servers);
   const early = cluster.shuffled().filter(({ id }) => id !== stale.id);
   if (world.rng.chance(0.5)) stale.start();
-  await interruptStart(cluster, world.rng.one(early));
+  await interruptStart(cluster, world.rng.pick(early));
   await cluster.start(early, 'recovery');
   await world.sleepUpTo(2000);
   world.check('recovery', !stale.node?.leader, `the old node ${stale.id} has a leader`);

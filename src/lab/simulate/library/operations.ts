@@ -33,7 +33,7 @@ export async function partition(cluster: Cluster): Promise<void> {
   const minority = cluster.shuffled().slice(0, servers.length >> 1);
   world.hosts.partition(minority.map(({ id }) => id));
   await world.sleepUpTo(1000);
-  const server = world.rng.one(servers);
+  const server = world.rng.pick(servers);
   server.crash();
   server.start();
   await world.sleepUpTo(4000);
@@ -57,7 +57,8 @@ export async function upgrade(cluster: Cluster): Promise<void> {
     });
     await world.sleepUpTo(1000);
   };
-  for (const server of servers) server.expectedFailure = /has a snapshot of machine version .* upgrade it/;
+  for (const server of servers)
+    server.expectedFailure = /has a snapshot of machine version .* upgrade it/;
   for (const server of cluster.shuffled()) {
     await deploy(server, old + 1);
     const isUnfinished = servers.some(({ version }) => version === old);
@@ -70,14 +71,14 @@ export async function upgrade(cluster: Cluster): Promise<void> {
 
 /** A server loses its directory, but not its machine's file, and rejoins. */
 export async function wipe({ world, servers }: Cluster): Promise<void> {
-  const server = world.rng.one(servers);
+  const server = world.rng.pick(servers);
   server.crash();
   server.volume.remove(dataDirectory);
 }
 
 /** Flips a bit in the log or a snapshot, so that the node must repair itself. */
 export async function corrupt(cluster: Cluster): Promise<void> {
-  const server = cluster.world.rng.one(cluster.servers);
+  const server = cluster.world.rng.pick(cluster.servers);
   await stop(cluster, server);
   server.volume.log.rot((name) => /\.(wal|snapshot)$/.test(name));
 }
@@ -85,7 +86,7 @@ export async function corrupt(cluster: Cluster): Promise<void> {
 /** Replaces a server by one with another name. */
 export async function replace(
   cluster: Cluster,
-  old: Server = cluster.world.rng.one(cluster.servers),
+  old: Server = cluster.world.rng.pick(cluster.servers),
 ): Promise<void> {
   const id = `${old.id}+`;
   const kept = cluster.servers.filter((server) => server !== old);

@@ -1,6 +1,6 @@
 /** The parameters of one simulation of the library, generated from a seed. */
 
-import type { Dice } from '../store/dice.ts';
+import type { Rng } from '../store/dice.ts';
 
 /** The functions of operations.ts, disasters.ts and bugs.ts. */
 export const stepNames = [
@@ -40,17 +40,17 @@ export interface Plan {
   readonly steps: readonly StepName[];
 }
 
-export function drawPlan(rng: Dice): Plan {
+export function drawPlan(rng: Rng): Plan {
   return {
-    nodeCount: rng.one([3, 3, 3, 5]),
+    nodeCount: rng.pick([3, 3, 3, 5]),
     hasLateNode: rng.chance(0.2),
-    version: rng.one([0, 1, 2]),
-    format: rng.one(['json', 'json', 'v8', 'nonce', 'parts']),
+    version: rng.pick([0, 1, 2]),
+    format: rng.pick(['json', 'json', 'v8', 'nonce', 'parts']),
     reorders: rng.chance(0.5),
     keepsState: rng.chance(0.25),
-    snapshotEntries: rng.one([15, 60, 100_000]),
-    latencyMs: rng.one([1, 5, 20]),
-    diskMs: rng.one([0, 2, 20]),
-    steps: rng.some(4, () => rng.one(stepNames)),
+    snapshotEntries: rng.pick([15, 60, 100_000]),
+    latencyMs: rng.pick([1, 5, 20]),
+    diskMs: rng.pick([0, 2, 20]),
+    steps: rng.some(4, () => rng.pick(stepNames)),
   };
 }

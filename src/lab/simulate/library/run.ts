@@ -1,7 +1,7 @@
 /** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, with random steps. */
 
 import { startNodeOn } from '../../../library/assemble-node.ts';
-import { Dice } from '../store/dice.ts';
+import { Rng } from '../store/dice.ts';
 import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';
@@ -32,7 +32,7 @@ export async function simulateLibrary(
   overrides: Partial<Plan> = {},
   startNode: typeof startNodeOn = startNodeOn,
 ): Promise<LibraryResult> {
-  const rng = new Dice(seed);
+  const rng = new Rng(seed);
   const world = new World(rng, { ...drawPlan(rng), ...overrides }, startNode);
   const clients = new Clients(world);
   world.log(JSON.stringify(world.plan));
@@ -54,8 +54,8 @@ async function runSteps(world: World, clients: Clients): Promise<void> {
   const nodes = Array.from({ length: plan.nodeCount }, (_, at) => `n${at + 1}`);
   let cluster = new Cluster(world, clients, nodes, plan.version);
   world.clock.every(requestMs, () => {
-    const { node } = rng.one(cluster.servers);
-    if (node !== null) void clients.send(rng.one(['read', 'write']), node, cluster);
+    const { node } = rng.pick(cluster.servers);
+    if (node !== null) void clients.send(rng.pick(['read', 'write']), node, cluster);
   });
   if (plan.hasLateNode) {
     await cluster.start(cluster.shuffled().slice(1));

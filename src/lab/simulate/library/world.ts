@@ -3,7 +3,7 @@
 import type { startNodeOn } from '../../../library/assemble-node.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
-import type { Dice } from '../store/dice.ts';
+import type { Rng } from '../store/dice.ts';
 import type { Plan } from './plan.ts';
 
 export const rules = {
@@ -29,14 +29,14 @@ const timeoutMs = 60_000;
 export class World {
   readonly clock: VirtualClock = new VirtualClock();
   readonly hosts: Hosts;
-  readonly rng: Dice;
+  readonly rng: Rng;
   readonly plan: Plan;
   readonly startNode: typeof startNodeOn;
   readonly trace: string[] = [];
   /** The first violation of each rule. */
   readonly violations: Map<Rule, string> = new Map();
 
-  constructor(rng: Dice, plan: Plan, startNode: typeof startNodeOn) {
+  constructor(rng: Rng, plan: Plan, startNode: typeof startNodeOn) {
     this.rng = rng;
     this.plan = plan;
     this.startNode = startNode;

@@ -14,7 +14,7 @@ export interface EffectiveCommand<Command> {
   readonly command: Command;
 }
 
-export interface AccountLimits extends SessionLimits {
+export interface SessionModelLimits extends SessionLimits {
   /** The assumed size of each remembered result, with its overhead, in bytes. */
   readonly resultWeight: number;
 }
@@ -30,7 +30,7 @@ interface NaiveSession {
 
 export function effectiveCommands<Command>(
   log: readonly LogEntry[],
-  limits: AccountLimits,
+  limits: SessionModelLimits,
 ): readonly EffectiveCommand<Command>[] {
   const effective: EffectiveCommand<Command>[] = [];
   let sessions: NaiveSession[] = [];
@@ -55,7 +55,7 @@ export function effectiveCommands<Command>(
     session.results = [...session.results, { sequence, index }];
     effective.push({ index, command: command.command });
     if (session.results.length > limits.maxResults) dropOldest([session]);
-    while (weightOf(sessions, limits) > limits.maxResultBytes) dropOldest(sessions);
+    while (totalResultBytes(sessions, limits) > limits.maxResultBytes) dropOldest(sessions);
   }
   return effective;
 }
@@ -64,7 +64,7 @@ export function effectiveCommands<Command>(
 function withRoomFor(
   node: string,
   sessions: readonly NaiveSession[],
-  { maxSessions }: AccountLimits,
+  { maxSessions }: SessionModelLimits,
 ): NaiveSession[] {
   const byUse = sessions.toSorted((a, b) => b.usedAt - a.usedAt);
   const own = byUse.filter((session) => session.node === node);
@@ -72,7 +72,10 @@ function withRoomFor(
   return byUse.slice(0, maxSessions - 1);
 }
 
-function weightOf(sessions: readonly NaiveSession[], { resultWeight }: AccountLimits): number {
+function totalResultBytes(
+  sessions: readonly NaiveSession[],
+  { resultWeight }: SessionModelLimits,
+): number {
   return resultWeight * sessions.reduce((sum, { results }) => sum + results.length, 0);
 }
 

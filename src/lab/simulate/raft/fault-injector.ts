@@ -8,7 +8,7 @@ import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-n
 import { isolatedBy } from '../../ground/network/reach.ts';
 import type { Faults } from './faults.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { Controlled } from './system.ts';
+import type { ReplicaControl } from './system.ts';
 
 /** A fault that was injected. */
 export interface FaultEvent {
@@ -73,7 +73,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     this.#options.network.heal();
     if (this.#isOverloaded) this.#overload(false);
     for (const node of this.#options.nodes) {
-      node.doom(Number.POSITIVE_INFINITY);
+      node.crashAfter(Number.POSITIVE_INFINITY);
       node.resume();
       this.startNode(node);
     }
@@ -181,7 +181,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     const node = this.#pick();
     onFault({ fault: 'crash', nodes: [node.name], text: '' });
     if (nextFraction(random) < 0.5) node.crash();
-    else node.doom(nextInteger(random, 0, 12));
+    else node.crashAfter(nextInteger(random, 0, 12));
   }
 
   #pause(): void {
@@ -221,7 +221,7 @@ export class FaultInjector<Command, B extends AnyBody> {
   }
 
   /** Nodes that currently consider themselves leaders. */
-  #leaders(): Controlled[] {
+  #leaders(): ReplicaControl[] {
     return this.#options.nodes.flatMap((node) => {
       const replica = node.view?.role.kind === 'leader' ? node.process?.replica : null;
       return replica === null || replica === undefined ? [] : [replica];

@@ -121,8 +121,8 @@ export function drawFaults(random: Random, electionMs: number): Omit<Faults, key
    */
   const small = (): number => nextFraction(random) * nextFraction(random);
   /** A random number up to `max`, biased towards 0, and exactly 0 in half of the runs. */
-  const upTo = (most: number, isOn = chance(0.5)): number =>
-    isOn ? round(most * (chance(0.2) ? 1 : small())) : 0;
+  const upTo = (max: number, isOn = chance(0.5)): number =>
+    isOn ? round(max * (chance(0.2) ? 1 : small())) : 0;
   /** A mean time between events, from several election timeouts down to a fraction of one. */
   const every = (isOn = chance(0.5)): number =>
     isOn ? round(electionMs * (0.3 + 12 * small())) : 0;

@@ -14,8 +14,8 @@ import { LinKvWorkload, linKvProtocol, type Operation } from '../../check/worklo
 import { History } from '../../ground/history/history.ts';
 import type { Completion } from '../../ground/workload/client-operation.ts';
 import { type Plan, settingsOf } from './plan.ts';
-import type { Clients, NodeContext, NodeProcess, Opinion, System } from './system.ts';
-import { WitnessedMachine } from './witness.ts';
+import type { Clients, HistoryVerdict, NodeContext, NodeProcess, System } from './system.ts';
+import { ObservedMachine } from './witness.ts';
 
 /** The client that initializes the nodes. Its answers are ignored. */
 const initializer = 'c0';
@@ -60,7 +60,7 @@ class LinKvProcess implements NodeProcess<Body> {
       sessionLimits: { maxSessions, maxResults, maxResultBytes },
       tickMs: plan.tickMs,
       relaying: plan.relaying !== 0,
-      wrapMachine: (machine) => new WitnessedMachine(machine, context.onApplied),
+      wrapMachine: (machine) => new ObservedMachine(machine, context.onApplied),
       observer: {
         onStart: (replica, machine, sessions) => {
           this.#replica = replica;
@@ -103,11 +103,11 @@ function createClients(
     protocol: linKvProtocol,
     history,
     probe: () => ({ f: 'write', key: 1_000_000, value: probes++ }),
-    judge: () => judge(history),
+    check: () => checkLinearizability(history),
   };
 }
 
-function judge({ events }: History): Opinion {
+function checkLinearizability({ events }: History): HistoryVerdict {
   if (events.length === 0) return { verdict: 'valid' };
   const result = checkHistory(asCheckerHistory(events), { strict: true });
   if (result.verdict === 'valid') return { verdict: 'valid' };

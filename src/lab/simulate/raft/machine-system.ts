@@ -24,7 +24,7 @@ import type { Protocol } from '../../ground/workload/workload.ts';
 import { OperationRecord } from './operation-record.ts';
 import { type Plan, settingsOf } from './plan.ts';
 import type { Clients, NodeContext, NodeProcess, System } from './system.ts';
-import { WitnessedMachine } from './witness.ts';
+import { ObservedMachine } from './witness.ts';
 
 export interface MachineSystemOptions<Command, Query, Result, Snapshot> {
   /** Creates a state machine in its initial state. */
@@ -91,7 +91,7 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
       settings: settingsOf(plan, nodes.indexOf(name)),
       readConsistency: plan.settings.leaseReads ? 'linearizableByLease' : 'linearizable',
       tickMs: plan.tickMs,
-      machine: new SessionMachine(new WitnessedMachine(this.#machine, context.onApplied), {
+      machine: new SessionMachine(new ObservedMachine(this.#machine, context.onApplied), {
         sizeOf: () => resultBytes,
         results: defaultResultFormat<R>(),
         limits: plan,
@@ -167,7 +167,7 @@ function createClients<C, Q, R, S>(
     protocol: protocol(),
     history: record,
     probe: () => next(0),
-    judge: (committed) => record.judge(committed),
+    check: (committed) => record.check(committed),
   };
 }
 

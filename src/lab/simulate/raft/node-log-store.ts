@@ -29,7 +29,7 @@ export interface NodeLogStore<Command> extends Omit<LogStore<Command>, 'load'> {
    * @param mayAct returns whether the node is still alive. A file store calls it before each disk operation, and
    * between a write and its sync, so that the node can crash at exactly that point.
    */
-  load(acts: () => boolean): Promise<StoredState<Command>>;
+  load(mayAct: () => boolean): Promise<StoredState<Command>>;
   /** Corrupts the disk. */
   rot(): void;
   readonly isRotten: boolean;

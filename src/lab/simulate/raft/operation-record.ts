@@ -22,12 +22,12 @@ import type {
   OperationEnding,
 } from '../../ground/workload/numbered-operation.ts';
 import {
-  type AccountLimits,
   type EffectiveCommand,
   effectiveCommands,
+  type SessionModelLimits,
 } from './effective-commands.ts';
 import { showValue } from './show-value.ts';
-import type { Opinion } from './system.ts';
+import type { HistoryVerdict } from './system.ts';
 
 interface Recorded<C, Q, R> {
   readonly number: number;
@@ -58,11 +58,11 @@ export class OperationRecord<C, Q, R>
   implements Recorder<NumberedOperation<C, Q>, OperationEnding<R>>
 {
   readonly #createMachine: () => StateMachine<C, Q, R, unknown>;
-  readonly #limits: AccountLimits;
+  readonly #limits: SessionModelLimits;
   readonly #operations = new Map<number, Recorded<C, Q, R>>();
   #events = 0;
 
-  constructor(createMachine: () => StateMachine<C, Q, R, unknown>, limits: AccountLimits) {
+  constructor(createMachine: () => StateMachine<C, Q, R, unknown>, limits: SessionModelLimits) {
     this.#createMachine = createMachine;
     this.#limits = limits;
   }
@@ -86,7 +86,7 @@ export class OperationRecord<C, Q, R>
   }
 
   /** @param committed the whole log, from index 1 */
-  judge(committed: readonly LogEntry[]): Opinion {
+  check(committed: readonly LogEntry[]): HistoryVerdict {
     try {
       const effective = effectiveCommands<NumberedCommand<C>>(committed, this.#limits);
       const places = this.#placeCommands(effective);

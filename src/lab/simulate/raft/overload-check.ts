@@ -21,7 +21,7 @@ interface Recovering {
   describeNodes(): string;
 }
 
-const lookEveryMs = 100;
+const pollIntervalMs = 100;
 
 /** The maximum backlog, expressed as the time needed to drain it at normal capacity. */
 const maxBacklogMs = 5000;
@@ -55,7 +55,7 @@ export class OverloadCheck {
     this.#onBroken = onBroken;
     const { capacity } = plan.faults;
     this.#limitMs = recoveryLimitMs(plan);
-    if (capacity) parts.clock.every(lookEveryMs, () => this.#look(capacity));
+    if (capacity) parts.clock.every(pollIntervalMs, () => this.#poll(capacity));
   }
 
   /** Starts the recovery deadline. Called when the faults end. */
@@ -69,7 +69,7 @@ export class OverloadCheck {
     return (1000 * this.#parts.network.congestion) / (this.#plan.faults.capacity || 1);
   }
 
-  #look(capacity: number): void {
+  #poll(capacity: number): void {
     const { congestion } = this.#parts.network;
     const backlogMs = this.#backlogMs;
     if (backlogMs > maxBacklogMs) {
@@ -83,9 +83,9 @@ export class OverloadCheck {
 
   #expectRecovery(recovery: Recovering, backlogMs: number): void {
     // A healthy cluster has short backlogs too, because it sends to all nodes at once.
-    this.#hasRecovered = recovery.isServing && backlogMs <= lookEveryMs;
+    this.#hasRecovered = recovery.isServing && backlogMs <= pollIntervalMs;
     if (this.#hasRecovered || this.#isSendingSnapshot()) return;
-    this.#recoveringMs += lookEveryMs;
+    this.#recoveringMs += pollIntervalMs;
     if (this.#recoveringMs <= this.#limitMs) return;
     const waiting = `${this.#parts.network.congestion} messages are queued`;
     const serving = `${recovery.isServing ? 'every' : 'not every'} node has served a client`;
@@ -105,14 +105,14 @@ export class OverloadCheck {
   #expectCalm(): void {
     const { nodes, settings, tickMs, faults } = this.#plan;
     const now = this.#parts.network.sentAmongServers;
-    const restingMs = lookEveryMs * (this.#sent.push(now) - 1);
-    const before = this.#sent.at(-1 - calmMs / lookEveryMs);
+    const idleMs = pollIntervalMs * (this.#sent.push(now) - 1);
+    const before = this.#sent.at(-1 - calmMs / pollIntervalMs);
     if (before === undefined) return;
     const heartbeats = (calmMs * (1 + faults.clockSpread)) / (settings.heartbeatTicks * tickMs);
-    const most = 2 * (nodes - 1) * Math.ceil(heartbeats + 1);
-    this.isCalm = now - before <= most;
-    if (this.isCalm || restingMs <= this.#limitMs) return;
-    const detail = `${now - before} messages in ${calmMs} ms, and heartbeats need at most ${most}`;
+    const maxMessages = 2 * (nodes - 1) * Math.ceil(heartbeats + 1);
+    this.isCalm = now - before <= maxMessages;
+    if (this.isCalm || idleMs <= this.#limitMs) return;
+    const detail = `${now - before} messages in ${calmMs} ms, and heartbeats need at most ${maxMessages}`;
     this.#fail('a cluster at rest sends only heartbeats and their answers', detail);
   }
 

@@ -12,7 +12,7 @@ import {
   type Settings,
   settingsForSize,
 } from '../../../raft/index.ts';
-import { crowding, smallClusterSize } from '../../../raft/settings.ts';
+import { clusterScale, smallClusterSize } from '../../../raft/settings.ts';
 import type { Latency } from '../../ground/network/latency.ts';
 import { drawFaults, drawFileFaults, drawOverloads, type Faults } from './faults.ts';
 
@@ -76,7 +76,7 @@ const stepsOfEntry = 7;
  * The minimum request timeout on a limited network or in a large cluster. With a shorter one, client retries alone
  * would overload the network.
  */
-const patientMs = 500;
+const minCongestedTimeoutMs = 500;
 
 /** The maximum cluster size, both for generated plans and on the command line. */
 export const maxNodes = 25;
@@ -105,7 +105,7 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   const fewNodes = chance(0.35) ? 5 : chance(0.75) ? 3 : nextInteger(random, 1, 8);
-  const { size, overloads } = drawCrowd(seed, changes.nodes);
+  const { size, overloads } = drawSizeAndOverloads(seed, changes.nodes);
   const nodes = size ?? fewNodes;
   const isCoarse = chance(0.5);
   const settings = drawSettings(random, isCoarse);
@@ -130,20 +130,20 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   // all nodes receive a request at the same time.
   const isOneByOne = settings.maxInflightAppends === 1 || settings.maxInflightBytes === 1;
   const steps = stepsOfRequest + (isOneByOne ? nodes * stepsOfEntry : 0);
-  const isCrowded = size !== null || Boolean(allFaults.capacity);
-  const leastTimeoutMs = Math.max(steps * allFaults.deferMs, isCrowded ? patientMs : 0);
-  const requestTimeoutMs = Math.max(drawnTimeoutMs, leastTimeoutMs);
-  const hastyTimeoutMs = Math.max(Math.ceil(requestTimeoutMs / 2), leastTimeoutMs);
+  const isCongested = size !== null || Boolean(allFaults.capacity);
+  const minTimeoutMs = Math.max(steps * allFaults.deferMs, isCongested ? minCongestedTimeoutMs : 0);
+  const requestTimeoutMs = Math.max(drawnTimeoutMs, minTimeoutMs);
+  const shortClientTimeoutMs = Math.max(Math.ceil(requestTimeoutMs / 2), minTimeoutMs);
   return {
     seed,
     nodes,
     clientsPerNode: chance(0.7) ? 2 : nextInteger(random, 1, 4),
-    rate: Math.ceil((chance(0.6) ? 100 : nextInteger(random, 5, 300)) / crowding(nodes)),
+    rate: Math.ceil((chance(0.6) ? 100 : nextInteger(random, 5, 300)) / clusterScale(nodes)),
     faultyMs: 7000,
     tickMs,
     requestTimeoutMs,
     // Some clients give up before the reply comes.
-    clientTimeoutMs: chance(0.8) ? requestTimeoutMs + 100 : hastyTimeoutMs,
+    clientTimeoutMs: chance(0.8) ? requestTimeoutMs + 100 : shortClientTimeoutMs,
     relaying: chance(0.5) ? 1 : 0,
     ...limits.plan,
     ...given,
@@ -158,20 +158,20 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
 }
 
 /** Draws the overloads, and the size of a large cluster (null for a small one), from a separate random stream. */
-function drawCrowd(
+function drawSizeAndOverloads(
   seed: number,
   givenNodes: number | undefined,
 ): { readonly size: number | null; readonly overloads: Partial<Faults> } {
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x61000be2);
-  const lot = nextFraction(random);
+  const sample = nextFraction(random);
   // A third of the large clusters have the largest size.
   const drawn = Math.min(maxNodes, nextInteger(random, smallClusterSize + 1, maxNodes + 8));
-  const size = givenNodes ?? (lot < largeShare ? drawn : 0);
+  const size = givenNodes ?? (sample < largeShare ? drawn : 0);
   const isLarge = size > smallClusterSize;
   const overloads = drawOverloads(random);
   // Without batching, an entry costs 48 messages among 25 nodes, which needs the capacity of Maelstrom's network.
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
-  const capacity = lot < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
+  const capacity = sample < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
   return { size: null, overloads: { ...overloads, capacity } };
 }
 
@@ -217,7 +217,7 @@ function drawLimits(
   readonly settings: Partial<Settings>;
 } {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
-  const upTo = (most: number): number => nextInteger(random, 1, most + 1);
+  const upTo = (max: number): number => nextInteger(random, 1, max + 1);
   const { maxSessions, maxResults, maxResultBytes } = defaultSessionLimits;
   return {
     plan: {

@@ -21,7 +21,7 @@ export interface RecoveryOptions<Command, Operation, Completion extends Ending, 
   readonly onCompletion: (completion: Completion) => void;
 }
 
-type Complaint = Pick<Violation, 'net' | 'rule' | 'detail'>;
+type RecoveryFailure = Pick<Violation, 'net' | 'rule' | 'detail'>;
 
 /** Requests after the faults are numbered from here. */
 const firstProbe = 1_000_000;
@@ -55,19 +55,19 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
   }
 
   get isOver(): boolean {
-    return this.#isLoadOver && this.isServing && this.#isAtRest();
+    return this.#isLoadOver && this.isServing && this.#hasConverged();
   }
 
   /** Acts as an operator: makes every node a voter again, except the lost ones. */
   #restoreMembership(): void {
     const voters = this.#nodes.map(({ name }) => asNodeId(name));
     for (const node of this.#nodes) {
-      if (node.view?.role.kind !== 'leader' || this.#isFull(node)) continue;
+      if (node.view?.role.kind !== 'leader' || this.#hasAllVoters(node)) continue;
       void node.process?.replica?.changeMembership(voters);
     }
   }
 
-  #isFull({ view }: SimulatedNode<Command, B>): boolean {
+  #hasAllVoters({ view }: SimulatedNode<Command, B>): boolean {
     const { voters = [], outgoing = [] } = view?.memberships.at(-1)?.membership ?? {};
     return voters.length === this.#nodes.length && outgoing.length === 0;
   }
@@ -94,7 +94,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
   }
 
   /** Whether every node has all entries, and no request is open. */
-  #isAtRest(): boolean {
+  #hasConverged(): boolean {
     const nodes = this.#nodes;
     const commitIndex = nodes[0]?.view?.commitIndex;
     return nodes.every(
@@ -102,29 +102,29 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
         node.view?.commitIndex === commitIndex &&
         node.view?.appliedIndex === commitIndex &&
         node.process?.replica?.openRequests === 0 &&
-        this.#isFull(node),
+        this.#hasAllVoters(node),
     );
   }
 
   /** The conditions that were not met. */
-  complaints(): Complaint[] {
+  failures(): RecoveryFailure[] {
     const nodes = this.#nodes;
-    const complaints: Complaint[] = [];
-    const complain = (rule: string): void =>
-      void complaints.push({ net: 'liveness', rule, detail: this.describeNodes() });
+    const failures: RecoveryFailure[] = [];
+    const fail = (rule: string): void =>
+      void failures.push({ net: 'liveness', rule, detail: this.describeNodes() });
     const { isServing } = this;
     const isLeaderless = nodes.every(({ view }) => view?.role.kind !== 'leader');
-    if (isLeaderless && !isServing) complain('a leader emerges');
-    if (!isServing) complain('every node serves its clients');
+    if (isLeaderless && !isServing) fail('a leader emerges');
+    if (!isServing) fail('every node serves its clients');
     const isAnswered = nodes.every(({ openRequests }) => openRequests.size === 0);
-    if (!this.#isLoadOver || !isAnswered) complain('every request is answered');
-    if (!this.#isAtRest()) complain('every node catches up, and no request is left open');
+    if (!this.#isLoadOver || !isAnswered) fail('every request is answered');
+    if (!this.#hasConverged()) fail('every node catches up, and no request is left open');
     const machines = new Set(nodes.map(({ process }) => process?.machineState()));
-    if (complaints.length === 0 && machines.size > 1) {
+    if (failures.length === 0 && machines.size > 1) {
       const detail = [...machines].map((state) => String(state).slice(0, 500)).join('\n\n');
-      complaints.push({ net: 'machine', rule: 'machines at the same index are equal', detail });
+      failures.push({ net: 'machine', rule: 'machines at the same index are equal', detail });
     }
-    return complaints;
+    return failures;
   }
 
   describeNodes(): string {

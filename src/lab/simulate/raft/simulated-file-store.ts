@@ -13,7 +13,7 @@ import { mountDisk } from '../../ground/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
 import { LogStoreModel } from './log-store-model.ts';
 import type { FileFaults, NodeLogStore } from './node-log-store.ts';
-import { type DiskWitness, writeFailure } from './simulated-log-store.ts';
+import { type DiskObserver, writeFailure } from './simulated-log-store.ts';
 
 /** Delays the report of a failed start, so that a restart loop still advances virtual time. */
 const failedStartMs = 10;
@@ -26,7 +26,7 @@ export interface SimulatedFileStoreOptions<Command> {
   readonly node: string;
   readonly clock: Clock;
   readonly random: Random;
-  readonly witness: DiskWitness<Command>;
+  readonly witness: DiskObserver<Command>;
   readonly format: FileStoreOptions<Command>['format'];
   readonly faults: FileFaults;
   /** Called when the store is wrong, or fails without an injected fault. */
@@ -59,13 +59,13 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     if (faults.diskRoomBytes === 0) this.#disk.capacityBytes = Number.POSITIVE_INFINITY;
   }
 
-  async load(acts: () => boolean): Promise<StoredState<Command>> {
+  async load(mayAct: () => boolean): Promise<StoredState<Command>> {
     const { node, format, onTurn } = this.#options;
     const { segmentBytes, diskRoomBytes } = this.#faults;
     const disk = this.#disk;
     if (diskRoomBytes > 0) disk.makeRoom(2 * diskRoomBytes);
     const store = new FileStore<Command>({
-      disk: mountDisk(disk, acts),
+      disk: mountDisk(disk, mayAct),
       node,
       format,
       segmentBytes: segmentBytes === 0 ? defaultSegmentBytes : segmentBytes,
@@ -76,13 +76,13 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     onTurn();
     // If the node has crashed meanwhile, its load never completes.
     if (crashes !== disk.crashes) return await new Promise(() => {});
-    if (isError(loaded)) return await this.#refuse(loaded);
-    this.#judge(loaded);
+    if (isError(loaded)) return await this.#failLoad(loaded);
+    this.#checkLoaded(loaded);
     this.#store = store;
     return loaded;
   }
 
-  async #refuse(error: Error): Promise<StoredState<Command>> {
+  async #failLoad(error: Error): Promise<StoredState<Command>> {
     const { clock, onBroken, onFailedStart } = this.#options;
     const { crashes } = this.#disk;
     if (this.#disk.hasFailed) {
@@ -97,7 +97,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   }
 
   /** Checks the loaded data. Writes that were not acknowledged may be there. */
-  #judge(loaded: StoredState<Command>): void {
+  #checkLoaded(loaded: StoredState<Command>): void {
     const { witness, onBroken } = this.#options;
     const found = this.#model.find(loaded);
     if (found.kind === 'wrong') {
@@ -111,7 +111,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     this.#model.write(write);
     this.#open().write(
       write,
-      this.#inThisLife((failure) => {
+      this.#inThisIncarnation((failure) => {
         if (failure !== null) return done(this.#explain(failure));
         if (this.#model.acknowledge() !== write) {
           this.#options.onBroken('writes are acknowledged in their order', '');
@@ -128,7 +128,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     this.#open().saveSnapshot(
       meta,
       data,
-      this.#inThisLife((failure) => {
+      this.#inThisIncarnation((failure) => {
         if (failure === null) acknowledge();
         done(failure === null ? null : this.#explain(failure));
       }),
@@ -141,7 +141,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     maxBytes: number,
     done: (part: SnapshotPart | null) => void,
   ): void {
-    this.#open().readSnapshot(index, offset, maxBytes, this.#inThisLife(done));
+    this.#open().readSnapshot(index, offset, maxBytes, this.#inThisIncarnation(done));
   }
 
   compact(index: SnapshotMeta['index']): void {
@@ -176,7 +176,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   }
 
   /** Drops callbacks that arrive after a crash, so that the next incarnation does not get them. */
-  #inThisLife<Argument>(action: (argument: Argument) => void): (argument: Argument) => void {
+  #inThisIncarnation<Argument>(action: (argument: Argument) => void): (argument: Argument) => void {
     const store = this.#store;
     return (argument) => {
       if (store !== this.#store) return;

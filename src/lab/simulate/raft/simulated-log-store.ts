@@ -27,7 +27,7 @@ export interface DiskFaults {
 }
 
 /** Observes the data that becomes durable. */
-export interface DiskWitness<Command> {
+export interface DiskObserver<Command> {
   onDurable(write: StoreWrite<Command>): void;
   /** A snapshot was taken, and is being written. */
   onSnapshot(index: SnapshotMeta['index'], bytes: number): void;
@@ -44,7 +44,7 @@ interface Pending<Command> {
 export class SimulatedLogStore<Command> implements LogStore<Command> {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #witness: DiskWitness<Command>;
+  readonly #witness: DiskObserver<Command>;
   readonly #medium = new MemoryStore<Command>();
   #faults: DiskFaults;
   readonly #pending: Pending<Command>[] = [];
@@ -52,9 +52,9 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   #hasFailed = false;
   #isRotten = false;
   /** Incremented at each crash, so that operations of earlier incarnations are dropped. */
-  #life = 0;
+  #incarnation = 0;
 
-  constructor(clock: Clock, random: Random, faults: DiskFaults, witness: DiskWitness<Command>) {
+  constructor(clock: Clock, random: Random, faults: DiskFaults, witness: DiskObserver<Command>) {
     this.#clock = clock;
     this.#random = random;
     this.#faults = faults;
@@ -93,8 +93,8 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
       if (this.#hasFailed) return this.#fail();
       const synced = this.#pending.splice(0, group);
       for (const { write } of synced) this.#commit(write);
-      const life = this.#life;
-      for (const { done } of synced) if (life === this.#life) done(null);
+      const incarnation = this.#incarnation;
+      for (const { done } of synced) if (incarnation === this.#incarnation) done(null);
       this.#sync();
     });
   }
@@ -106,9 +106,9 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
 
   /** No waiting write is known to be durable, but some may be: see `crash`. */
   #fail(): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     for (const { done } of [...this.#pending]) {
-      if (life === this.#life) done(new Error(writeFailure));
+      if (incarnation === this.#incarnation) done(new Error(writeFailure));
     }
   }
 
@@ -152,7 +152,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
 
   /** The power fails. Some of the unsynced writes may have reached the medium. */
   crash(): void {
-    this.#life++;
+    this.#incarnation++;
     this.#isSyncing = false;
     const unsynced = this.#pending.splice(0).flatMap(({ write }) => partsOf(write));
     if (unsynced.length === 0 || nextFraction(this.#random) < this.#faults.lostWrites) return;
@@ -166,9 +166,9 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   }
 
   #later(action: () => void): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#clock.after(2 * this.#faults.diskMs * nextFraction(this.#random), () => {
-      if (life === this.#life) action();
+      if (incarnation === this.#incarnation) action();
     });
   }
 }

@@ -34,7 +34,7 @@ export interface SimulatedNodeOptions<Command, B extends AnyBody> {
   readonly send: (message: NetworkMessage<B>) => void;
 }
 
-interface Life<B extends AnyBody> {
+interface Incarnation<B extends AnyBody> {
   readonly clock: NodeClock;
   process: NodeProcess<B> | null;
   view: RaftView | null;
@@ -46,8 +46,8 @@ export class SimulatedNode<Command, B extends AnyBody> {
   readonly name: string;
   readonly openRequests: OpenRequests = new OpenRequests();
   readonly #options: SimulatedNodeOptions<Command, B>;
-  #life: Life<B> | null = null;
-  #lives = 0;
+  #incarnation: Incarnation<B> | null = null;
+  #incarnationCount = 0;
 
   constructor(options: SimulatedNodeOptions<Command, B>) {
     this.name = options.name;
@@ -55,20 +55,20 @@ export class SimulatedNode<Command, B extends AnyBody> {
   }
 
   get isUp(): boolean {
-    return this.#life !== null;
+    return this.#incarnation !== null;
   }
 
   get isPaused(): boolean {
-    return this.#life?.clock.isPaused ?? false;
+    return this.#incarnation?.clock.isPaused ?? false;
   }
 
   get process(): NodeProcess<B> | null {
-    return this.#life?.process ?? null;
+    return this.#incarnation?.process ?? null;
   }
 
   /** The state of the core, or null while the node is down or starting. */
   get view(): RaftView | null {
-    return this.#life?.view ?? null;
+    return this.#incarnation?.view ?? null;
   }
 
   /** Replaces the fault settings of the node's disk. */
@@ -92,89 +92,91 @@ export class SimulatedNode<Command, B extends AnyBody> {
 
   /** @param rate the rate of its clock in this incarnation */
   start(rate: number): void {
-    if (this.#life !== null) return;
+    if (this.#incarnation !== null) return;
     const { name, nodes, plan, clock, start } = this.#options;
-    const life: Life<B> = {
+    const incarnation: Incarnation<B> = {
       clock: new NodeClock({ clock, rate, deferMs: plan.faults.deferMs }),
       process: null,
       view: null,
       actionsLeft: Number.POSITIVE_INFINITY,
     };
-    this.#life = life;
-    life.process = start({
+    this.#incarnation = incarnation;
+    incarnation.process = start({
       name,
       nodes,
       plan,
       // Uses the same seed as a scenario, so that the run can be converted to a script.
-      seed: 100 * plan.seed + 1 + 1000 * this.#lives++,
-      clock: life.clock,
-      store: this.#storeOf(life),
-      observer: this.#observerOf(life),
+      seed: 100 * plan.seed + 1 + 1000 * this.#incarnationCount++,
+      clock: incarnation.clock,
+      store: this.#storeOf(incarnation),
+      observer: this.#observerOf(incarnation),
       onApplied: (ordinal, command, result) => {
-        if (this.#acts(life)) this.#options.listener.onApplied(name, ordinal, command, result);
+        if (this.#mayAct(incarnation))
+          this.#options.listener.onApplied(name, ordinal, command, result);
       },
       onFault: (rule, detail) => {
-        if (this.#life === life) this.#options.listener.onFault(name, rule, detail);
+        if (this.#incarnation === incarnation) this.#options.listener.onFault(name, rule, detail);
       },
       send: (message) => {
-        if (this.#acts(life)) this.#options.send(message);
+        if (this.#mayAct(incarnation)) this.#options.send(message);
       },
     });
   }
 
   receive(message: NetworkMessage<B>): void {
-    const life = this.#life;
-    if (life?.clock.isPaused) life.clock.perform(() => life.process?.receive(message));
-    else life?.process?.receive(message);
+    const incarnation = this.#incarnation;
+    if (incarnation?.clock.isPaused)
+      incarnation.clock.perform(() => incarnation.process?.receive(message));
+    else incarnation?.process?.receive(message);
   }
 
   pause(): void {
-    this.#life?.clock.pause();
+    this.#incarnation?.clock.pause();
   }
 
   resume(): void {
-    this.#life?.clock.resume();
+    this.#incarnation?.clock.resume();
   }
 
   /** Schedules a crash after this many more actions, possibly in the middle of a step. */
-  doom(actions: number): void {
-    if (this.#life !== null) this.#life.actionsLeft = actions;
+  crashAfter(actions: number): void {
+    if (this.#incarnation !== null) this.#incarnation.actionsLeft = actions;
   }
 
   crash(): void {
-    const life = this.#life;
-    if (life === null) return;
-    this.#life = null;
-    life.clock.end();
+    const incarnation = this.#incarnation;
+    if (incarnation === null) return;
+    this.#incarnation = null;
+    incarnation.clock.end();
     this.openRequests.forget();
-    life.process?.replica?.stop();
+    incarnation.process?.replica?.stop();
     this.#options.store.crash();
     this.#options.listener.onCrashed(this.name);
   }
 
   /** Returns whether the incarnation may perform another action. Crashes the node if a scheduled crash is due. */
-  #acts(life: Life<B>): boolean {
-    if (this.#life !== life) return false;
-    if (life.actionsLeft-- > 0) return true;
+  #mayAct(incarnation: Incarnation<B>): boolean {
+    if (this.#incarnation !== incarnation) return false;
+    if (incarnation.actionsLeft-- > 0) return true;
     this.crash();
     return false;
   }
 
-  #storeOf(life: Life<B>): LogStore<Command> {
+  #storeOf(incarnation: Incarnation<B>): LogStore<Command> {
     const { store } = this.#options;
     return {
-      load: () => store.load(() => this.#acts(life)),
+      load: () => store.load(() => this.#mayAct(incarnation)),
       write: (write, done) => {
-        if (this.#acts(life)) store.write(write, done);
+        if (this.#mayAct(incarnation)) store.write(write, done);
       },
       saveSnapshot: (meta, data, done) => {
-        if (this.#acts(life)) store.saveSnapshot(meta, data, done);
+        if (this.#mayAct(incarnation)) store.saveSnapshot(meta, data, done);
       },
       readSnapshot: (index, offset, maxBytes, done) => {
-        if (this.#life === life) store.readSnapshot(index, offset, maxBytes, done);
+        if (this.#incarnation === incarnation) store.readSnapshot(index, offset, maxBytes, done);
       },
       compact: (index) => {
-        if (this.#acts(life)) store.compact(index);
+        if (this.#mayAct(incarnation)) store.compact(index);
       },
     };
   }
@@ -183,20 +185,20 @@ export class SimulatedNode<Command, B extends AnyBody> {
    * Forwards events to the listener, except those of earlier incarnations. (A halted replica takes no
    * steps.)
    */
-  #observerOf(life: Life<B>): Observer {
+  #observerOf(incarnation: Incarnation<B>): Observer {
     const observer = this.#options.listener.observer(this.name);
     return {
       ...observer,
       onLoaded: (core, beginning) => {
-        if (this.#life !== life) return;
-        life.view = core;
+        if (this.#incarnation !== incarnation) return;
+        incarnation.view = core;
         observer.onLoaded?.(core, beginning);
       },
       onSent: (message) => {
-        if (this.#life === life) observer.onSent?.(message);
+        if (this.#incarnation === incarnation) observer.onSent?.(message);
       },
       onHalted: (reason, during) => {
-        if (this.#life === life) observer.onHalted?.(reason, during);
+        if (this.#incarnation === incarnation) observer.onHalted?.(reason, during);
       },
     };
   }

@@ -7,7 +7,7 @@
 import { createRandom } from '../../../raft/index.ts';
 import type { Observer } from '../../../replica/index.ts';
 import { ClusterInvariants, type OnBroken } from '../../check/invariants/cluster-invariants.ts';
-import { SecondOpinion } from '../../check/invariants/second-opinion.ts';
+import { SpecificationChecker } from '../../check/invariants/second-opinion.ts';
 import {
   type AnyBody,
   MaelstromNetwork,
@@ -46,14 +46,14 @@ const resolved = Promise.resolve();
 const maxDrainsAtOnce = 10_000;
 
 /** The time limit for recovery, in units of the longest election timeout. */
-const restTimeouts = 20;
+const recoveryTimeouts = 20;
 
 export class Simulation<Command, Operation, Completion extends Ending, B extends AnyBody> {
   readonly #plan: Plan;
   readonly #system: System<Command, Operation, Completion, B>;
   readonly #clock = new VirtualClock();
   /** The clock of clients and operators, whose code uses promises. */
-  readonly #peopleClock = new PromiseClock(this.#clock, () => {
+  readonly #clientClock = new PromiseClock(this.#clock, () => {
     this.#isTurnDue = true;
   });
   readonly #network: MaelstromNetwork<B>;
@@ -64,7 +64,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   readonly #invariants: ClusterInvariants;
   readonly #timeliness: Timeliness;
   readonly #overload: OverloadCheck;
-  readonly #secondOpinion: SecondOpinion | null;
+  readonly #specification: SpecificationChecker | null;
   readonly #machines: MachineComparison;
   readonly #hash = new TraceHash();
   readonly #trace: RunTrace | null;
@@ -93,8 +93,8 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     this.#invariants = new ClusterInvariants(names, broken('invariants'));
     this.#machines = new MachineComparison(broken('machine'), (command) => system.nameOf(command));
     this.#timeliness = new Timeliness(plan.settings, broken('invariants'));
-    this.#secondOpinion = hasSpecification
-      ? new SecondOpinion(names, plan.settings, broken('specification'))
+    this.#specification = hasSpecification
+      ? new SpecificationChecker(names, plan.settings, broken('specification'))
       : null;
     this.#network = new MaelstromNetwork({
       clock: this.#clock,
@@ -167,7 +167,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
           this.#trace?.crash(name);
           this.#isTurnDue = true;
           this.#invariants.crashed(name);
-          this.#secondOpinion?.crashed(name);
+          this.#specification?.crashed(name);
           this.#injector.startLater(node);
         },
       },
@@ -185,9 +185,9 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #createLoad(names: readonly string[]): Load<Operation, Completion, B> {
     const { rate, seed, clientTimeoutMs } = this.#plan;
     const { concurrency, workload, protocol, history } = this.#clients;
-    const asked = this.#trace?.clients<Operation, Completion>(concurrency) ?? null;
+    const clientTrace = this.#trace?.clients<Operation, Completion>(concurrency) ?? null;
     return new Load({
-      clock: this.#peopleClock,
+      clock: this.#clientClock,
       network: this.#network,
       random: createRandom(seed + 2),
       nodes: names,
@@ -198,12 +198,12 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       protocol,
       history: {
         invoke: (...event) => {
-          asked?.invoke(...event);
+          clientTrace?.invoke(...event);
           history.invoke(...event);
         },
         complete: (...event) => {
           this.#noteAnswer(event[3]);
-          asked?.complete(...event);
+          clientTrace?.complete(...event);
           history.complete(...event);
         },
       },
@@ -222,19 +222,19 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     await settled();
     this.#injector.start(this.#plan.faultyMs);
     await this.#runUntil(this.#plan.faultyMs);
-    if (this.#violation === null) await this.#rest();
+    if (this.#violation === null) await this.#recover();
     return this.#result();
   }
 
   /** Ends the faults and waits for the cluster to recover. */
-  async #rest(): Promise<void> {
+  async #recover(): Promise<void> {
     const { settings, tickMs } = this.#plan;
     this.#trace?.faultsEnd();
     this.#network.disturb({ meanMs: 1, distribution: 'constant' }, null);
     for (const node of this.#nodes) node.disk = noFaults;
     this.#injector.end();
     const recovery = new Recovery({
-      clock: this.#peopleClock,
+      clock: this.#clientClock,
       network: this.#network,
       nodes: this.#nodes,
       clients: this.#clients,
@@ -243,12 +243,13 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     });
     recovery.start(this.#load.finish());
     this.#overload.expect(recovery);
-    const limitMs = this.#clock.now() + restTimeouts * settings.electionTimeoutTicks.max * tickMs;
+    const limitMs =
+      this.#clock.now() + recoveryTimeouts * settings.electionTimeoutTicks.max * tickMs;
     await this.#runUntil(limitMs, () => recovery.isOver);
     if (this.#violation !== null) return;
     // The last responses may still be waiting in promise callbacks.
-    await this.#react();
-    for (const { net, rule, detail } of recovery.complaints()) this.#broken(net, rule, '', detail);
+    await this.#runMicrotasks();
+    for (const { net, rule, detail } of recovery.failures()) this.#broken(net, rule, '', detail);
     if (!this.#plan.faults.capacity || !recovery.isOver) return;
     await this.#runUntil(Number.POSITIVE_INFINITY, () => this.#overload.isCalm);
     if (this.#overload.isCalm && this.#violation === null) await this.#stall(recovery);
@@ -276,7 +277,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     while (this.#violation === null) {
       if (this.#isTurnDue) {
         this.#isTurnDue = false;
-        await this.#react();
+        await this.#runMicrotasks();
       }
       if (!this.#runEvents(untilMs, isDone)) return;
     }
@@ -290,7 +291,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     return true;
   }
 
-  async #react(): Promise<void> {
+  async #runMicrotasks(): Promise<void> {
     for (let turn = 0; turn < reactionTurns; turn++) await resolved;
   }
 
@@ -314,7 +315,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #observe(name: string, position: number): Observer {
     const invariants = this.#invariants;
     const trace = this.#trace;
-    const opinion = this.#secondOpinion;
+    const opinion = this.#specification;
     let drainedMs = 0;
     let drains = 0;
     return {
@@ -382,7 +383,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #result(): SimulationResult {
     let verdict: SimulationResult['verdict'] = 'valid';
     if (this.#violation === null && this.#nets.includes('linearizability')) {
-      const opinion = this.#clients.judge(this.#invariants.committed);
+      const opinion = this.#clients.check(this.#invariants.committed);
       verdict = opinion.verdict;
       if (opinion.verdict === 'invalid') {
         this.#broken('linearizability', opinion.rule, '', opinion.detail);

@@ -16,7 +16,7 @@ interface Parts {
   readonly describeNodes: () => string;
 }
 
-const lookEveryMs = 100;
+const pollIntervalMs = 100;
 
 /** A cluster has recovered when it has been healthy for this long. */
 const steadyMs = 2000;
@@ -33,11 +33,11 @@ export class StallCheck {
     // Nodes may use the whole capacity during the stall, and each of these messages has an answer.
     // The deadline ignores the actual backlog, so that flooding the network does not extend it.
     const deadlineMs = clock.now() + 2 * (plan.faults.stallMs ?? 0) + recoveryLimitMs(plan);
-    let troubleMs = clock.now();
-    clock.every(lookEveryMs, () => {
-      if (!this.#isHealthy()) troubleMs = clock.now();
-      this.isOver = troubleMs > deadlineMs || clock.now() - troubleMs >= steadyMs;
-      if (troubleMs <= deadlineMs) return;
+    let lastUnhealthyMs = clock.now();
+    clock.every(pollIntervalMs, () => {
+      if (!this.#isHealthy()) lastUnhealthyMs = clock.now();
+      this.isOver = lastUnhealthyMs > deadlineMs || clock.now() - lastUnhealthyMs >= steadyMs;
+      if (lastUnhealthyMs <= deadlineMs) return;
       const detail = `${network.congestion} messages are queued\n${describeNodes()}`;
       onBroken('retries back off until a stalled network has drained', '', detail);
     });

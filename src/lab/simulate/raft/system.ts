@@ -31,7 +31,7 @@ export interface NodeContext<Command, B extends AnyBody> {
 }
 
 /** The part of a replica that operators and the simulation use. */
-export interface Controlled {
+export interface ReplicaControl {
   readonly openRequests: number;
   explain(): string;
   changeMembership(
@@ -45,14 +45,14 @@ export interface Controlled {
 /** A running node. */
 export interface NodeProcess<B extends AnyBody> {
   /** Null while it is starting. */
-  readonly replica: Controlled | null;
+  readonly replica: ReplicaControl | null;
   /** The state machine's complete state, for comparison with other nodes. */
   machineState(): string;
   receive(message: NetworkMessage<B>): void;
 }
 
 /** The result of checking the client history after the run. */
-export type Opinion =
+export type HistoryVerdict =
   | { readonly verdict: 'valid' }
   | { readonly verdict: 'invalid' | 'unknown'; readonly rule: string; readonly detail: string };
 
@@ -65,7 +65,7 @@ export interface Clients<Operation, Completion extends Ending, B extends AnyBody
   /** An operation that a healthy cluster answers ok. */
   probe(): Operation;
   /** Called once at the end, with the committed log. */
-  judge(committed: readonly LogEntry[]): Opinion;
+  check(committed: readonly LogEntry[]): HistoryVerdict;
 }
 
 export interface System<Command, Operation, Completion extends Ending, B extends AnyBody> {

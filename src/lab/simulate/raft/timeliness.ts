@@ -8,7 +8,7 @@
 import type { Input, Message, RaftView, Settings } from '../../../raft/index.ts';
 import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
 
-interface Sight {
+interface Observation {
   /** The node's tick at which it last had a reason not to campaign. */
   waitingSince: number;
   leaderSince: number;
@@ -25,7 +25,7 @@ export class Timeliness {
   /** A leader probes a peer that was silent for `quietTicks`, and then waits for two election timeouts. */
   readonly #silenceTicks: number;
   readonly #onBroken: OnBroken;
-  readonly #sights = new Map<string, Sight>();
+  readonly #observations = new Map<string, Observation>();
 
   /** @param settings the cores' settings. No timer runs longer than the maximum election timeout */
   constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnBroken) {
@@ -37,7 +37,7 @@ export class Timeliness {
 
   /** A node starts. */
   loaded(node: string, { ticks, currentTerm, votedFor, role }: RaftView): void {
-    this.#sights.set(node, {
+    this.#observations.set(node, {
       waitingSince: ticks,
       leaderSince: ticks,
       heard: new Map(),
@@ -49,57 +49,63 @@ export class Timeliness {
   }
 
   stepped(node: string, input: Input<unknown>, view: RaftView): void {
-    const sight = this.#sights.get(node);
-    if (sight === undefined) return;
-    if (input.kind === 'receive') this.#noteMessage(sight, input.message, view);
-    sight.hasCampaigned = view.campaigns > 0;
-    this.#noteChange(sight, view);
-    if (input.kind === 'tick') this.#expectInTime(node, sight, view);
+    const observation = this.#observations.get(node);
+    if (observation === undefined) return;
+    if (input.kind === 'receive') this.#noteMessage(observation, input.message, view);
+    observation.hasCampaigned = view.campaigns > 0;
+    this.#noteChange(observation, view);
+    if (input.kind === 'tick') this.#expectInTime(node, observation, view);
   }
 
-  #noteMessage(sight: Sight, { kind, from, term }: Message<unknown>, view: RaftView): void {
+  #noteMessage(
+    observation: Observation,
+    { kind, from, term }: Message<unknown>,
+    view: RaftView,
+  ): void {
     // A node may skip its first campaign in favour of another node, whose pre-vote it grants.
-    const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !sight.hasCampaigned;
-    if (isYielded) sight.waitingSince = view.ticks;
+    const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !observation.hasCampaigned;
+    if (isYielded) observation.waitingSince = view.ticks;
     if (term !== view.currentTerm) return;
-    if (view.role.kind === 'leader') sight.heard.set(from, view.ticks);
+    if (view.role.kind === 'leader') observation.heard.set(from, view.ticks);
     // A candidate that has not received its vote asks again, and gets the same vote again.
     const isGranted = kind === 'voteRequest' && from === view.votedFor;
-    if (isGranted || from === view.termLeader) sight.waitingSince = view.ticks;
+    if (isGranted || from === view.termLeader) observation.waitingSince = view.ticks;
   }
 
-  #noteChange(sight: Sight, { role, currentTerm, votedFor, ticks }: RaftView): void {
+  #noteChange(observation: Observation, { role, currentTerm, votedFor, ticks }: RaftView): void {
     const isSame =
-      role.kind === sight.role && currentTerm === sight.term && votedFor === sight.votedFor;
+      role.kind === observation.role &&
+      currentTerm === observation.term &&
+      votedFor === observation.votedFor;
     if (isSame) return;
     // A vote was granted, a campaign has started or ended, or the leader has changed.
-    sight.waitingSince = ticks;
+    observation.waitingSince = ticks;
     if (role.kind === 'leader') {
-      sight.leaderSince = ticks;
-      sight.heard.clear();
+      observation.leaderSince = ticks;
+      observation.heard.clear();
     }
-    sight.role = role.kind;
-    sight.term = currentTerm;
-    sight.votedFor = votedFor;
+    observation.role = role.kind;
+    observation.term = currentTerm;
+    observation.votedFor = votedFor;
   }
 
-  #expectInTime(node: string, sight: Sight, view: RaftView): void {
+  #expectInTime(node: string, observation: Observation, view: RaftView): void {
     const { ticks, role } = view;
     const { voters = [], outgoing = [] } = view.memberships.at(-1)?.membership ?? {};
     if (role.kind === 'leader') {
-      if (ticks - sight.leaderSince <= this.#silenceTicks) return;
+      if (ticks - observation.leaderSince <= this.#silenceTicks) return;
       const isHeard = (voter: string): boolean =>
-        voter === node || ticks - (sight.heard.get(voter) ?? 0) <= this.#silenceTicks;
+        voter === node || ticks - (observation.heard.get(voter) ?? 0) <= this.#silenceTicks;
       const hasQuorum = [voters, outgoing].every(
         (side) => side.length === 0 || 2 * side.filter(isHeard).length > side.length,
       );
       if (hasQuorum) return;
-      const detail = `it has led for ${ticks - sight.leaderSince} ticks`;
+      const detail = `it has led for ${ticks - observation.leaderSince} ticks`;
       this.#onBroken('a leader that hears from no quorum steps down', node, detail);
     } else if (role.kind !== 'follower' || !(voters as readonly string[]).includes(node)) {
-      sight.waitingSince = ticks;
-    } else if (ticks - sight.waitingSince > this.#limitTicks) {
-      const detail = `it has waited for ${ticks - sight.waitingSince} ticks`;
+      observation.waitingSince = ticks;
+    } else if (ticks - observation.waitingSince > this.#limitTicks) {
+      const detail = `it has waited for ${ticks - observation.waitingSince} ticks`;
       this.#onBroken('a voter that hears no leader campaigns', node, detail);
     }
   }

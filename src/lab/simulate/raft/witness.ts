@@ -12,7 +12,7 @@ export type OnApplied = (ordinal: number, command: unknown, result: unknown) => 
 
 const headerBytes = 8;
 
-export class WitnessedMachine<Command, Query, Result>
+export class ObservedMachine<Command, Query, Result>
   implements StateMachine<Command, Query, Result, Uint8Array>
 {
   readonly #machine: StateMachine<Command, Query, Result, Uint8Array>;

@@ -1,6 +1,6 @@
 /** The commands of scenarios: entries of a table, each with its documentation. */
 
-import { demand } from './fault.ts';
+import { ensure } from './fault.ts';
 import type { ScenarioNode } from './node.ts';
 import type { Words } from './words.ts';
 import type { World } from './world.ts';
@@ -15,7 +15,7 @@ export interface Command {
   /** The syntax: `tick [NODE...] [COUNT]`. */
   readonly usage: string;
   /** One sentence for the documentation. */
-  readonly does: string;
+  readonly description: string;
   /**
    * Parses the arguments and runs the command. May return lines to print; events are traced automatically.
    *
@@ -40,6 +40,6 @@ export function takeNode(world: World, words: Words): ScenarioNode {
 /** Consumes the remaining arguments as node names. At least one is required. */
 export function takeRestAsNodes(world: World, words: Words): readonly ScenarioNode[] {
   const ids = words.rest();
-  demand(ids.length > 0, 'NODE is missing');
+  ensure(ids.length > 0, 'NODE is missing');
   return ids.map((id) => world.node(id));
 }

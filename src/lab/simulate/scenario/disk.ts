@@ -10,7 +10,7 @@ import type { StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Entry, HardState } from '../../../raft/index.ts';
 import { type DiskWork, DrivenDisk, type StoredSnapshot } from './driver.ts';
-import { demand } from './fault.ts';
+import { ensure } from './fault.ts';
 import type { Command } from './notation.ts';
 
 export type DiskMode = 'instant' | 'slow' | 'failing' | 'slowSnapshots';
@@ -42,26 +42,26 @@ export class Disk extends DrivenDisk<Command> {
   }
 
   override write(write: StoreWrite<Command>): void {
-    for (const part of partsOf(write)) this.#carryOut(part);
+    for (const part of partsOf(write)) this.#writePart(part);
   }
 
   /** Loses the pending writes, except their first `kept` parts. */
   crash(kept: number): void {
     const parts = this.pending.splice(0).flatMap((write) => partsOf(write));
-    demand(kept <= parts.length, `only ${parts.length} parts are being written`);
-    for (const part of parts.slice(0, kept)) this.#carryOut(part);
+    ensure(kept <= parts.length, `only ${parts.length} parts are being written`);
+    for (const part of parts.slice(0, kept)) this.#writePart(part);
     this.restart();
   }
 
-  #carryOut(part: StoreWrite<Command>): void {
+  #writePart(part: StoreWrite<Command>): void {
     const { snapshotChunk, entries } = part;
     if (snapshotChunk !== null && snapshotChunk.offset > 0) {
       const isNext = this.receivedBytes === snapshotChunk.offset;
-      demand(isNext, 'the core writes snapshot chunks out of order');
+      ensure(isNext, 'the core writes snapshot chunks out of order');
     }
     for (const { index } of entries) {
       const next = this.lastIndex + 1;
-      demand(index === next, `the core writes entry ${index} where ${next} is next`);
+      ensure(index === next, `the core writes entry ${index} where ${next} is next`);
     }
     super.write(part);
     this.#onDurable(part);

@@ -50,11 +50,11 @@ export class Driver<Command> {
   /** Executes the pending effects. Returns false if there are none. */
   drainOnce(): boolean {
     const effects = this.#options.drain();
-    for (const effect of effects) this.#carryOut(effect);
+    for (const effect of effects) this.#execute(effect);
     return effects.length > 0;
   }
 
-  #carryOut(effect: Effect<Command>): void {
+  #execute(effect: Effect<Command>): void {
     const { disk, step, isInstant, send, onEffect, snapshot } = this.#options;
     if (effect.kind === 'send') return send(effect.message);
     onEffect(effect);

@@ -3,7 +3,7 @@
 import type { Effect, Message, NodeId, PersistEffect } from '../../../raft/index.ts';
 import type { Command } from './notation.ts';
 
-export type Happening =
+export type EventData =
   /** A message was sent. Not printed when its arrival is in the same trace. */
   | { readonly kind: 'sent'; readonly message: Message<Command> }
   /** A message has arrived; the events it caused are nested inside. */
@@ -31,24 +31,24 @@ export type Happening =
   | { readonly kind: 'note'; readonly topic: string; readonly text: string };
 
 export interface Event {
-  readonly what: Happening;
+  readonly what: EventData;
   readonly inside: readonly Event[];
 }
 
 /** Records events while commands run. */
 export class Journal {
-  readonly #onHappening: (what: Happening) => void;
+  readonly #onEvent: (what: EventData) => void;
   #events: Event[] = [];
   readonly #leftOut: Event[] = [];
 
   /** @param onHappening called for each event when it happens, before the events nested inside */
-  constructor(onHappening: (what: Happening) => void = () => {}) {
-    this.#onHappening = onHappening;
+  constructor(onEvent: (what: EventData) => void = () => {}) {
+    this.#onEvent = onEvent;
   }
 
-  record(what: Happening): void {
+  record(what: EventData): void {
     this.#events.push({ what, inside: [] });
-    this.#onHappening(what);
+    this.#onEvent(what);
   }
 
   note(topic: string, text: string): void {
@@ -56,11 +56,11 @@ export class Journal {
   }
 
   /** Records an event, and all events during `act` inside it. */
-  enclose(what: Happening, act: () => void): void {
+  enclose(what: EventData, act: () => void): void {
     const outside = this.#events;
     const inside: Event[] = [];
     outside.push({ what, inside });
-    this.#onHappening(what);
+    this.#onEvent(what);
     this.#events = inside;
     try {
       act();

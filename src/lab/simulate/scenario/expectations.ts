@@ -4,7 +4,7 @@
  */
 
 import { takeNode, takeNodes } from './command.ts';
-import { demand, entryOf } from './fault.ts';
+import { ensure, entryOf } from './fault.ts';
 import type { ScenarioNode } from './node.ts';
 import { formatEntries, formatMembership, formatSnapshot } from './notation.ts';
 import { matches, parsePattern } from './pattern.ts';
@@ -73,7 +73,7 @@ function findAboutNode(node: ScenarioNode, words: Words): Comparison {
   const name = words.next('FACT');
   if (name === 'peer') return findAboutPeer(node, words);
   if (name === 'no') {
-    demand(words.skip('peer'), 'expected "no peer"');
+    ensure(words.skip('peer'), 'expected "no peer"');
     const id = words.next('NODE');
     const isPeer = node.status.peers.some(({ peer }) => peer === id);
     return { wanted: `no peer ${id}`, actual: `${isPeer ? '' : 'no '}peer ${id}` };
@@ -84,9 +84,9 @@ function findAboutNode(node: ScenarioNode, words: Words): Comparison {
   }
   const fact = entryOf(facts, name);
   const known = [...roles, ...Object.keys(facts), 'peer'].join(' ');
-  demand(fact !== undefined, `unknown property "${name}"; known: ${known}`);
+  ensure(fact !== undefined, `unknown property "${name}"; known: ${known}`);
   const wanted = words.rest().join(' ');
-  demand(wanted !== '', 'the expected value is missing');
+  ensure(wanted !== '', 'the expected value is missing');
   return { wanted, actual: fact(node) };
 }
 
@@ -94,7 +94,7 @@ function findAboutNode(node: ScenarioNode, words: Words): Comparison {
 function findAboutPeer(node: ScenarioNode, words: Words): Comparison {
   const id = words.next('NODE');
   const peer = node.status.peers.find((candidate) => candidate.peer === id);
-  demand(peer !== undefined, `${node.id} is not the leader of ${id}`);
+  ensure(peer !== undefined, `${node.id} is not the leader of ${id}`);
   const { mode, matchIndex, nextIndex, inflightAppends } = peer;
   const all = [mode, `match=${matchIndex}`, `next=${nextIndex}`, `inflight=${inflightAppends}`];
   const { role } = node.raft.save();
@@ -103,7 +103,7 @@ function findAboutPeer(node: ScenarioNode, words: Words): Comparison {
     all.push(`snapshot=${formatSnapshot(sending.snapshot)}`, `offset=${sending.offset}`);
   }
   const wanted = words.rest();
-  demand(wanted.length > 0, `the expected value is missing; for example: ${all.join(' ')}`);
+  ensure(wanted.length > 0, `the expected value is missing; for example: ${all.join(' ')}`);
   return {
     wanted: wanted.join(' '),
     actual: wanted.every((word) => all.includes(word)) ? wanted.join(' ') : all.join(' '),
@@ -149,7 +149,7 @@ export const expectations: { readonly [name: string]: Expectation } = {
       const name = words.next('FACT');
       const fact = entryOf(diskFacts, name);
       const known = Object.keys(diskFacts).join(' ');
-      demand(fact !== undefined, `unknown disk property "${name}"; known: ${known}`);
+      ensure(fact !== undefined, `unknown disk property "${name}"; known: ${known}`);
       return { wanted: words.rest().join(' '), actual: fact(node) };
     },
   },
@@ -164,7 +164,7 @@ export const expectations: { readonly [name: string]: Expectation } = {
     usage: 'broken RULE...',
     find: (world, words) => ({
       wanted: words.rest().join(' '),
-      actual: world.judge.breach?.rule ?? 'nothing',
+      actual: world.checker.breach?.rule ?? 'nothing',
     }),
   },
   message: {
@@ -177,7 +177,7 @@ export const expectations: { readonly [name: string]: Expectation } = {
   no: {
     usage: 'no message [KIND] [from NODE] [to NODE] [FIELD...]',
     find(world, words) {
-      demand(words.skip('message'), 'expected "no message"');
+      ensure(words.skip('message'), 'expected "no message"');
       const found = world.network.find(parsePattern(words)).length;
       return { wanted: '0 in flight', actual: `${found} in flight` };
     },
@@ -222,7 +222,7 @@ export function findExpected(world: World, text: readonly string[]): readonly Fi
   const first = words.next('NODE or WORD');
   const expectation = entryOf(expectations, first);
   const known = [...world.ids, ...Object.keys(expectations)].join(' ');
-  demand(expectation !== undefined, `unknown expectation "${first}"; known: ${known}`);
+  ensure(expectation !== undefined, `unknown expectation "${first}"; known: ${known}`);
   const found = expectation.find(world, words);
   words.end();
   return [{ subject: 'it', ...found }];

@@ -1,5 +1,5 @@
 /** An error in a script. The message says what is wrong, and which words are known. */
-export class ScriptFault extends Error {
+export class ScriptError extends Error {
   override readonly name: string = 'ScriptError';
 }
 
@@ -8,6 +8,6 @@ export function entryOf<T>(table: { readonly [name: string]: T }, name: string):
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-export function demand(condition: boolean, fault: string): asserts condition {
-  if (!condition) throw new ScriptFault(fault);
+export function ensure(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new ScriptError(message);
 }

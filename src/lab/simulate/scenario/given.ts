@@ -8,11 +8,11 @@ import {
   type Settings,
 } from '../../../raft/index.ts';
 import type { StoredSnapshot } from './driver.ts';
-import { demand } from './fault.ts';
+import { ensure } from './fault.ts';
 import { commandsIn, encodeCommands } from './machine.ts';
 import type { Command } from './notation.ts';
 
-export interface Given {
+export interface InitialState {
   readonly log?: readonly Entry<Command>[];
   /** The last entry that is covered by a snapshot. */
   readonly snapshotIndex?: number;
@@ -32,7 +32,7 @@ export function snapshotOf(
   if (snapshotIndex === 0) return null;
   const covered = log.slice(0, snapshotIndex);
   const last = covered.at(-1);
-  demand(last?.index === snapshotIndex, `the log has no index ${snapshotIndex}`);
+  ensure(last?.index === snapshotIndex, `the log has no index ${snapshotIndex}`);
   let membership: MembershipAt = { index: asLogIndex(0), membership: firstMembership };
   for (const entry of covered) {
     if (entry.kind === 'membership') membership = entry;

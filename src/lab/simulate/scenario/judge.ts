@@ -13,12 +13,12 @@ import {
 } from '../../../raft/index.ts';
 import type { PeerMessage } from '../../../replica/transport.ts';
 import { ClusterInvariants } from '../../check/invariants/cluster-invariants.ts';
-import { SecondOpinion } from '../../check/invariants/second-opinion.ts';
-import { ScriptFault } from './fault.ts';
+import { SpecificationChecker } from '../../check/invariants/second-opinion.ts';
+import { ScriptError } from './fault.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 
 /** A rule that the cluster has broken. */
-export interface Breach {
+export interface ScenarioViolation {
   /**
    * The checker that detected the violation: the cluster invariants, the specification, the core's own assertions, or
    * `safety`, which stays enabled in scripts that preset logs or terms.
@@ -29,11 +29,11 @@ export interface Breach {
   readonly detail: string;
 }
 
-export class Judge {
+export class ScenarioChecker {
   readonly #invariants: ClusterInvariants;
-  readonly #specification: SecondOpinion;
+  readonly #specification: SpecificationChecker;
   readonly #recorder: ScenarioRecorder | null;
-  #breach: Breach | null = null;
+  #breach: ScenarioViolation | null = null;
   #isOff = false;
 
   constructor(
@@ -43,17 +43,17 @@ export class Judge {
     recorder: ScenarioRecorder | null = null,
   ) {
     this.#recorder = recorder;
-    const noted = (by: Breach['by']) => (rule: string, node: string, detail: string) => {
+    const noted = (by: ScenarioViolation['by']) => (rule: string, node: string, detail: string) => {
       // The detail repeats the node and the rule; remove them.
       const rest = detail.replace(`${node}: ${rule}`, '').trim();
-      this.#break({ by, rule, node, detail: rest });
+      this.#report({ by, rule, node, detail: rest });
       // Later violations may only be consequences of this one.
       throw new Error(rule);
     };
     this.#invariants = new ClusterInvariants(nodes, noted('invariants'));
     // Scripts control each clock separately, so lease reads are not checked.
     const settings = { leaseReads: false };
-    this.#specification = new SecondOpinion(
+    this.#specification = new SpecificationChecker(
       nodes,
       settings,
       noted('specification'),
@@ -73,11 +73,11 @@ export class Judge {
   }
 
   /** The first rule that was broken, or null. */
-  get breach(): Breach | null {
+  get breach(): ScenarioViolation | null {
     return this.#breach;
   }
 
-  #break(breach: Breach): void {
+  #report(breach: ScenarioViolation): void {
     if (this.#breach !== null) return;
     this.#breach = breach;
     this.#recorder?.broken(breach.rule, breach.node, breach.detail);
@@ -85,7 +85,7 @@ export class Judge {
 
   /** Reports a safety violation between two nodes, which counts even if the initial state was preset. */
   contradicted(how: string): void {
-    this.#break({ by: 'safety', rule: how, node: '', detail: '' });
+    this.#report({ by: 'safety', rule: how, node: '', detail: '' });
   }
 
   /** Runs code of a core, and records an exception as a violation: a failed invariant, or another bug. */
@@ -94,9 +94,9 @@ export class Judge {
       return act();
     } catch (error) {
       // The script is at fault, not the core.
-      if (error instanceof ScriptFault) throw error;
+      if (error instanceof ScriptError) throw error;
       const rule = error instanceof InvariantViolation ? error.message : String(error);
-      this.#break({ by: 'core', rule, node, detail: '' });
+      this.#report({ by: 'core', rule, node, detail: '' });
       throw error;
     }
   }

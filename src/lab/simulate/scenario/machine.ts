@@ -5,7 +5,7 @@
  */
 
 import type { Entry } from '../../../raft/index.ts';
-import { demand } from './fault.ts';
+import { ensure } from './fault.ts';
 import type { Command } from './notation.ts';
 
 /** The state that a machine got from a snapshot; index 0 without one. */
@@ -60,7 +60,7 @@ export class StateMachine {
   apply(entries: readonly Entry<Command>[]): void {
     for (const entry of entries) {
       const next = (this.applied.at(-1)?.index ?? this.restored.index) + 1;
-      demand(entry.index === next, `the core applies ${entry.index} where ${next} is next`);
+      ensure(entry.index === next, `the core applies ${entry.index} where ${next} is next`);
       this.applied.push(entry);
     }
   }

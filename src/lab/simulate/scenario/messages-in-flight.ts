@@ -1,7 +1,7 @@
 /** The in-flight messages of a scenario. Only script commands deliver or drop them. */
 
 import type { Message } from '../../../raft/index.ts';
-import { ScriptFault } from './fault.ts';
+import { ScriptError } from './fault.ts';
 import { formatMessage } from './messages.ts';
 import type { Command } from './notation.ts';
 import { formatPattern, matches, type Pattern } from './pattern.ts';
@@ -11,7 +11,7 @@ const shownMessages = 50;
 
 export class MessagesInFlight {
   /** In the order of sending. */
-  #flying: Message<Command>[] = [];
+  #inFlight: Message<Command>[] = [];
   /** All messages that were ever sent, for counting. */
   readonly sent: Message<Command>[] = [];
   readonly #cut = new Set<string>();
@@ -19,45 +19,45 @@ export class MessagesInFlight {
   readonly #held: Pattern[] = [];
 
   get flying(): readonly Message<Command>[] {
-    return this.#flying;
+    return this.#inFlight;
   }
 
   send(message: Message<Command>): void {
     this.sent.push(message);
-    this.#flying.push(message);
+    this.#inFlight.push(message);
   }
 
   /** Adds a duplicate made by the network, which does not count as sent. */
   addCopy(message: Message<Command>): void {
-    this.#flying.push(message);
+    this.#inFlight.push(message);
   }
 
   /** The messages that match, in the order of sending. */
   find(pattern: Pattern): Message<Command>[] {
-    return this.#flying.filter((message) => matches(pattern, message));
+    return this.#inFlight.filter((message) => matches(pattern, message));
   }
 
   /** Like `find`, but throws if no message matches. */
-  demandSome(pattern: Pattern): Message<Command>[] {
+  findOrThrow(pattern: Pattern): Message<Command>[] {
     const found = this.find(pattern);
     if (found.length > 0) return found;
-    const flying = this.#flying
+    const flying = this.#inFlight
       .slice(0, shownMessages)
       .map((message) => `\n  ${message.from} → ${message.to} ${formatMessage(message)}`);
-    throw new ScriptFault(
+    throw new ScriptError(
       `no ${formatPattern(pattern)} in flight; currently in flight:${flying.join('') || ' nothing'}`,
     );
   }
 
   /** The messages that are not held. */
   findFree(): Message<Command>[] {
-    return this.#flying.filter(
+    return this.#inFlight.filter(
       (message) => !this.#held.some((pattern) => matches(pattern, message)),
     );
   }
 
   remove(message: Message<Command>): void {
-    this.#flying = this.#flying.filter((other) => other !== message);
+    this.#inFlight = this.#inFlight.filter((other) => other !== message);
   }
 
   hold(pattern: Pattern): void {

@@ -14,8 +14,8 @@ import {
   parseMessage,
   type SnapshotMeta,
 } from '../../../raft/index.ts';
-import { numbersPerLife } from '../../../raft/life.ts';
-import { demand } from './fault.ts';
+import { sequencesPerIncarnation } from '../../../raft/life.ts';
+import { ensure } from './fault.ts';
 import {
   type Command,
   formatEntries,
@@ -65,11 +65,11 @@ const round: Field = numberField('round', 'round', (defaults) => defaults.round)
 /** Each incarnation starts its pre-vote rounds at a different number. Traces show the offset from that number. */
 const preVoteRound: Field = {
   usage: 'round=N',
-  print: (values) => `round=${Number(values['round']) % numbersPerLife}`,
+  print: (values) => `round=${Number(values['round']) % sequencesPerIncarnation}`,
   parse: (words, defaults) => {
     const round = words.count('round');
     const latest = defaults.preVoteRound;
-    return { round: round === null ? latest : latest - (latest % numbersPerLife) + round };
+    return { round: round === null ? latest : latest - (latest % sequencesPerIncarnation) + round };
   },
 };
 
@@ -95,7 +95,7 @@ const granted: Field = {
   print: (values) => (values['granted'] === true ? 'granted' : 'refused'),
   parse: (words) => {
     const isGranted = words.flag('granted');
-    demand(words.flag('refused') !== isGranted, 'expected either granted or refused');
+    ensure(words.flag('refused') !== isGranted, 'expected either granted or refused');
     return { granted: isGranted };
   },
 };
@@ -137,7 +137,7 @@ const appendResult: Field = {
     if (words.flag('accepted')) {
       return { result: { kind: 'accepted', matchIndex: words.count('match') ?? 0 } };
     }
-    demand(words.flag('inconsistent'), 'expected accepted or inconsistent');
+    ensure(words.flag('inconsistent'), 'expected accepted or inconsistent');
     const prevIndex = words.count('prev') ?? 0;
     const hint = parsePosition(words.value('hint') ?? '0@0');
     const kind = 'inconsistent';
@@ -258,7 +258,7 @@ export function parseForged(
   text: readonly string[],
   defaults: Defaults,
 ): Message<Command> {
-  demand(isMessageKind(kind), `unknown message kind "${kind}"; known: ${messageKinds.join(' ')}`);
+  ensure(isMessageKind(kind), `unknown message kind "${kind}"; known: ${messageKinds.join(' ')}`);
   const known: readonly Field[] = fields[kind] ?? [];
   const words = new NamedWords(text);
   const values: { [name: string]: unknown } = {};
@@ -268,6 +268,6 @@ export function parseForged(
     parseCommand: String,
     parseSnapshotData: (value) => new TextEncoder().encode(String(value)),
   });
-  demand(parsed.ok, parsed.ok ? '' : `invalid message: ${parsed.fault}`);
+  ensure(parsed.ok, parsed.ok ? '' : `invalid message: ${parsed.fault}`);
   return parsed.message;
 }

@@ -19,9 +19,9 @@ import { isSameValue } from '../../check/invariants/same-value.ts';
 import { Disk } from './disk.ts';
 import { Driver, type StoredSnapshot } from './driver.ts';
 import type { Journal } from './events.ts';
-import { demand } from './fault.ts';
-import { type Given, snapshotOf } from './given.ts';
-import type { Judge } from './judge.ts';
+import { ensure } from './fault.ts';
+import { type InitialState, snapshotOf } from './given.ts';
+import type { ScenarioChecker } from './judge.ts';
 import { type Restored, type SnapshotContents, StateMachine } from './machine.ts';
 import { type Command, formatSnapshot } from './notation.ts';
 import type { Requests } from './requests.ts';
@@ -29,13 +29,13 @@ import type { Requests } from './requests.ts';
 type EffectOf<K extends Effect<Command>['kind']> = Extract<Effect<Command>, { kind: K }>;
 
 /** A cluster that takes this many steps of one kind within one command is in an endless loop. */
-export const endlessCount = 10_000;
+export const maxLoopIterations = 10_000;
 
 /** The shared parts of the scenario that a node uses. */
-export interface Surroundings {
+export interface NodeEnvironment {
   readonly journal: Journal;
   readonly requests: Requests;
-  readonly judge: Judge;
+  readonly judge: ScenarioChecker;
   readonly contents: SnapshotContents;
   /** The initial membership of the cluster. */
   readonly membership: Membership;
@@ -45,7 +45,7 @@ export interface Surroundings {
 
 export class ScenarioNode {
   readonly id: NodeId;
-  readonly #world: Surroundings;
+  readonly #world: NodeEnvironment;
   readonly #seed: number;
   #restarts = 0;
   #disk: Disk;
@@ -61,7 +61,7 @@ export class ScenarioNode {
   readonly roleChanges: EffectOf<'roleChange'>[] = [];
   readonly drops: EffectOf<'drop'>[] = [];
 
-  constructor(id: NodeId, seed: number, world: Surroundings) {
+  constructor(id: NodeId, seed: number, world: NodeEnvironment) {
     this.id = id;
     this.#world = world;
     this.#seed = seed;
@@ -149,7 +149,7 @@ export class ScenarioNode {
   }
 
   get raft(): Raft<Command> {
-    demand(this.#raft !== null, `${this.id} is down`);
+    ensure(this.#raft !== null, `${this.id} is down`);
     return this.#raft;
   }
 
@@ -174,8 +174,8 @@ export class ScenarioNode {
   }
 
   /** The settings, log, snapshot, term and vote that the node starts with. */
-  prepare(given: Given): void {
-    demand(
+  prepare(given: InitialState): void {
+    ensure(
       !this.#hasRun,
       `${this.id} has already run: set its initial state before its first input`,
     );
@@ -215,28 +215,28 @@ export class ScenarioNode {
   }
 
   endBatch(): void {
-    demand(this.#isBatching, `${this.id} is not batching: run "batch ${this.id}" first`);
+    ensure(this.#isBatching, `${this.id} is not batching: run "batch ${this.id}" first`);
     this.#isBatching = false;
     this.drain();
   }
 
   drainOnce(): void {
-    demand(this.#isBatching, `${this.id} is not batching: run "batch ${this.id}" first`);
-    this.#handOver();
+    ensure(this.#isBatching, `${this.id} is not batching: run "batch ${this.id}" first`);
+    this.#drainEffects();
   }
 
   drain(): void {
     let rounds = 0;
-    while (this.#handOver()) {
-      demand(
-        ++rounds < endlessCount,
+    while (this.#drainEffects()) {
+      ensure(
+        ++rounds < maxLoopIterations,
         `${this.id} is in an infinite loop: it keeps producing effects`,
       );
     }
   }
 
   /** Returns false when there are no effects. */
-  #handOver(): boolean {
+  #drainEffects(): boolean {
     if (!this.#driver.drainOnce()) return false;
     const isFailed = this.#disk.mode === 'failing' && this.#disk.pending.length > 0;
     if (isFailed) this.failDisk('the write failed');
@@ -275,7 +275,7 @@ export class ScenarioNode {
         break;
       case 'restore': {
         const { snapshot } = this.#disk;
-        demand(
+        ensure(
           isSameValue(snapshot?.meta, effect.snapshot),
           'the core restores a snapshot that is not durable',
         );
@@ -287,14 +287,14 @@ export class ScenarioNode {
   }
 
   /** Sets the size of its next snapshot. */
-  weighSnapshot(bytes: number): void {
+  setSnapshotSize(bytes: number): void {
     this.#machine.snapshotBytes = bytes;
   }
 
   /** Completes the oldest pending snapshot, or lets it fail. */
   saveSnapshot(isFailing: boolean): void {
     const [taken] = this.#disk.saving;
-    demand(taken !== undefined, `${this.id} has no pending snapshot to save`);
+    ensure(taken !== undefined, `${this.id} has no pending snapshot to save`);
     const how = isFailing ? 'cannot save' : 'saves';
     this.#world.journal.note('disk', `${this.id} ${how} snapshot ${formatSnapshot(taken.meta)}`);
     this.#driver.save(isFailing);
@@ -304,7 +304,7 @@ export class ScenarioNode {
   /** Reads the oldest requested snapshot chunk, or reports that the snapshot is gone. */
   loadPart(isLost: boolean, peer: string | null = null): void {
     const position = this.#disk.reading.findIndex((it) => peer === null || it.peer === peer);
-    demand(position >= 0, `${this.id} has no pending snapshot read`);
+    ensure(position >= 0, `${this.id} has no pending snapshot read`);
     this.#driver.read(position, isLost);
     if (!this.#isBatching) this.drain();
   }
@@ -316,7 +316,7 @@ export class ScenarioNode {
   }
 
   #apply(effect: EffectOf<'apply'>): void {
-    demand(effect.entries.length > 0, 'the core applies no entries');
+    ensure(effect.entries.length > 0, 'the core applies no entries');
     this.#machine.apply(effect.entries);
     effect.entries.forEach((entry, at) => {
       const requestId = effect.requestIds[at] ?? null;
@@ -328,7 +328,7 @@ export class ScenarioNode {
   /** Completes the oldest pending write. */
   sync(): void {
     const [write] = this.#disk.pending;
-    demand(write !== undefined, `the disk of ${this.id} has nothing to write`);
+    ensure(write !== undefined, `the disk of ${this.id} has nothing to write`);
     if (this.#disk.mode === 'failing') return this.failDisk('the write failed');
     this.#world.journal.enclose({ kind: 'synced', node: this.id, write }, () => {
       this.#driver.sync();
@@ -344,7 +344,7 @@ export class ScenarioNode {
 
   /** Discards the node's memory and pending writes, except for the first `keptParts` parts. */
   crash(keptParts: number): void {
-    demand(this.#raft !== null, `${this.id} is down already`);
+    ensure(this.#raft !== null, `${this.id} is down already`);
     this.#disk.crash(keptParts);
     this.#raft = null;
     this.#world.judge.crashed(this.id);
@@ -353,7 +353,7 @@ export class ScenarioNode {
   }
 
   restart(): void {
-    demand(this.#raft === null, `${this.id} is running: crash it first`);
+    ensure(this.#raft === null, `${this.id} is running: crash it first`);
     this.#restarts++;
     this.#raft = this.#world.judge.watch(this.id, () => this.#boot());
   }

@@ -19,8 +19,8 @@ import {
   type MembershipAt,
   type SnapshotMeta,
 } from '../../../raft/index.ts';
-import { demand } from './fault.ts';
-import { demandFew, parseCount } from './words.ts';
+import { ensure } from './fault.ts';
+import { checkCountLimit, parseCount } from './words.ts';
 
 export type Command = string;
 
@@ -30,7 +30,7 @@ export function formatPosition(index: number, term: number): string {
 
 export function parsePosition(text: string): { readonly index: number; readonly term: number } {
   const [, index, term] = /^(\d+)@(\d+)$/.exec(text) ?? [];
-  demand(index !== undefined && term !== undefined, `"${text}" is not a position like 2@1`);
+  ensure(index !== undefined && term !== undefined, `"${text}" is not a position like 2@1`);
   return { index: parseCount(index, 'index'), term: parseCount(term, 'term') };
 }
 
@@ -52,7 +52,7 @@ export function formatMembership({ voters, outgoing, learners }: Membership): st
 export function parseMembership(text: string): Membership {
   const [, outgoing, voters, learners] =
     /^\{(?:([\w,]+)>)?([\w,]*)(?:\+([\w,]+))?\}$/.exec(text) ?? [];
-  demand(
+  ensure(
     voters !== undefined,
     `"${text}" is not a membership like {n1,n2}, {n1,n2+n3} or {n1,n2>n2,n3}`,
   );
@@ -68,7 +68,7 @@ export function formatMembershipAt({ index, membership }: MembershipAt): string 
 
 export function parseMembershipAt(text: string): MembershipAt {
   const [, index, membership] = /^(\d+):(\{.*\})$/.exec(text) ?? [];
-  demand(
+  ensure(
     index !== undefined && membership !== undefined,
     `"${text}" is not a membership and its index, like 0:{n1,n2}`,
   );
@@ -114,12 +114,12 @@ export function parseEntries(text: string, prevIndex: number): Entry<Command>[] 
   for (const word of text.split(/,(?![^{]*\})/)) {
     const [, from, to, term, content] =
       /^(?:(\d+)(?:\.\.(\d+))?@)?(\d+)(?::(\S+))?$/.exec(word) ?? [];
-    demand(term !== undefined, `"${word}" is not an entry like 3, 4@3, 4..6@3, 4@3:a or 4@3:noop`);
+    ensure(term !== undefined, `"${word}" is not an entry like 3, 4@3, 4..6@3, 4@3:a or 4@3:noop`);
     const next = prevIndex + entries.length + 1;
     const first = from === undefined ? next : parseCount(from, 'index');
-    demand(first === next, `entry ${word} leaves a gap: the next index is ${next}`);
+    ensure(first === next, `entry ${word} leaves a gap: the next index is ${next}`);
     const last = to === undefined ? first : parseCount(to, 'index');
-    demandFew(last, 'the last index');
+    checkCountLimit(last, 'the last index');
     for (let index = first; index <= last; index++) {
       entries.push(entryOf(index, parseCount(term, 'term'), content));
     }

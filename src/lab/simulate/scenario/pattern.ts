@@ -4,7 +4,7 @@
  */
 
 import type { Message } from '../../../raft/index.ts';
-import { demand } from './fault.ts';
+import { ensure } from './fault.ts';
 import { formatMessageFields, messageKinds } from './messages.ts';
 import type { Command } from './notation.ts';
 import type { Words } from './words.ts';
@@ -40,7 +40,7 @@ export function parsePattern(words: Words): Pattern {
       const word = words.next('KIND');
       if (word.includes('=') || bareFields.includes(word)) fields.push(word);
       else {
-        demand(
+        ensure(
           messageKinds.includes(word),
           `unknown message kind "${word}"; known: ${messageKinds.join(' ')}`,
         );

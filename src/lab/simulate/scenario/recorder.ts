@@ -15,13 +15,13 @@ import { summaryOf } from '../../../observe/trace/summary.ts';
 import type { StoreWrite } from '../../../persistence/log-store.ts';
 import type { Effect, Input, Message, RaftOptions, RaftView } from '../../../raft/index.ts';
 import { isolatedBy } from '../../ground/network/reach.ts';
-import type { Happening } from './events.ts';
+import type { EventData } from './events.ts';
 import type { Command } from './notation.ts';
 
 /**
  * The header field that marks a trace with forged steps, to which the rules of Raft do not apply.
  */
-export const lawlessFact = 'lawless';
+export const forgedTraceField = 'lawless';
 
 export class ScenarioRecorder {
   readonly events: TraceEvent[] = [];
@@ -45,7 +45,7 @@ export class ScenarioRecorder {
       level: 'full',
       nodes: [...this.#nodes],
       startedAtMs: null,
-      about: this.#isForged || this.#clusters > 1 ? { ...about, [lawlessFact]: 'yes' } : about,
+      about: this.#isForged || this.#clusters > 1 ? { ...about, [forgedTraceField]: 'yes' } : about,
     };
   }
 
@@ -99,7 +99,7 @@ export class ScenarioRecorder {
     this.#emit({ kind: 'broken', rule, node: node === '' ? null : node, detail });
   }
 
-  happened(what: Happening): void {
+  happened(what: EventData): void {
     switch (what.kind) {
       case 'sent':
         this.#idOf(what.message);

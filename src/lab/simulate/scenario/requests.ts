@@ -1,7 +1,7 @@
 /** The requests of clients, by the names in the script, with their outcomes. */
 
 import { asRequestId, type Refusal, type RequestId } from '../../../raft/index.ts';
-import { demand } from './fault.ts';
+import { ensure } from './fault.ts';
 
 export type Outcome =
   | { readonly kind: 'undecided' }
@@ -28,7 +28,7 @@ export class Requests {
 
   add(name: string): Request {
     const isNew = this.#all.every((request) => request.name !== name);
-    demand(isNew, `duplicate request name "${name}"`);
+    ensure(isNew, `duplicate request name "${name}"`);
     const id = asRequestId(this.#all.length + 1);
     const request: Request = { id, name, outcome: { kind: 'undecided' } };
     this.#all.push(request);
@@ -46,7 +46,7 @@ export class Requests {
   named(name: string): Request {
     const request = this.#all.find((candidate) => candidate.name === name);
     const known = this.#all.map((candidate) => candidate.name).join(' ');
-    demand(request !== undefined, `unknown request "${name}"; known: ${known}`);
+    ensure(request !== undefined, `unknown request "${name}"; known: ${known}`);
     return request;
   }
 
@@ -57,7 +57,7 @@ export class Requests {
   settle(id: RequestId, outcome: Outcome): void {
     const request = this.#all.find((candidate) => candidate.id === id);
     if (request === undefined) return;
-    demand(
+    ensure(
       request.outcome.kind === 'undecided',
       `the core answers request "${request.name}" a second time`,
     );

@@ -5,13 +5,13 @@ import { clients } from './commands/clients.ts';
 import { network } from './commands/delivery.ts';
 import { disks } from './commands/disks.ts';
 import { elections } from './commands/elections.ts';
-import { looking } from './commands/looking.ts';
-import { settingUp } from './commands/setting-up.ts';
+import { inspection } from './commands/looking.ts';
+import { setup } from './commands/setting-up.ts';
 import { time } from './commands/time.ts';
 import type { Event } from './events.ts';
 import { type Finding, findExpected } from './expectations.ts';
-import { entryOf, ScriptFault } from './fault.ts';
-import type { Breach } from './judge.ts';
+import { entryOf, ScriptError } from './fault.ts';
+import type { ScenarioViolation } from './judge.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 import { renderScenario, type Scenario, type Step } from './script.ts';
 import { printTrace } from './trace.ts';
@@ -19,17 +19,17 @@ import { Words } from './words.ts';
 import { World } from './world.ts';
 
 export const commands: Commands = {
-  ...settingUp,
+  ...setup,
   ...time,
   ...network,
   ...elections,
   ...clients,
   ...disks,
-  ...looking,
+  ...inspection,
 };
 
 /** Commands that print "(nothing)" if they have no effect. */
-const telling = [
+const commandsReportingNoEffect = [
   'tick',
   'run',
   'deliver',
@@ -48,14 +48,14 @@ export interface Outcome {
    * The violation that ended the run, with its file and line. Null if there was none, or if the script expects it with
    * `expect broken`, the only command that may follow a violation.
    */
-  readonly breach: (Breach & { readonly place: string }) | null;
+  readonly breach: (ScenarioViolation & { readonly place: string }) | null;
   /** Expectations that failed, with file and line. */
   readonly failures: readonly string[];
   readonly expectations: number;
 }
 
 /** The result of a command. */
-export interface Played {
+export interface StepResult {
   /** The lines below the command. */
   readonly trace: readonly string[];
   /** All events, including those that the trace hides. */
@@ -63,7 +63,7 @@ export interface Played {
   /** The actual values, when the command is `expect`. */
   readonly findings: readonly Finding[];
   /** The first broken rule so far. */
-  readonly breach: Breach | null;
+  readonly breach: ScenarioViolation | null;
 }
 
 /** A running scenario, which executes commands one at a time. */
@@ -82,19 +82,19 @@ export class ScenarioRun {
   }
 
   /** @throws ScriptError when the command fails; the run cannot be used afterwards */
-  play(step: Step): Played {
+  play(step: Step): StepResult {
     const { world } = this;
     if (step.command === 'expect') {
       const findings = findExpected(world, step.words);
-      return { trace: [], events: [], findings, breach: world.judge.breach };
+      return { trace: [], events: [], findings, breach: world.checker.breach };
     }
     const lines = performStep(this.#state, step) ?? [];
     this.#recorder?.linksAre(world.network.cutLinks);
     const printed = world.journal.take();
     const events = [...world.journal.takeLeftOut(), ...printed];
     const trace = [...printTrace(printed, world.requests, this.#state.hidden), ...lines];
-    if (world.judge.breach === null) world.checkSafety();
-    const { breach } = world.judge;
+    if (world.checker.breach === null) world.checkSafety();
+    const { breach } = world.checker;
     if (breach !== null) {
       return { trace: [...trace, formatBreach(breach)], events, findings: [], breach };
     }
@@ -104,7 +104,8 @@ export class ScenarioRun {
   #shown(step: Step, trace: readonly string[]): readonly string[] {
     if (step.isQuiet) return [];
     const { hidden } = this.#state;
-    const isNothing = trace.length === 0 && telling.includes(step.command) && hidden.size === 0;
+    const isNothing =
+      trace.length === 0 && commandsReportingNoEffect.includes(step.command) && hidden.size === 0;
     return isNothing ? ['(nothing)'] : trace;
   }
 }
@@ -128,12 +129,12 @@ export function playScenario(
     const isAboutBreach = step.command === 'expect' && step.words[0] === 'broken';
     if (breach !== null && !isAboutBreach) break;
     const place = `${scenario.path}:${step.line}`;
-    let played: Played;
+    let played: StepResult;
     try {
       played = run.play(step);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new ScriptFault(`${place}: ${text}\n  ${reason}`, { cause: error });
+      throw new ScriptError(`${place}: ${text}\n  ${reason}`, { cause: error });
     }
     if (step.command === 'expect') expectations++;
     for (const { subject, wanted, actual } of played.findings) {
@@ -152,11 +153,11 @@ export function playScenario(
 export function runScenario(scenario: Scenario): Outcome {
   const outcome = playScenario(scenario);
   const { breach } = outcome;
-  if (breach !== null) throw new ScriptFault(`${breach.place}: ${formatBreach(breach)}`);
+  if (breach !== null) throw new ScriptError(`${breach.place}: ${formatBreach(breach)}`);
   return outcome;
 }
 
-export function formatBreach({ by, rule, node, detail }: Breach): string {
+export function formatBreach({ by, rule, node, detail }: ScenarioViolation): string {
   if (by === 'safety') return `UNSAFE: ${rule}`;
   const who = node === '' ? '' : ` (${node}${by === 'core' ? ', internal assertion' : ''})`;
   return `BROKEN: ${rule}${who}${detail === '' ? '' : `: ${detail}`}`;
@@ -171,7 +172,7 @@ export function performStep(state: ScenarioState, step: Step): readonly string[]
   const command = entryOf(commands, step.command);
   if (command === undefined) {
     const known = [...Object.keys(commands), 'expect', 'quiet'].sort().join(' ');
-    throw new ScriptFault(`unknown command "${step.command}"; known: ${known}`);
+    throw new ScriptError(`unknown command "${step.command}"; known: ${known}`);
   }
   const words = new Words(step.words);
   try {
@@ -180,8 +181,8 @@ export function performStep(state: ScenarioState, step: Step): readonly string[]
     return lines;
   } catch (error) {
     // An error after a broken rule is not the script's fault.
-    if (state.world.judge.breach !== null) return undefined;
-    if (!(error instanceof ScriptFault)) throw error;
-    throw new ScriptFault(`${error.message}\n  usage: ${command.usage}`, { cause: error });
+    if (state.world.checker.breach !== null) return undefined;
+    if (!(error instanceof ScriptError)) throw error;
+    throw new ScriptError(`${error.message}\n  usage: ${command.usage}`, { cause: error });
   }
 }

@@ -9,13 +9,13 @@ import type { ScenarioNode } from './node.ts';
 import { type Command, formatEntries } from './notation.ts';
 
 /** The part of a node that is checked. */
-export type Judged = Pick<ScenarioNode, 'id' | 'roleChanges' | 'applied' | 'restored'>;
+export type CheckedNode = Pick<ScenarioNode, 'id' | 'roleChanges' | 'applied' | 'restored'>;
 
 /** How much of a node's history has already been checked. */
 interface Seen {
   readonly roleChanges: number;
   readonly applied: number;
-  readonly restored: Judged['restored'];
+  readonly restored: CheckedNode['restored'];
 }
 
 export class Safety {
@@ -26,7 +26,7 @@ export class Safety {
   isOff = false;
 
   /** Returns a description of a safety violation, or null. Must not be called again after a violation. */
-  check(nodes: readonly Judged[]): string | null {
+  check(nodes: readonly CheckedNode[]): string | null {
     if (this.isOff) return null;
     for (const node of nodes) {
       const [contradiction] = this.#contradictions(node);
@@ -35,15 +35,15 @@ export class Safety {
     return null;
   }
 
-  *#contradictions(node: Judged): Generator<string, void, undefined> {
+  *#contradictions(node: CheckedNode): Generator<string, void, undefined> {
     const { id, roleChanges, applied, restored } = node;
     const seen = this.#seen.get(id);
-    const isSameLife = seen?.restored === restored;
+    const isSameIncarnation = seen?.restored === restored;
     for (const { role, term } of roleChanges.slice(seen?.roleChanges ?? 0)) {
       if (role === 'leader') yield* this.#checkLeader(id, term);
     }
-    if (!isSameLife) yield* this.#checkRestored(id, restored);
-    for (const entry of applied.slice(isSameLife ? seen.applied : 0)) {
+    if (!isSameIncarnation) yield* this.#checkRestored(id, restored);
+    for (const entry of applied.slice(isSameIncarnation ? seen.applied : 0)) {
       yield* this.#checkCommitted(id, entry, entry.index - 1);
     }
     const counts = { roleChanges: roleChanges.length, applied: applied.length };
@@ -51,7 +51,7 @@ export class Safety {
   }
 
   /** A snapshot must match the committed commands, as far as they are known. */
-  *#checkRestored(id: string, { index, commands }: Judged['restored']): Generator<string> {
+  *#checkRestored(id: string, { index, commands }: CheckedNode['restored']): Generator<string> {
     const known = this.#committed.slice(0, index).filter((entry) => entry !== undefined);
     if (known.length < index) return;
     const wanted = commandsIn(known).join(' ');

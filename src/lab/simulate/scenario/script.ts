@@ -8,7 +8,7 @@
  * comments is free text. A script that is only run does not need these fields.
  */
 
-import { ScriptFault } from './fault.ts';
+import { ScriptError } from './fault.ts';
 
 /** A function of the core that implements the rule. */
 export interface CodeReference {
@@ -63,7 +63,7 @@ export function parseScenario(path: string, text: string): Scenario {
   const header = parseHeader(path, rows);
   const [rule, ...more] = header.get('rule') ?? [];
   if (rule === undefined || more.length > 0 || !rule.endsWith('.')) {
-    throw new ScriptFault(
+    throw new ScriptError(
       `${path}:1: a scenario must begin with one sentence in the form "# rule: ..."`,
     );
   }
@@ -114,7 +114,7 @@ function parseHeader(path: string, rows: readonly string[]): Map<string, string[
     if (name !== undefined && value !== undefined) {
       if (!headerNames.includes(name)) {
         const known = headerNames.join(', ');
-        throw new ScriptFault(`${path}:${at + 1}: unknown header field "${name}"; known: ${known}`);
+        throw new ScriptError(`${path}:${at + 1}: unknown header field "${name}"; known: ${known}`);
       }
       open = header.get(name) ?? [];
       open.push(value.trim());
@@ -133,7 +133,7 @@ function parseSources(path: string, values: readonly string[]): readonly string[
   const wrong = sources.find((source) => !knownSources.some(({ form }) => form.test(source)));
   if (sources.length === 0 || wrong !== undefined) {
     const forms = knownSources.map(({ usage }) => `"${usage}"`).join(', ');
-    throw new ScriptFault(
+    throw new ScriptError(
       `${path}:1: "# source: ${wrong ?? ''}" must name its source, like ${forms}; several are ` +
         'separated by semicolons',
     );
@@ -149,7 +149,7 @@ function parseCode(path: string, values: readonly string[]): readonly CodeRefere
       return names.map((name) => ({ file, name }));
     });
   if (references.length === 0) {
-    throw new ScriptFault(`${path}:1: "# code: src/raft/FILE.ts FUNCTION, FUNCTION" is missing`);
+    throw new ScriptError(`${path}:1: "# code: src/raft/FILE.ts FUNCTION, FUNCTION" is missing`);
   }
   return references;
 }

@@ -1,7 +1,7 @@
 /** Prints events, one per line, indented below their cause. */
 
 import type { Effect, Message, NodeId, PersistEffect } from '../../../raft/index.ts';
-import type { Event, Happening } from './events.ts';
+import type { Event, EventData } from './events.ts';
 import { formatMessage } from './messages.ts';
 import {
   type Command,
@@ -77,66 +77,66 @@ function formatWaiting(messages: readonly Message<Command>[]): string {
   return `; then ${messages.map(({ kind, to }) => `${kind} to ${to}`).join(', ')}`;
 }
 
-function printWrite(happening: Extract<Happening, { kind: 'write' }>): string | null {
-  const { node, write, isDurable } = happening;
+function printWrite(data: Extract<EventData, { kind: 'write' }>): string | null {
+  const { node, write, isDurable } = data;
   const content = formatWrite(write);
   if (isDurable) return content === 'nothing new' ? null : `${node} saves ${content}`;
   return `${node} begins write ${write.token}: ${content}${formatWaiting(write.messages)}`;
 }
 
 /** The line of an event, or null when it is not printed. */
-function printHappening(
-  happening: Happening,
+function printEvent(
+  data: EventData,
   receivers: readonly NodeId[],
   requests: Requests,
 ): string | null {
-  switch (happening.kind) {
+  switch (data.kind) {
     case 'sent': {
-      const { from } = happening.message;
-      return `${from} → ${receivers.join(' ')} ${formatMessage(happening.message)}`;
+      const { from } = data.message;
+      return `${from} → ${receivers.join(' ')} ${formatMessage(data.message)}`;
     }
     case 'delivered': {
-      const { from, to } = happening.message;
-      return `${to} ← ${from} ${formatMessage(happening.message)}`;
+      const { from, to } = data.message;
+      return `${to} ← ${from} ${formatMessage(data.message)}`;
     }
     case 'lost': {
-      const { from, to } = happening.message;
-      return `${from} ✗ ${to} ${formatMessage(happening.message)}: ${happening.why}`;
+      const { from, to } = data.message;
+      return `${from} ✗ ${to} ${formatMessage(data.message)}: ${data.why}`;
     }
     case 'duplicated': {
-      const { from, to } = happening.message;
-      return `${from} ⇉ ${to} ${formatMessage(happening.message)}: a second copy`;
+      const { from, to } = data.message;
+      return `${from} ⇉ ${to} ${formatMessage(data.message)}: a second copy`;
     }
     case 'write':
-      return printWrite(happening);
+      return printWrite(data);
     case 'synced':
-      return `${happening.node} completes write ${happening.write.token}`;
+      return `${data.node} completes write ${data.write.token}`;
     case 'effect':
-      return printEffect(happening.node, happening.effect, requests);
+      return printEffect(data.node, data.effect, requests);
     case 'tick':
-      return `tick ${happening.number}:`;
+      return `tick ${data.number}:`;
     case 'note':
-      return happening.text;
+      return data.text;
   }
 }
 
 /** The word for an event in the commands `hide` and `show`. */
-function topicOf(happening: Happening): string {
-  switch (happening.kind) {
+function topicOf(data: EventData): string {
+  switch (data.kind) {
     case 'sent':
     case 'delivered':
     case 'lost':
     case 'duplicated':
-      return happening.message.kind;
+      return data.message.kind;
     case 'write':
     case 'synced':
       return 'disk';
     case 'effect':
-      return happening.effect.kind;
+      return data.effect.kind;
     case 'tick':
       return 'tick';
     case 'note':
-      return happening.topic;
+      return data.topic;
   }
 }
 
@@ -195,7 +195,7 @@ export function printTrace(
       list.filter(({ what }) => what.kind !== 'sent' || !arrivals.has(what.message)),
     ).flatMap(({ what, to, inside }) => {
       const isHidden = hidden.has(topicOf(what));
-      const text = isHidden ? null : printHappening(what, to, requests);
+      const text = isHidden ? null : printEvent(what, to, requests);
       const below = print(inside, text === null ? indent : `${indent}  `);
       const isEmptyTick = what.kind === 'tick' && below.length === 0;
       return text === null || isEmptyTick ? below : [indent + text, ...below];

@@ -1,17 +1,17 @@
 /** Parses the words of a command from left to right, with an error for missing or extra words. */
 
-import { demand, ScriptFault } from './fault.ts';
+import { ensure, ScriptError } from './fault.ts';
 
 export function parseCount(text: string, what: string): number {
   const count = Number(text);
   const isCount = /^\d+$/.test(text) && Number.isSafeInteger(count);
-  demand(isCount, `${what} must be a non-negative integer, not "${text}"`);
+  ensure(isCount, `${what} must be a non-negative integer, not "${text}"`);
   return count;
 }
 
 /** Limits counts in commands, because scripts are not load tests. */
-export function demandFew(count: number, what: string): void {
-  demand(count <= 10_000, `${what} must be at most 10000, not ${count}`);
+export function checkCountLimit(count: number, what: string): void {
+  ensure(count <= 10_000, `${what} must be at most 10000, not ${count}`);
 }
 
 export class Words {
@@ -32,7 +32,7 @@ export class Words {
   /** @throws ScriptError when no word is left; `what` names the missing word */
   next(what: string): string {
     const word = this.#words.shift();
-    if (word === undefined) throw new ScriptFault(`${what} is missing`);
+    if (word === undefined) throw new ScriptError(`${what} is missing`);
     return word;
   }
 
@@ -58,7 +58,7 @@ export class Words {
   }
 
   end(): void {
-    demand(this.isDone, `unexpected argument "${this.#words.join(' ')}"`);
+    ensure(this.isDone, `unexpected argument "${this.#words.join(' ')}"`);
   }
 }
 
@@ -90,6 +90,6 @@ export class NamedWords {
   }
 
   end(usage: string): void {
-    demand(this.#words.length === 0, `unknown argument "${this.#words.join(' ')}"; ${usage}`);
+    ensure(this.#words.length === 0, `unknown argument "${this.#words.join(' ')}"; ${usage}`);
   }
 }

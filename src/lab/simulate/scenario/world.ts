@@ -9,11 +9,11 @@ import {
   type Settings,
 } from '../../../raft/index.ts';
 import { Journal } from './events.ts';
-import { demand } from './fault.ts';
-import { Judge } from './judge.ts';
+import { ensure } from './fault.ts';
+import { ScenarioChecker } from './judge.ts';
 import { SnapshotContents } from './machine.ts';
 import { MessagesInFlight } from './messages-in-flight.ts';
-import { endlessCount, ScenarioNode } from './node.ts';
+import { maxLoopIterations, ScenarioNode } from './node.ts';
 import type { Command } from './notation.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 import { Requests } from './requests.ts';
@@ -43,7 +43,7 @@ export class World {
   network: MessagesInFlight = new MessagesInFlight();
   requests: Requests = new Requests();
   safety: Safety = new Safety();
-  judge: Judge = new Judge([]);
+  checker: ScenarioChecker = new ScenarioChecker([]);
   settings: Settings = scenarioSettings;
   #nodes: readonly ScenarioNode[] = [];
   /** Messages sent before this point are not counted. */
@@ -61,32 +61,32 @@ export class World {
     this.requests = new Requests();
     this.safety = new Safety();
     const ids = [...voters, ...learners, ...outside];
-    this.judge = new Judge(ids, voters, learners, this.recorder);
+    this.checker = new ScenarioChecker(ids, voters, learners, this.recorder);
     this.settings = settings;
     this.countFrom = 0;
-    const surroundings = {
+    const environment = {
       journal: this.journal,
       requests: this.requests,
-      judge: this.judge,
+      judge: this.checker,
       contents: new SnapshotContents(),
       membership: membershipOf(voters.map(asNodeId), learners.map(asNodeId)),
       settings,
       send: (message: Message<Command>) => this.network.send(message),
     };
     this.#nodes = ids.map(
-      (id, at) => new ScenarioNode(asNodeId(id), 100 * seed + 1 + at, surroundings),
+      (id, at) => new ScenarioNode(asNodeId(id), 100 * seed + 1 + at, environment),
     );
   }
 
   get nodes(): readonly ScenarioNode[] {
-    demand(this.#nodes.length > 0, 'there is no cluster yet: begin with "cluster n1 n2 n3"');
+    ensure(this.#nodes.length > 0, 'there is no cluster yet: begin with "cluster n1 n2 n3"');
     return this.#nodes;
   }
 
   /** Reports any safety violation between two nodes to the checker. */
   checkSafety(): void {
     const contradiction = this.safety.check(this.#nodes);
-    if (contradiction !== null) this.judge.contradicted(contradiction);
+    if (contradiction !== null) this.checker.contradicted(contradiction);
   }
 
   get ids(): readonly NodeId[] {
@@ -99,7 +99,7 @@ export class World {
 
   node(id: string): ScenarioNode {
     const node = this.nodes.find((candidate) => candidate.id === id);
-    demand(node !== undefined, `unknown node "${id}"; known: ${this.ids.join(' ')}`);
+    ensure(node !== undefined, `unknown node "${id}"; known: ${this.ids.join(' ')}`);
     return node;
   }
 
@@ -110,11 +110,11 @@ export class World {
   /** Delivers a message in flight to its receiver, unless its link is cut. */
   deliver(message: Message<Command>): void {
     this.network.remove(message);
-    this.handOver(message);
+    this.deliverCopy(message);
   }
 
   /** Delivers a copy, as a real network would. */
-  handOver(message: Message<Command>): void {
+  deliverCopy(message: Message<Command>): void {
     const { from, to } = message;
     const receiver = this.nodes.find(({ id }) => id === to);
     if (this.network.isCut(from, to)) this.#lose(message, 'the link is cut');
@@ -132,14 +132,14 @@ export class World {
   }
 
   /** Delivers messages until none that `isSelected` accepts is in flight, except held ones. */
-  settle(isMeant: (message: Message<Command>) => boolean = () => true): void {
+  settle(isSelected: (message: Message<Command>) => boolean = () => true): void {
     let delivered = 0;
     for (;;) {
-      const messages = this.network.findFree().filter(isMeant);
+      const messages = this.network.findFree().filter(isSelected);
       if (messages.length === 0) return;
       for (const message of messages) {
-        demand(
-          ++delivered < endlessCount,
+        ensure(
+          ++delivered < maxLoopIterations,
           'the cluster is in an infinite loop: it keeps sending messages',
         );
         this.deliver(message);

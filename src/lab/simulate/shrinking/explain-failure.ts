@@ -11,7 +11,7 @@ import { parseScript } from '../scenario/script.ts';
 import { formatEvents } from './format-events.ts';
 import { type RunPlan, type ShrinkOptions, shrinkPlan } from './shrink-plan.ts';
 import { shrinkScript } from './shrink-script.ts';
-import { tellStory } from './story.ts';
+import { convertToScript } from './story.ts';
 
 /** A failing run after shrinking, with its description. */
 export interface FailureReport {
@@ -63,7 +63,7 @@ export async function explainFailure(
   const command = describePlan(shrunk.plan);
   const report = { ...shrunk, command, runs: shrunk.runs + 2 };
 
-  const { script, breach } = tellStory(shrunk.plan, recording.events);
+  const { script, breach } = convertToScript(shrunk.plan, recording.events);
   if (breach === null) {
     const trace = formatEvents(recording.events, lastEvents);
     return { ...report, script: null, trace, scriptRuns: 0 };

@@ -5,7 +5,7 @@ import { formatMessage, formatMessageFields } from '../scenario/messages.ts';
 import { type Command, formatPosition } from '../scenario/notation.ts';
 
 /** The message as text without the clients' commands, because index and term identify an entry. */
-export function likenessOf(message: Message<unknown>): string {
+export function messageKey(message: Message<unknown>): string {
   return `${message.from} ${message.to} ${formatMessage(withoutContent(message))}`;
 }
 
@@ -29,20 +29,20 @@ function withoutCommand(entry: Entry<unknown>): Entry<Command> {
 /**
  * Returns the fewest fields that distinguish this message from the others, or all its fields if two are not enough.
  */
-export function wordsThatMean(
+export function distinguishingFields(
   message: Message<Command>,
   others: readonly Message<Command>[],
 ): readonly string[] {
   if (others.length === 0) return [];
   const words = wordsOf(message);
   const otherWords = others.map(wordsOf);
-  const means = (choice: readonly string[]): boolean =>
+  const isUnique = (choice: readonly string[]): boolean =>
     !otherWords.some((theirs) => choice.every((word) => theirs.includes(word)));
   const choices = [
     ...words.map((word) => [word]),
     ...words.flatMap((word, at) => words.slice(at + 1).map((second) => [word, second])),
   ];
-  return choices.find(means) ?? words;
+  return choices.find(isUnique) ?? words;
 }
 
 function wordsOf(message: Message<Command>): readonly string[] {

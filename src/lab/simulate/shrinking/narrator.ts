@@ -7,30 +7,30 @@ import type { Input, Message } from '../../../raft/index.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import { type Plan, settingsOf } from '../raft/plan.ts';
 import type { ScenarioState } from '../scenario/command.ts';
-import { ScriptFault } from '../scenario/fault.ts';
-import type { Breach } from '../scenario/judge.ts';
+import { ScriptError } from '../scenario/fault.ts';
+import type { ScenarioViolation } from '../scenario/judge.ts';
 import type { ScenarioNode } from '../scenario/node.ts';
 import type { Command } from '../scenario/notation.ts';
 import { performStep } from '../scenario/run.ts';
 import { parseLine } from '../scenario/script.ts';
 import { scenarioSettings, World } from '../scenario/world.ts';
-import { likenessOf, wordsThatMean } from './message-likeness.ts';
+import { distinguishingFields, messageKey } from './message-likeness.ts';
 
-export class Narrator {
+export class ScriptWriter {
   readonly lines: string[] = [];
   readonly #state: ScenarioState = { world: new World(), hidden: new Set() };
-  readonly #likenesses = new WeakMap<Message<Command>, string>();
+  readonly #messageKeys = new WeakMap<Message<Command>, string>();
   readonly #counts = new Map<string, number>();
   #difference: string | null = null;
 
   constructor(plan: Plan) {
-    this.say(clusterLine(plan));
+    this.write(clusterLine(plan));
     for (let position = 0; position < Math.min(plan.nodes, plan.preferredNodes); position++)
-      this.say(`setting n${position + 1} priority=${settingsOf(plan, position).priority}`);
+      this.write(`setting n${position + 1} priority=${settingsOf(plan, position).priority}`);
   }
 
-  get breach(): Breach | null {
-    return this.#state.world.judge.breach;
+  get breach(): ScenarioViolation | null {
+    return this.#state.world.checker.breach;
   }
 
   /** The first divergence of this cluster from the original run, or null. */
@@ -43,14 +43,14 @@ export class Narrator {
   }
 
   /** Runs a line and keeps it. A line that fails is left out. */
-  say(line: string): void {
+  write(line: string): void {
     if (this.breach !== null) return;
     const { step } = parseLine(line, this.lines.length + 1);
     try {
       if (step !== null) performStep(this.#state, step);
       this.lines.push(line);
     } catch (error) {
-      if (!(error instanceof ScriptFault)) throw error;
+      if (!(error instanceof ScriptError)) throw error;
       this.differs(`${line}: ${error.message.split('\n')[0]}`);
     }
     this.#state.world.journal.take();
@@ -61,43 +61,43 @@ export class Narrator {
   }
 
   /** Writes the script line for one input of a core. */
-  sayInput(node: string, input: Input<unknown>, isDeliveredAgain: boolean): void {
+  writeInput(node: string, input: Input<unknown>, isDeliveredAgain: boolean): void {
     switch (input.kind) {
       case 'tick':
-        return this.say(`tick ${node}`);
+        return this.write(`tick ${node}`);
       case 'receive':
-        return this.#sayDelivery(input.message, isDeliveredAgain);
+        return this.#writeDelivery(input.message, isDeliveredAgain);
       case 'propose': {
         const bytes = input.bytes === 1 ? '' : ` bytes=${input.bytes}`;
-        return this.say(`propose ${node} ${this.#name('c')}${bytes}`);
+        return this.write(`propose ${node} ${this.#name('c')}${bytes}`);
       }
       case 'read': {
         const lease = input.consistency === 'linearizable' ? '' : ' lease';
-        return this.say(`read ${node} ${this.#name('r')}${lease}`);
+        return this.write(`read ${node} ${this.#name('r')}${lease}`);
       }
       case 'changeMembership': {
         const { voters, learners } = input;
         const learning = learners.length === 0 ? '' : ` learners ${learners.join(' ')}`;
-        return this.say(`change ${node} to ${voters.join(' ')}${learning}`);
+        return this.write(`change ${node} to ${voters.join(' ')}${learning}`);
       }
       case 'transferLeadership':
-        return this.say(`transfer ${node} to ${input.target ?? 'best'}`);
+        return this.write(`transfer ${node} to ${input.target ?? 'best'}`);
       case 'persisted':
-        return this.say(`sync ${node} 1`);
+        return this.write(`sync ${node} 1`);
       case 'snapshotTaken':
-        return this.say(`save ${node}`);
+        return this.write(`save ${node}`);
       case 'snapshotFailed':
-        return this.say(`save ${node} fails`);
+        return this.write(`save ${node} fails`);
       case 'snapshotRead':
-        return this.say(`load ${node} for ${input.peer}`);
+        return this.write(`load ${node} for ${input.peer}`);
       case 'snapshotLost':
-        return this.say(`load ${node} for ${input.peer} lost`);
+        return this.write(`load ${node} for ${input.peer} lost`);
       case 'peerUnreachable':
-        return this.say(`unreachable ${node} ${input.peer}`);
+        return this.write(`unreachable ${node} ${input.peer}`);
       case 'peerAlive':
-        return this.say(`alive ${node} ${input.peer}`);
+        return this.write(`alive ${node} ${input.peer}`);
       case 'linkMeasured':
-        return this.say(`link ${node} ${input.peer} ${input.ticks}`);
+        return this.write(`link ${node} ${input.peer} ${input.ticks}`);
       case 'applied':
       case 'snapshotWanted':
       case 'snapshotPreferred':
@@ -114,22 +114,24 @@ export class Narrator {
     return `${letter}${count}`;
   }
 
-  #sayDelivery(message: Message<unknown>, isDeliveredAgain: boolean): void {
+  #writeDelivery(message: Message<unknown>, isDeliveredAgain: boolean): void {
     const { kind, from, to } = message;
-    const wanted = likenessOf(message);
+    const wanted = messageKey(message);
     const similar = this.#state.world.network.find({ kind, from, to, fields: [] });
-    const meant = similar.filter((other) => this.#likenessOf(other) === wanted);
-    const [first] = meant;
+    const matching = similar.filter((other) => this.#keyOf(other) === wanted);
+    const [first] = matching;
     if (first === undefined) return this.differs(`message not in flight: ${wanted}`);
-    const others = similar.filter((other) => !meant.includes(other));
-    const what = [`${kind} from ${from} to ${to}`, ...wordsThatMean(first, others)].join(' ');
-    if (isDeliveredAgain) this.say(`duplicate first ${what}`);
-    this.say(`deliver ${meant.length > 1 || isDeliveredAgain ? 'first ' : ''}${what}`);
+    const others = similar.filter((other) => !matching.includes(other));
+    const what = [`${kind} from ${from} to ${to}`, ...distinguishingFields(first, others)].join(
+      ' ',
+    );
+    if (isDeliveredAgain) this.write(`duplicate first ${what}`);
+    this.write(`deliver ${matching.length > 1 || isDeliveredAgain ? 'first ' : ''}${what}`);
   }
 
-  #likenessOf(message: Message<Command>): string {
-    const known = this.#likenesses.get(message) ?? likenessOf(message);
-    this.#likenesses.set(message, known);
+  #keyOf(message: Message<Command>): string {
+    const known = this.#messageKeys.get(message) ?? messageKey(message);
+    this.#messageKeys.set(message, known);
     return known;
   }
 }

@@ -6,12 +6,12 @@ type Shortening = (lines: readonly string[], at: number) => readonly (readonly s
 /** In the order in which they are tried. */
 export const shortenings: readonly Shortening[] = [
   eachLine(withoutFields),
-  eachLine(usualDisk),
-  clusterWithLess,
+  eachLine(withoutKeptParts),
+  smallerCluster,
   joinTicks,
   eachLine(timeouts),
   eachLine(fewerTicks),
-  eachLine(wholeCommands),
+  eachLine(withoutCommandSize),
   eachLine(smallerChange),
   settling,
   elections,
@@ -29,13 +29,13 @@ function withoutFields(line: string): readonly string[] {
   return command === undefined ? [] : [`${command} ${rest}`, `${command} first ${rest}`];
 }
 
-function usualDisk(line: string): readonly string[] {
+function withoutKeptParts(line: string): readonly string[] {
   const [, crash] = /^(crash \w+) keeping/.exec(line) ?? [];
   return crash === undefined ? [] : [crash];
 }
 
 /** Removes a node or a setting, or changes the seed. */
-function clusterWithLess(lines: readonly string[], at: number): readonly (readonly string[])[] {
+function smallerCluster(lines: readonly string[], at: number): readonly (readonly string[])[] {
   if (at > 0) return [];
   const [cluster = '', ...rest] = lines;
   const words = cluster.split(' ');
@@ -99,7 +99,7 @@ function fewerTicks(line: string): readonly string[] {
   return [...new Set(fewer)].filter((it) => it > 0 && it < count).map((it) => `tick ${node} ${it}`);
 }
 
-function wholeCommands(line: string): readonly string[] {
+function withoutCommandSize(line: string): readonly string[] {
   const [, propose] = /^(propose \w+ .*) bytes=\d+$/.exec(line) ?? [];
   return propose === undefined ? [] : [propose];
 }

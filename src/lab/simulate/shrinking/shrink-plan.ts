@@ -115,8 +115,8 @@ const simplifications: readonly Simplification[] = [
       .filter((nodes) => nodes > 0 && nodes < plan.nodes)
       .map((nodes) => ({ ...plan, nodes })),
   ({ faults, ...plan }) => withoutFaults(faults).map((fewer) => ({ ...plan, faults: fewer })),
-  (plan) => withUsualSettings(plan),
-  (plan) => withUsualLimits(plan),
+  (plan) => withDefaultSettings(plan),
+  (plan) => withDefaultLimits(plan),
   (plan) => (plan.clientsPerNode > 1 ? [{ ...plan, clientsPerNode: 1 }] : []),
   ({ rate, ...plan }) =>
     [5, rate / 4, rate / 2]
@@ -160,7 +160,7 @@ function withoutFaults(faults: Faults): Faults[] {
 }
 
 /** Candidates in order: default priorities and session limits, then one default at a time. */
-function withUsualLimits(plan: Plan): Plan[] {
+function withDefaultLimits(plan: Plan): Plan[] {
   const usual = { ...defaultSessionLimits, preferredNodes: 0 };
   const names = (Object.keys(usual) as (keyof typeof usual)[]).filter(
     (name) => plan[name] !== usual[name],
@@ -170,7 +170,7 @@ function withUsualLimits(plan: Plan): Plan[] {
 }
 
 /** Candidates in order: the scenario settings with a matching tick, all defaults, then one default at a time. */
-function withUsualSettings(plan: Plan): Plan[] {
+function withDefaultSettings(plan: Plan): Plan[] {
   const { settings } = plan;
   // With the timeouts of a small cluster, a large one would fail for that reason alone.
   const short = settingsForSize(scenarioSettings, plan.nodes);
@@ -180,10 +180,10 @@ function withUsualSettings(plan: Plan): Plan[] {
     (name) => JSON.stringify(settings[name]) !== JSON.stringify(base[name]),
   );
   if (names.length === 0) return [];
-  const isTimeOpen = names.some((name) => /Ticks$/.test(name));
+  const hasCustomTimeouts = names.some((name) => /Ticks$/.test(name));
   return [
     { ...plan, settings: short, tickMs: 30 },
-    ...(isTimeOpen ? [] : [{ ...plan, settings: base }]),
+    ...(hasCustomTimeouts ? [] : [{ ...plan, settings: base }]),
     ...names
       .filter((name) => !/Ticks$/.test(name))
       .map((name) => ({ ...plan, settings: { ...settings, [name]: base[name] } })),

@@ -5,8 +5,8 @@
  */
 
 import type { ScenarioState } from '../scenario/command.ts';
-import { ScriptFault } from '../scenario/fault.ts';
-import type { Breach } from '../scenario/judge.ts';
+import { ScriptError } from '../scenario/fault.ts';
+import type { ScenarioViolation } from '../scenario/judge.ts';
 import { performStep } from '../scenario/run.ts';
 import { parseLine } from '../scenario/script.ts';
 import { World } from '../scenario/world.ts';
@@ -14,7 +14,7 @@ import { shortenings } from './shorter-lines.ts';
 
 export interface ShrunkScript {
   readonly lines: readonly string[];
-  readonly breach: Breach;
+  readonly breach: ScenarioViolation;
   /** How many scripts were run. */
   readonly runs: number;
 }
@@ -23,7 +23,7 @@ export interface ShrunkScript {
 export interface Attempt {
   /** The lines that ran successfully, up to the violation. */
   readonly lines: readonly string[];
-  readonly breach: Breach | null;
+  readonly breach: ScenarioViolation | null;
 }
 
 /** Runs a script until a rule is violated, skipping the lines that cannot run. */
@@ -37,11 +37,11 @@ export function attemptScript(lines: readonly string[]): Attempt {
       performStep(state, step);
       done.push(line);
     } catch (error) {
-      if (!(error instanceof ScriptFault)) throw error;
+      if (!(error instanceof ScriptError)) throw error;
     }
     const { world } = state;
     world.journal.take();
-    if (world.judge.breach !== null) return { lines: done, breach: world.judge.breach };
+    if (world.checker.breach !== null) return { lines: done, breach: world.checker.breach };
   }
   return { lines: done, breach: null };
 }
@@ -49,7 +49,7 @@ export function attemptScript(lines: readonly string[]): Attempt {
 /** @param maxLines the maximum number of lines to run, over all attempts. Default: 1,000,000 */
 export function shrinkScript(
   lines: readonly string[],
-  breach: Breach,
+  breach: ScenarioViolation,
   maxLines = 1_000_000,
 ): ShrunkScript {
   const shrinker = new ScriptShrinker(lines, breach, maxLines);
@@ -59,21 +59,21 @@ export function shrinkScript(
 
 class ScriptShrinker implements ShrunkScript {
   lines: readonly string[];
-  breach: Breach;
+  breach: ScenarioViolation;
   runs = 0;
   #linesLeft: number;
 
-  constructor(lines: readonly string[], breach: Breach, maxLines: number) {
+  constructor(lines: readonly string[], breach: ScenarioViolation, maxLines: number) {
     this.lines = lines;
     this.breach = breach;
     this.#linesLeft = maxLines;
   }
 
   shrink(): void {
-    this.#leaveOutAlike();
+    this.#removeGroups();
     for (let weight = Number.POSITIVE_INFINITY; this.#weight() < weight; ) {
       weight = this.#weight();
-      this.#leaveOut();
+      this.#removeBlocks();
       this.#shorten();
     }
     // A membership change may refer to nodes outside the cluster. In that case, node names are kept.
@@ -97,7 +97,7 @@ class ScriptShrinker implements ShrunkScript {
     });
     const { breach, lines } = this.#attempt(renamed);
     if (breach === null || lines.length < renamed.length) return false;
-    if (!isSameBreach(breach, this.breach)) return false;
+    if (!isSameViolation(breach, this.breach)) return false;
     this.lines = renamed;
     this.breach = breach;
     return true;
@@ -108,15 +108,15 @@ class ScriptShrinker implements ShrunkScript {
   }
 
   /** Tries to remove all lines that share a node, a link or a command. */
-  #leaveOutAlike(): void {
-    const words = new Set(this.lines.slice(1).flatMap((line) => alikenessesOf(line)));
+  #removeGroups(): void {
+    const words = new Set(this.lines.slice(1).flatMap((line) => groupsOf(line)));
     for (const word of words) {
-      this.#try(this.lines.filter((line, at) => at === 0 || !alikenessesOf(line).includes(word)));
+      this.#try(this.lines.filter((line, at) => at === 0 || !groupsOf(line).includes(word)));
     }
   }
 
   /** Tries to remove half of the lines, a quarter, and so on. Starts at the top, because later lines matter most. */
-  #leaveOut(): void {
+  #removeBlocks(): void {
     for (let size = this.lines.length >> 1; size >= 1; size >>= 1) {
       let from = 1;
       while (from < this.lines.length) {
@@ -141,7 +141,7 @@ class ScriptShrinker implements ShrunkScript {
     // A skipped line may have had a partial effect, so run the script again without it.
     if (attempt.lines.length < candidate.length) attempt = this.#attempt(attempt.lines);
     const { breach, lines } = attempt;
-    if (breach === null || !isSameBreach(breach, this.breach)) return false;
+    if (breach === null || !isSameViolation(breach, this.breach)) return false;
     if (weightOf(lines) >= this.#weight()) return false;
     this.lines = lines;
     this.breach = breach;
@@ -156,7 +156,7 @@ class ScriptShrinker implements ShrunkScript {
 }
 
 /** The groups that a line belongs to. For example, `read n1 r1` belongs to `read` and to `n1`. */
-function alikenessesOf(line: string): readonly string[] {
+function groupsOf(line: string): readonly string[] {
   const [command = '', kind = ''] = line.split(' ');
   const [link = ''] = /\bfrom \w+ to \w+/.exec(line) ?? [];
   const nodes = line.match(/\bn\d+\b/g) ?? [];
@@ -164,8 +164,9 @@ function alikenessesOf(line: string): readonly string[] {
   return [...new Set([group, ...nodes, ...(link === '' ? [] : [link])])];
 }
 
-function isSameBreach(a: Breach, b: Breach): boolean {
-  const nameOf = ({ by, rule }: Breach): string => `${by} ${rule.replaceAll(/\d+/g, '#')}`;
+function isSameViolation(a: ScenarioViolation, b: ScenarioViolation): boolean {
+  const nameOf = ({ by, rule }: ScenarioViolation): string =>
+    `${by} ${rule.replaceAll(/\d+/g, '#')}`;
   return nameOf(a) === nameOf(b);
 }
 

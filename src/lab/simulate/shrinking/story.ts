@@ -11,19 +11,19 @@ import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, Message, PersistEffect } from '../../../raft/index.ts';
 import type { Plan } from '../raft/plan.ts';
 import type { StateSummary, TraceEvent } from '../raft/trace.ts';
-import type { Breach } from '../scenario/judge.ts';
-import { likenessOf } from './message-likeness.ts';
-import { Narrator } from './narrator.ts';
+import type { ScenarioViolation } from '../scenario/judge.ts';
+import { messageKey } from './message-likeness.ts';
+import { ScriptWriter } from './narrator.ts';
 
-export interface Story {
+export interface ConvertedRun {
   readonly script: readonly string[];
   /** The violation at the last line, or null if the script does not reproduce one. */
-  readonly breach: Breach | null;
+  readonly breach: ScenarioViolation | null;
   /** The first divergence of the scenario from the run, or null. */
   readonly difference: string | null;
 }
 
-interface Taken {
+interface PendingInput {
   readonly input: Input<unknown>;
   readonly timeMs: number;
   /** The index in the list of events. */
@@ -31,18 +31,18 @@ interface Taken {
 }
 
 /** The state that the conversion tracks for each node. */
-interface Told {
+interface NodeState {
   readonly name: string;
   /** Ticks that had no effect, and are not yet written to the script. */
   ticks: number;
   /** Inputs whose effects have not been drained, and that are not yet written to the script. */
-  readonly open: Taken[];
+  readonly open: PendingInput[];
   isBatching: boolean;
   /** The time of the oldest input whose effects have not been drained. */
   sinceMs: number | null;
   isDiskSlow: boolean;
   /** The numbers of write parts that this incarnation has submitted to the disk, and that are durable. */
-  partsHanded: number;
+  partsSubmitted: number;
   partsDurable: number;
   state: StateSummary | null;
   stateMs: number;
@@ -52,24 +52,24 @@ interface Told {
 type Drained = 'each' | 'together' | 'later' | 'never';
 
 /** With a chunk limit of at least this size, every snapshot fits in one chunk. */
-const bytesInOnePart = 100_000;
+const singleChunkBytes = 100_000;
 
-export function tellStory(plan: Plan, events: readonly TraceEvent[]): Story {
-  return new Storyteller(plan, events).tell();
+export function convertToScript(plan: Plan, events: readonly TraceEvent[]): ConvertedRun {
+  return new RunConverter(plan, events).convert();
 }
 
-class Storyteller {
+class RunConverter {
   readonly #plan: Plan;
   readonly #events: readonly TraceEvent[];
-  readonly #narrator: Narrator;
-  readonly #nodes: readonly Told[];
+  readonly #writer: ScriptWriter;
+  readonly #nodes: readonly NodeState[];
   /** The indexes of the deliveries whose message is delivered again later. */
   readonly #deliveredAgain: ReadonlySet<number>;
 
   constructor(plan: Plan, events: readonly TraceEvent[]) {
     this.#plan = plan;
     this.#events = events;
-    this.#narrator = new Narrator(plan);
+    this.#writer = new ScriptWriter(plan);
     this.#nodes = Array.from({ length: plan.nodes }, (_, position) => ({
       name: `n${position + 1}`,
       ticks: 0,
@@ -77,32 +77,32 @@ class Storyteller {
       isBatching: false,
       sinceMs: null,
       isDiskSlow: plan.faults.diskMs > 0,
-      partsHanded: 0,
+      partsSubmitted: 0,
       partsDurable: 0,
       state: null,
       stateMs: 0,
     }));
     this.#deliveredAgain = findDeliveredAgain(events);
-    if (plan.faults.diskMs > 0) this.#narrator.say('disk slow');
+    if (plan.faults.diskMs > 0) this.#writer.write('disk slow');
   }
 
-  tell(): Story {
-    const narrator = this.#narrator;
+  convert(): ConvertedRun {
+    const writer = this.#writer;
     for (const [at, event] of this.#events.entries()) {
-      if (narrator.breach !== null) break;
-      this.#retell(event, at);
+      if (writer.breach !== null) break;
+      this.#convertEvent(event, at);
     }
     for (const node of this.#nodes) {
-      if (narrator.breach !== null) break;
+      if (writer.breach !== null) break;
       this.#write(node, 'each');
       this.#writeTicks(node);
       this.#compare(node);
     }
-    const { lines, breach, difference } = narrator;
+    const { lines, breach, difference } = writer;
     return { script: lines, breach, difference };
   }
 
-  #retell(event: TraceEvent, at: number): void {
+  #convertEvent(event: TraceEvent, at: number): void {
     const { timeMs } = event;
     switch (event.kind) {
       case 'start':
@@ -133,30 +133,30 @@ class Storyteller {
     }
   }
 
-  #node(name: string): Told {
+  #node(name: string): NodeState {
     const node = this.#nodes.find((it) => it.name === name);
     if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 
-  #start(node: Told, state: StateSummary): void {
+  #start(node: NodeState, state: StateSummary): void {
     this.#restart(node);
     // A replica that has never seen a term waits a little less for its first leader.
     const { min } = this.#plan.settings.electionTimeoutTicks;
     node.ticks = state.term === 0 ? Math.floor((2 * min) / 3) : 0;
-    node.partsHanded = 0;
+    node.partsSubmitted = 0;
     node.partsDurable = 0;
     node.state = state;
     this.#compare(node);
   }
 
-  #restart(node: Told): void {
-    if (!this.#narrator.node(node.name).isUp) this.#narrator.say(`restart ${node.name}`);
+  #restart(node: NodeState): void {
+    if (!this.#writer.node(node.name).isUp) this.#writer.write(`restart ${node.name}`);
   }
 
-  #take(node: Told, taken: Taken): void {
-    if (!this.#comesFromOutside(node, taken.input)) return;
-    if (this.#isOver(node, taken.timeMs)) this.#write(node, 'each');
+  #take(node: NodeState, taken: PendingInput): void {
+    if (!this.#needsScriptLine(node, taken.input)) return;
+    if (this.#isDrainedBy(node, taken.timeMs)) this.#write(node, 'each');
     // A replica may give its core a new input while it executes effects.
     if (node.sinceMs === null && taken.timeMs > node.stateMs) this.#compare(node);
     node.sinceMs ??= taken.timeMs;
@@ -168,12 +168,12 @@ class Storyteller {
   }
 
   /** Whether the pending inputs must have been drained by `nowMs`. A drain without effects leaves no event. */
-  #isOver({ sinceMs }: Told, nowMs: number): boolean {
+  #isDrainedBy({ sinceMs }: NodeState, nowMs: number): boolean {
     return sinceMs !== null && nowMs > sinceMs + this.#plan.faults.deferMs + 1e-6;
   }
 
   /** Whether the node drains its effects before it receives another input. */
-  #isAlone(name: string, { at: from, timeMs }: Taken): boolean {
+  #isAlone(name: string, { at: from, timeMs }: PendingInput): boolean {
     const untilMs = timeMs + this.#plan.faults.deferMs + 1e-6;
     for (let at = from + 1; (this.#events[at]?.timeMs ?? untilMs + 1) <= untilMs; at++) {
       const event = this.#events[at];
@@ -185,8 +185,8 @@ class Storyteller {
   }
 
   /** Whether the input needs a script line. An instant disk in a scenario reports its completions by itself. */
-  #comesFromOutside(node: Told, input: Input<unknown>): boolean {
-    const { disk } = this.#narrator.node(node.name);
+  #needsScriptLine(node: NodeState, input: Input<unknown>): boolean {
+    const { disk } = this.#writer.node(node.name);
     const count = (kind: Input<unknown>['kind']): number =>
       node.open.filter((taken) => taken.input.kind === kind).length;
     switch (input.kind) {
@@ -206,37 +206,37 @@ class Storyteller {
     }
   }
 
-  #drain(node: Told, effects: readonly Effect<unknown>[], timeMs: number, at: number): void {
+  #drain(node: NodeState, effects: readonly Effect<unknown>[], timeMs: number, at: number): void {
     for (const effect of effects) {
-      if (effect.kind === 'persist') node.partsHanded += partsOf(effect).length;
+      if (effect.kind === 'persist') node.partsSubmitted += partsOf(effect).length;
     }
     if (node.open.length === 0 && !node.isBatching) return;
     const isSlow =
       (this.#plan.faults.diskMs > 0 && timeMs < this.#plan.faultyMs) ||
-      this.#isLeftUndone(node.name, at);
+      this.#hasPendingDiskWork(node.name, at);
     if (isSlow !== node.isDiskSlow) {
-      this.#narrator.say(`disk ${node.name} ${isSlow ? 'slow' : 'instant'}`);
+      this.#writer.write(`disk ${node.name} ${isSlow ? 'slow' : 'instant'}`);
       node.isDiskSlow = isSlow;
     }
-    if (!effects.some(isElectionNews)) return this.#write(node, 'together');
+    if (!effects.some(isElectionWin)) return this.#write(node, 'together');
     // A new leader's first append includes the proposals that it gets in reaction to its election.
     this.#write(node, 'later');
-    this.#narrator.say(`drain-once ${node.name}`);
+    this.#writer.write(`drain-once ${node.name}`);
   }
 
   /** If the node takes a snapshot right after this input, writes a `weigh` line with the snapshot's size. */
-  #weighSnapshot(name: string, { at: from, timeMs }: Taken): void {
-    if (this.#plan.settings.maxSnapshotChunkBytes >= bytesInOnePart) return;
+  #writeSnapshotSize(name: string, { at: from, timeMs }: PendingInput): void {
+    if (this.#plan.settings.maxSnapshotChunkBytes >= singleChunkBytes) return;
     const untilMs = timeMs + this.#plan.faults.deferMs + 1e-6;
     for (let at = from; (this.#events[at]?.timeMs ?? untilMs + 1) <= untilMs; at++) {
       const event = this.#events[at];
       if (event?.kind !== 'snapshot' || event.node !== name) continue;
-      return this.#narrator.say(`weigh ${name} ${event.bytes}`);
+      return this.#writer.write(`weigh ${name} ${event.bytes}`);
     }
   }
 
   /** Whether any disk operation that is requested from this event on is still pending when time advances. */
-  #isLeftUndone(name: string, from: number): boolean {
+  #hasPendingDiskWork(name: string, from: number): boolean {
     const undone = new Set<string>();
     const timeMs = this.#events[from]?.timeMs;
     for (let at = from; this.#events[at]?.timeMs === timeMs; at++) {
@@ -250,15 +250,15 @@ class Storyteller {
   }
 
   /** Writes the pending inputs to the script. */
-  #write(node: Told, drained: Drained): void {
-    const narrator = this.#narrator;
+  #write(node: NodeState, drained: Drained): void {
+    const writer = this.#writer;
     const open = node.open.splice(0);
-    if (open[0] !== undefined) this.#weighSnapshot(node.name, open[0]);
+    if (open[0] !== undefined) this.#writeSnapshotSize(node.name, open[0]);
     if (drained !== 'later') node.sinceMs = null;
     const isBatchBegun = drained === 'later' || (drained !== 'each' && open.length > 1);
     if (isBatchBegun && !node.isBatching) {
       this.#writeTicks(node);
-      narrator.say(`batch ${node.name}`);
+      writer.write(`batch ${node.name}`);
       node.isBatching = true;
     }
     for (const [position, { input, at }] of open.entries()) {
@@ -268,61 +268,61 @@ class Storyteller {
       }
       this.#writeTicks(node);
       if (input.kind === 'tick') continue;
-      narrator.sayInput(node.name, input, this.#deliveredAgain.has(at));
+      writer.writeInput(node.name, input, this.#deliveredAgain.has(at));
     }
     if (!node.isBatching || drained === 'later') return;
     if (drained !== 'never') {
       this.#writeTicks(node);
-      narrator.say(`drain ${node.name}`);
+      writer.write(`drain ${node.name}`);
     }
     node.isBatching = false;
   }
 
-  #writeTicks(node: Told): void {
-    if (node.ticks === 0 || !this.#narrator.node(node.name).isUp) return;
-    this.#narrator.say(`tick ${node.name} ${node.ticks}`);
+  #writeTicks(node: NodeState): void {
+    if (node.ticks === 0 || !this.#writer.node(node.name).isUp) return;
+    this.#writer.write(`tick ${node.name} ${node.ticks}`);
     node.ticks = 0;
   }
 
-  #crash(node: Told, timeMs: number): void {
-    const narrator = this.#narrator;
-    this.#write(node, this.#isOver(node, timeMs) ? 'each' : 'never');
+  #crash(node: NodeState, timeMs: number): void {
+    const writer = this.#writer;
+    this.#write(node, this.#isDrainedBy(node, timeMs) ? 'each' : 'never');
     this.#restart(node);
     const { name } = node;
-    const { pending } = narrator.node(name).disk;
+    const { pending } = writer.node(name).disk;
     const waiting = (): number => pending.reduce((sum, write) => sum + partsOf(write).length, 0);
-    let kept = Math.min(waiting(), waiting() - (node.partsHanded - node.partsDurable));
+    let kept = Math.min(waiting(), waiting() - (node.partsSubmitted - node.partsDurable));
     // A completed write may have released the messages that waited for it.
     for (let [write] = pending; write !== undefined && kept > 0; [write] = pending) {
       const parts = partsOf(write).length;
       if (write.messages.length === 0 || parts > kept) break;
-      narrator.say(`sync ${name} 1`);
+      writer.write(`sync ${name} 1`);
       kept -= parts;
     }
-    narrator.say(`crash ${name}${kept > 0 ? ` keeping ${kept} parts` : ''}`);
+    writer.write(`crash ${name}${kept > 0 ? ` keeping ${kept} parts` : ''}`);
     node.ticks = 0;
     node.state = null;
-    node.partsHanded = 0;
+    node.partsSubmitted = 0;
     node.partsDurable = 0;
   }
 
   /** Records a divergence if the node's state in the scenario differs from its state in the run. */
-  #compare({ name, state }: Told): void {
-    const node = this.#narrator.node(name);
-    if (state === null || !node.isUp || this.#narrator.breach !== null) return;
+  #compare({ name, state }: NodeState): void {
+    const node = this.#writer.node(name);
+    if (state === null || !node.isUp || this.#writer.breach !== null) return;
     const { view } = node.raft;
     const actual = [view.role.kind, view.currentTerm, view.votedFor, view.commitIndex].join(' ');
     const wanted = [state.role, state.term, state.votedFor, state.commitIndex].join(' ');
     const last = view.log.baseIndex + view.log.entries.length;
     if (actual === wanted && last === state.lastIndex) return;
-    this.#narrator.differs(
-      `line ${this.#narrator.lines.length}: ${name} is ${actual} last ${last}, ` +
+    this.#writer.differs(
+      `line ${this.#writer.lines.length}: ${name} is ${actual} last ${last}, ` +
         `and was ${wanted} last ${state.lastIndex}`,
     );
   }
 }
 
-function isElectionNews(effect: Effect<unknown>): boolean {
+function isElectionWin(effect: Effect<unknown>): boolean {
   return effect.kind === 'roleChange' && effect.role === 'leader';
 }
 
@@ -344,24 +344,24 @@ function findDeliveredAgain(events: readonly TraceEvent[]): ReadonlySet<number> 
   const flying = new Map<string, number>();
   const delivered = new Map<string, number>();
   for (const [at, event] of events.entries()) {
-    for (const message of messagesThatLeave(event)) {
-      const likeness = likenessOf(message);
-      flying.set(likeness, (flying.get(likeness) ?? 0) + 1);
+    for (const message of messagesSentBy(event)) {
+      const key = messageKey(message);
+      flying.set(key, (flying.get(key) ?? 0) + 1);
     }
     if (event.kind === 'step' && event.input.kind === 'receive') {
-      const likeness = likenessOf(event.input.message);
-      const copies = flying.get(likeness) ?? 0;
-      const earlier = delivered.get(likeness);
-      if (copies > 0) flying.set(likeness, copies - 1);
+      const key = messageKey(event.input.message);
+      const copies = flying.get(key) ?? 0;
+      const earlier = delivered.get(key);
+      if (copies > 0) flying.set(key, copies - 1);
       else if (earlier !== undefined) again.add(earlier);
-      delivered.set(likeness, at);
+      delivered.set(key, at);
     }
   }
   return again;
 }
 
 /** The messages that an event sends: directly in a drain, or when the write that carries them becomes durable. */
-function messagesThatLeave(event: TraceEvent): readonly Message<unknown>[] {
+function messagesSentBy(event: TraceEvent): readonly Message<unknown>[] {
   if (event.kind === 'durable')
     return (event.write as Partial<PersistEffect<unknown>>).messages ?? [];
   if (event.kind !== 'drain') return [];

@@ -43,11 +43,11 @@ export function linesOf(event: TraceEvent): readonly string[] {
 }
 
 function effectLine(node: string, effect: Effect<unknown>): string {
-  return `  ${printEffect(node, withWords(effect), new Requests())}`;
+  return `  ${printEffect(node, withStringCommands(effect), new Requests())}`;
 }
 
 /** Converts commands to strings, because scenarios support only string commands. */
-function withWords(effect: Effect<unknown>): Effect<string> {
+function withStringCommands(effect: Effect<unknown>): Effect<string> {
   if (effect.kind !== 'apply') return effect as Effect<string>;
   const entries = effect.entries.map((entry) =>
     entry.kind === 'command' ? { ...entry, command: JSON.stringify(entry.command) } : entry,
@@ -56,14 +56,14 @@ function withWords(effect: Effect<unknown>): Effect<string> {
 }
 
 function inputLine(node: string, input: Input<unknown>): string | null {
-  const isDull = input.kind === 'tick' || input.kind === 'applied' || input.kind === 'persisted';
-  return isDull ? null : fullInputLine(node, input);
+  const isRoutine = input.kind === 'tick' || input.kind === 'applied' || input.kind === 'persisted';
+  return isRoutine ? null : fullInputLine(node, input);
 }
 
 function fullInputLine(node: string, input: Input<unknown>): string {
   switch (input.kind) {
     case 'receive':
-      return `${node} ← ${input.message.from} ${messageWords(input.message)}`;
+      return `${node} ← ${input.message.from} ${describeMessage(input.message)}`;
     case 'propose':
       return `${node} receives proposal ${JSON.stringify(input.command)} (request ${input.requestId})`;
     default:
@@ -71,7 +71,7 @@ function fullInputLine(node: string, input: Input<unknown>): string {
   }
 }
 
-function messageWords(message: Message<unknown>): string {
+function describeMessage(message: Message<unknown>): string {
   return formatMessage(withoutContent(message));
 }
 
@@ -114,7 +114,7 @@ function plainLine(event: PlainEvent): string {
 /** The maximum number of messages, and of client operations, to remember. */
 const maxRemembered = 100_000;
 
-export interface TellerOptions {
+export interface TraceFormatterOptions {
   /** Include ticks, disk reports and everything else that `linesOf` leaves out. */
   readonly isAll: boolean;
   /**
@@ -124,19 +124,19 @@ export interface TellerOptions {
 }
 
 /** Formats a trace in order. Remembers messages and operations, because later events refer to them by ID. */
-export class TraceTeller {
-  readonly #options: TellerOptions;
+export class TraceFormatter {
+  readonly #options: TraceFormatterOptions;
   readonly #messages = new Map<number, Extract<NetworkEvent, { kind: 'send' }>>();
   readonly #operations = new Map<number, Extract<ClientEvent, { kind: 'invoke' }>>();
 
-  constructor(options: TellerOptions) {
+  constructor(options: TraceFormatterOptions) {
     this.#options = options;
   }
 
   /** Returns the lines for an event, or none if the event is filtered out. */
-  tell(event: TraceEvent): readonly string[] {
+  format(event: TraceEvent): readonly string[] {
     try {
-      const lines = this.#tell(event);
+      const lines = this.#format(event);
       return this.#options.isAll ? lines : lines.map(shortened);
     } catch {
       // An event that no core can produce is printed as it is.
@@ -144,12 +144,12 @@ export class TraceTeller {
     }
   }
 
-  #tell(event: TraceEvent): readonly string[] {
+  #format(event: TraceEvent): readonly string[] {
     const { isAll, hasNetwork } = this.#options;
     switch (event.kind) {
       case 'send':
         remember(this.#messages, event.id, event);
-        return [`${event.from} → ${event.to} ${bodyWords(event)}`];
+        return [`${event.from} → ${event.to} ${describeBody(event)}`];
       case 'receive':
         // Most arrivals are left out, because the receiver's step shows them.
         return isAll ? [`#${event.id} arrives: ${this.#message(event.id)}`] : [];
@@ -158,19 +158,21 @@ export class TraceTeller {
       case 'invoke': {
         const { client, node, operation } = event;
         remember(this.#operations, operation, event);
-        return [`${client} asks ${node}: ${requestWords(event)} (operation ${operation})`];
+        return [`${client} asks ${node}: ${describeRequest(event)} (operation ${operation})`];
       }
       case 'complete': {
         const invoked = this.#operations.get(event.operation);
         const asked =
-          invoked === undefined ? 'unknown client' : `${invoked.client} ${requestWords(invoked)}`;
+          invoked === undefined
+            ? 'unknown client'
+            : `${invoked.client} ${describeRequest(invoked)}`;
         const { type, value, error } = event;
         const why = type === 'ok' ? ` → ${wordOf(value)}` : `: ${wordOf(error)}`;
         return [`${asked}: ${type}${why} (operation ${event.operation})`];
       }
       case 'step':
         return isAll
-          ? [`${fullInputLine(event.node, event.input)}${stateWords(event.state)}`]
+          ? [`${fullInputLine(event.node, event.input)}${describeState(event.state)}`]
           : linesOf(event);
       case 'drain': {
         const sent = hasNetwork ? [] : sentLines(event);
@@ -237,11 +239,11 @@ function remember<T>(known: Map<number, T>, id: number, value: T): void {
 function sentLines({ node, effects }: Extract<NodeEvent, { kind: 'drain' }>): readonly string[] {
   return effects.flatMap((effect) => {
     if (effect.kind === 'send') {
-      return [`  ${node} → ${effect.message.to} ${messageWords(effect.message)}`];
+      return [`  ${node} → ${effect.message.to} ${describeMessage(effect.message)}`];
     }
     if (effect.kind !== 'persist') return [];
     return effect.messages.map(
-      (message) => `  ${node} → ${message.to} ${messageWords(message)}, when it is on disk`,
+      (message) => `  ${node} → ${message.to} ${describeMessage(message)}, when it is on disk`,
     );
   });
 }
@@ -259,19 +261,19 @@ function writeLines({ node, effects }: Extract<NodeEvent, { kind: 'drain' }>): r
   });
 }
 
-function stateWords(state: StateSummary): string {
+function describeState(state: StateSummary): string {
   const { role, term, lastIndex, lastTerm, durableIndex, commitIndex } = state;
   return ` | ${role} ${term} last=${lastIndex}@${lastTerm} disk=${durableIndex} commit=${commitIndex}`;
 }
 
 /** Formats a message as its ID, its type, and the start of its other fields as JSON. */
-function bodyWords({ id, body }: Extract<NetworkEvent, { kind: 'send' }>): string {
+function describeBody({ id, body }: Extract<NetworkEvent, { kind: 'send' }>): string {
   const { type, msg_id, in_reply_to, ...rest } = body;
   const text = JSON.stringify(rest);
   return `#${id} ${type} ${text.length > 160 ? `${text.slice(0, 160)}…` : text}`;
 }
 
-function requestWords({ f, key, value }: Extract<ClientEvent, { kind: 'invoke' }>): string {
+function describeRequest({ f, key, value }: Extract<ClientEvent, { kind: 'invoke' }>): string {
   return [f, key, value]
     .filter((word) => word !== null)
     .map(wordOf)

@@ -13,9 +13,9 @@ import { everything } from '../../../store/mvcc/ordered-map.ts';
 import { commandKinds } from '../../../store/server/machine/commands.ts';
 import { EngineVersions } from '../../../store/server/state/engine-versions.ts';
 import { type Attempt, attemptAt, rootAt } from './attempt.ts';
-import { isNoSpace, type Scene } from './client.ts';
+import { isNoSpace, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Dice } from './dice.ts';
+import { Rng } from './dice.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, transferMs } from './network.ts';
 import {
@@ -31,12 +31,12 @@ import {
 import { addMember, askStatus, disarm, hasNoAlarm, plainCall } from './other-calls.ts';
 import { hasNetwork } from './plan.ts';
 import { Recovery } from './recovery.ts';
-import { clear, clearAndPut, clearWithLeases, keepRelieving } from './relief.ts';
+import { clear, clearAndPut, clearWithLeases, startSpaceOperator } from './relief.ts';
 import { Requests } from './requests.ts';
 import { strandWatches } from './stranded-watches.ts';
-import { Trial } from './trial.ts';
+import { NetworkLivenessTest } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
-import { weigh } from './weighing.ts';
+import { checkSizeEstimate } from './weighing.ts';
 import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';
 
@@ -52,99 +52,99 @@ const ignoring = <Response extends Answer>(
 const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
 
 export class Audit {
-  readonly #scene: Scene;
+  readonly #context: RunContext;
   readonly #cluster: Cluster;
   readonly #workload: Workload;
-  readonly #dice: Dice;
+  readonly #rng: Rng;
 
-  constructor(scene: Scene, cluster: Cluster, workload: Workload) {
-    this.#scene = scene;
+  constructor(context: RunContext, cluster: Cluster, workload: Workload) {
+    this.#context = context;
     this.#cluster = cluster;
     this.#workload = workload;
-    this.#dice = new Dice(scene.plan.seed + 1);
+    this.#rng = new Rng(context.plan.seed + 1);
   }
 
   async run(): Promise<void> {
-    const { world, ledger, plan, openCalls } = this.#scene;
-    world.tell('the faults end');
-    world.calmDown();
+    const { world, modelHistory: ledger, plan, openCalls } = this.#context;
+    world.log('the faults end');
+    world.endWorkload();
     this.#cluster.heal();
-    if (plan.capacities !== null) keepRelieving(this.#scene, this.#cluster);
-    await this.#startLastFounder();
+    if (plan.capacities !== null) startSpaceOperator(this.#context, this.#cluster);
+    await this.#startHeldMember();
     this.#releaseLocks().catch((error) => world.noteThrown(error));
-    await this.#demand(
+    await this.#waitFor(
       () => openCalls.size === 0,
       () => `no response to ${[...openCalls][0]?.text}`,
     );
-    if (plan.victims === 'majority') return await this.#watchMajority();
+    if (plan.victims === 'majority') return await this.#checkCorruptMajority();
     if (plan.victims !== 'none') await this.#awaitHealing();
     await this.#checkMembers();
     const isShort = (ttl: number): boolean => ttl < 60;
-    await this.#demand(
+    await this.#waitFor(
       () => ![...ledger.model.state.leases.values()].some(isShort),
       () => 'a lease does not expire',
     );
     await this.#checkWatches(this.#workload.streams);
-    world.tell('all members restart');
-    for (const machine of this.#cluster.machines) machine.kill(this.#dice.chance(0.5));
+    world.log('all members restart');
+    for (const machine of this.#cluster.machines) machine.kill(this.#rng.chance(0.5));
     this.#cluster.heal();
     await this.#checkMembers();
     if (plan.strandsWatches) await this.#strandWatches();
-    if (plan.capacities === null) await this.#tryPassingFaults();
-    await this.#weighWrites(this.#dice.one(this.#cluster.machines));
-    if (plan.capacities !== null) await this.#takeLastByte();
-    await this.#spoilCounts();
-    await this.#makeRoom();
-    await this.#checkRemains();
+    if (plan.capacities === null) await this.#testTransientFaults();
+    await this.#checkSizeEstimates(this.#rng.pick(this.#cluster.machines));
+    if (plan.capacities !== null) await this.#testFullDisk();
+    await this.#corruptKeyCounts();
+    await this.#clearNoSpace();
+    await this.#checkNoGarbage();
     // The clients that run during transient faults need free space for their puts.
-    if (plan.capacities !== null) await this.#tryPassingFaults();
-    if (hasNetwork(plan)) await this.#tryNetwork();
-    if (ledger.blamed.size > 0)
-      world.break('the hash check reports no intact member', `${[...ledger.blamed]}`);
-    if (plan.comparesHashes) await this.#damage();
+    if (plan.capacities !== null) await this.#testTransientFaults();
+    if (hasNetwork(plan)) await this.#testNetworkLiveness();
+    if (ledger.reportedCorrupt.size > 0)
+      world.fail('the hash check reports no intact member', `${[...ledger.reportedCorrupt]}`);
+    if (plan.comparesHashes) await this.#testHashCheck();
   }
 
   /**
    * Starts the initial member that was held back. First checks that write size estimates and the recovery from a full
    * disk also work at the lower feature level.
    */
-  async #startLastFounder(): Promise<void> {
+  async #startHeldMember(): Promise<void> {
     const { machines } = this.#cluster;
     const [first, last] = [machines[0], machines.find(({ isHeld }) => isHeld)];
     if (!first || !last) return;
     if (this.#cluster.isMinority([last])) {
-      await this.#weighWrites(first);
-      if (this.#scene.plan.capacities !== null && this.#dice.chance(0.7))
-        await this.#at(first, 'freeing space at a low feature level', clearAndPut);
+      await this.#checkSizeEstimates(first);
+      if (this.#context.plan.capacities !== null && this.#rng.chance(0.7))
+        await this.#retryAt(first, 'freeing space at a low feature level', clearAndPut);
     }
     last.isHeld = false;
     last.start();
   }
 
-  async #weighWrites(machine: Machine): Promise<void> {
-    const { plan, ledger } = this.#scene;
-    const requests = new Requests(this.#dice, plan, ledger.model);
+  async #checkSizeEstimates(machine: Machine): Promise<void> {
+    const { plan, modelHistory: ledger } = this.#context;
+    const requests = new Requests(this.#rng, plan, ledger.model);
     const draws = [
       () => put(requests.put()),
       () => transaction(requests.fill()),
       () => deletion(requests.deletion()),
       () => revocation(requests.lease()),
     ];
-    for (let left = plan.weighedWrites; left > 0; left--)
-      await this.#at(machine, 'the size estimate check', (root) =>
-        weigh(root, this.#dice.one(draws)()).then(() => true),
+    for (let left = plan.sizeCheckedWrites; left > 0; left--)
+      await this.#retryAt(machine, 'the size estimate check', (root) =>
+        checkSizeEstimate(root, this.#rng.pick(draws)()).then(() => true),
       );
   }
 
   /** Deletes the keys of lock owners until no lock request is waiting. The first request in a queue must return. */
   async #releaseLocks(): Promise<void> {
-    const { world } = this.#scene;
+    const { world } = this.#context;
     const { locks } = this.#workload;
-    const dice = new Dice(this.#scene.plan.seed + 3);
+    const rng = new Rng(this.#context.plan.seed + 3);
     while (locks.isWaiting) {
       await attemptAt(
-        this.#scene,
-        dice.one(this.#cluster.machines),
+        this.#context,
+        rng.pick(this.#cluster.machines),
         'the release of locks',
         (root) => locks.release(root),
       );
@@ -152,32 +152,32 @@ export class Audit {
     }
   }
 
-  async #demand(isOver: () => boolean, what: () => string): Promise<void> {
-    const { world, ledger, plan } = this.#scene;
+  async #waitFor(isOver: () => boolean, what: () => string): Promise<void> {
+    const { world, modelHistory: ledger, plan } = this.#context;
     // A member may need the whole log, and the audit makes many calls one after the other.
-    const patienceMs =
+    const timeoutMs =
       40_000 + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
-    if (await world.until(isOver, patienceMs)) return;
-    for (const { name, life } of this.#cluster.machines) {
+    if (await world.until(isOver, timeoutMs)) return;
+    for (const { name, process: life } of this.#cluster.machines) {
       const { role, leader, lastIndex, commitIndex, appliedIndex } =
         life?.offer?.member.replica.status() ?? {};
-      world.tell(`${name} is at ${show({ role, leader, lastIndex, commitIndex, appliedIndex })}`);
+      world.log(`${name} is at ${show({ role, leader, lastIndex, commitIndex, appliedIndex })}`);
     }
-    world.break('the cluster recovers after the faults', what());
+    world.fail('the cluster recovers after the faults', what());
   }
 
   /** Repeats an attempt at a member, until it succeeds. */
-  async #at(machine: Machine, what: string, attempt: Attempt): Promise<void> {
-    const { world } = this.#scene;
+  async #retryAt(machine: Machine, what: string, attempt: Attempt): Promise<void> {
+    const { world } = this.#context;
     let isDone = false;
     let cancel = (): void => {};
     const tryNow = async (): Promise<void> => {
-      isDone = await attemptAt(this.#scene, machine, what, attempt);
+      isDone = await attemptAt(this.#context, machine, what, attempt);
       if (!isDone) cancel = world.clock.after(100, begin);
     };
     const begin = (): void => void tryNow().catch((error: unknown) => world.noteThrown(error));
     if (world.violation === null) begin();
-    await this.#demand(
+    await this.#waitFor(
       () => isDone,
       () => `${machine.name} does not finish ${what}`,
     );
@@ -186,32 +186,33 @@ export class Audit {
 
   /** All members must heal and clear their alarms without an operator. */
   async #awaitHealing(): Promise<void> {
-    const { world } = this.#scene;
+    const { world } = this.#context;
     const { machines } = this.#cluster;
-    const isWaiting = ({ health }: Machine): boolean => health.hasHealedTooOften && !health.isWhole;
-    const lacking = (): Machine[] => machines.filter(({ health }) => !health.isWhole);
+    const isWaiting = ({ health }: Machine): boolean =>
+      health.hasHealedTooOften && !health.isHealthy;
+    const unhealthy = (): Machine[] => machines.filter(({ health }) => !health.isHealthy);
     if (machines.some(isWaiting)) {
-      await world.until(() => lacking().length === 0, 10_000);
+      await world.until(() => unhealthy().length === 0, 10_000);
       if (machines.some((it) => isWaiting(it) && it.health.reportedMs !== null))
         world.reach('a member has healed too often');
     }
     world.skipDay();
-    await this.#demand(
-      () => lacking().length === 0,
-      () => `${lacking()[0]?.name} does not recover`,
+    await this.#waitFor(
+      () => unhealthy().length === 0,
+      () => `${unhealthy()[0]?.name} does not recover`,
     );
     for (const machine of machines)
-      await this.#at(machine, 'the check for a CORRUPT alarm', (root) => hasNoAlarm(root, 2));
+      await this.#retryAt(machine, 'the check for a CORRUPT alarm', (root) => hasNoAlarm(root, 2));
     if (machines.every(({ health }) => health.hasHealed)) world.reach('all members have healed');
   }
 
-  async #tryPassingFaults(): Promise<void> {
-    const { passingFaults, founders, seed } = this.#scene.plan;
+  async #testTransientFaults(): Promise<void> {
+    const { transientFaults: passingFaults, initialMembers: founders, seed } = this.#context.plan;
     const { machines, spare } = this.#cluster;
     if (passingFaults.length === 0) return;
     const needsLearner = passingFaults.some((it) => 'target' in it && it.target === 'learner');
     // A step may have added the spare member without receiving the response.
-    await this.#at(machines[0] as Machine, 'adding the spare member', async (root) => {
+    await this.#retryAt(machines[0] as Machine, 'adding the spare member', async (root) => {
       const { voters, learners } = root.connection.offer.member.replica.status().membership;
       const isAdded = voters.length + learners.length > founders;
       if (isAdded && !machines.includes(spare)) this.#cluster.startSpare();
@@ -220,24 +221,23 @@ export class Audit {
       await addMember(root, spare.peerUrl, true);
       return false;
     });
-    const recovery = new Recovery(this.#scene, this.#cluster, new Dice(seed + 4));
+    const recovery = new Recovery(this.#context, this.#cluster, new Rng(seed + 4));
     for (const fault of passingFaults) {
       await recovery.try(fault);
-      for (const machine of machines) await this.#at(machine, 'the alarm check', hasNoAlarm);
+      for (const machine of machines) await this.#retryAt(machine, 'the alarm check', hasNoAlarm);
     }
     await this.#checkMembers();
   }
 
   /** If a majority is corrupted, only safety is required, before and after a restart. Liveness is not. */
-  async #watchMajority(): Promise<void> {
-    const { world } = this.#scene;
+  async #checkCorruptMajority(): Promise<void> {
+    const { world } = this.#context;
     const { machines } = this.#cluster;
     world.excuse('damagedMajority');
     for (let round = 0; round < 20; round++) {
-      if (round === 10)
-        for (const machine of machines) this.#cluster.interrupt(machine, this.#dice);
+      if (round === 10) for (const machine of machines) this.#cluster.interrupt(machine, this.#rng);
       for (const kind of ['put', 'range', 'range'] as const)
-        this.#workload.take({ number: 0, kind, seed: this.#dice.seed() });
+        this.#workload.take({ number: 0, kind, seed: this.#rng.seed() });
       await world.until(() => false, 1000);
     }
     const damaged = machines.filter(({ health }) => health.reportedMs !== null);
@@ -245,10 +245,10 @@ export class Audit {
   }
 
   async #checkMembers(): Promise<void> {
-    const { world, ledger } = this.#scene;
+    const { world, modelHistory: ledger } = this.#context;
     const hashes = new Map<number, number>();
     for (const machine of this.#cluster.machines) {
-      await this.#at(machine, 'the audit', async (root) => {
+      await this.#retryAt(machine, 'the audit', async (root) => {
         const { revision, compactRevision, leases } = ledger.model.state;
         const earlier = Math.max(1, compactRevision);
         for (const more of [{}, { countOnly: true }, { revision: earlier }]) {
@@ -262,7 +262,7 @@ export class Audit {
           plainCall('Maintenance/HashKV', request, hashKvResponse),
         );
         if (answer && answer.hash !== (hashes.get(revision) ?? answer.hash))
-          world.break(
+          world.fail(
             'all members have the same hash',
             `${machine.name} differs at revision ${revision}`,
           );
@@ -278,9 +278,9 @@ export class Audit {
     const follower = machines.find((machine) => machine !== leader);
     if (!leader || !follower) return;
     const what = 'the stalled watch check';
-    await this.#at(leader, what, async (writer) => {
-      const stalled = rootAt(this.#scene, follower, what);
-      const reader = rootAt(this.#scene, follower, what);
+    await this.#retryAt(leader, what, async (writer) => {
+      const stalled = rootAt(this.#context, follower, what);
+      const reader = rootAt(this.#context, follower, what);
       if (stalled && reader)
         await strandWatches([stalled, reader, writer], () => this.#cluster.cutOff(follower));
       for (const client of [stalled, reader]) client?.connection.destroy();
@@ -291,7 +291,7 @@ export class Audit {
   async #checkWatches(streams: readonly WatchStream[]): Promise<void> {
     const open = new Set(streams);
     for (const stream of streams) void stream.catchUp().then(() => open.delete(stream));
-    await this.#demand(
+    await this.#waitFor(
       () => open.size === 0,
       () => `the watches of ${[...open][0]?.client.name} do not catch up`,
     );
@@ -301,16 +301,16 @@ export class Audit {
    * Makes the cached counts of one member wrong. Its ranges must still report `more` correctly, and deletions must
    * still work.
    */
-  async #spoilCounts(): Promise<void> {
-    const machine = this.#dice.one(this.#cluster.machines);
-    const versions = machine.life?.offer?.machine.keyspace.versions;
-    if (!(versions instanceof EngineVersions) || this.#dice.chance(0.5)) return;
-    this.#scene.world.tell(`the cached key counts of ${machine.name} are set to 0`);
+  async #corruptKeyCounts(): Promise<void> {
+    const machine = this.#rng.pick(this.#cluster.machines);
+    const versions = machine.process?.offer?.machine.keyspace.versions;
+    if (!(versions instanceof EngineVersions) || this.#rng.chance(0.5)) return;
+    this.#context.world.log(`the cached key counts of ${machine.name} are set to 0`);
     const { counts } = versions.live;
     const { view } = counts;
     counts.view = () => () => 0;
-    await this.#at(machine, 'the key count check', async (root) => {
-      const { revision } = this.#scene.ledger.model.state;
+    await this.#retryAt(machine, 'the key count check', async (root) => {
+      const { revision } = this.#context.modelHistory.model.state;
       const list = range(rangeRequest.create({ ...all, limit: 1 }));
       // A command that reads a given revision is applied in steps, whatever the counts say.
       const requestRange = rangeRequest.create({ key: 'a', revision });
@@ -330,16 +330,16 @@ export class Audit {
   }
 
   /** Another program fills a disk completely. The member must still restart, read, delete and compact. */
-  async #takeLastByte(): Promise<void> {
-    const { world } = this.#scene;
-    if (this.#dice.chance(0.5)) return;
-    const machine = this.#dice.one(this.#cluster.machines);
+  async #testFullDisk(): Promise<void> {
+    const { world } = this.#context;
+    if (this.#rng.chance(0.5)) return;
+    const machine = this.#rng.pick(this.#cluster.machines);
     // The reserve grows at the next check of the disk.
     await world.until(() => false, 2000);
     const release = this.#cluster.fillDisk(machine, false);
     machine.kill(false);
     machine.start();
-    await this.#at(machine, 'a deletion on a full disk', async (root) => {
+    await this.#retryAt(machine, 'a deletion on a full disk', async (root) => {
       const { error } = await root.read(range(rangeRequest.create(all)));
       return error === undefined && (await clear(root));
     });
@@ -348,12 +348,12 @@ export class Audit {
   }
 
   /** Follows etcd's procedure for clearing NOSPACE. Each member must then be empty, and accept a put. */
-  async #makeRoom(): Promise<void> {
-    const { world, ledger, plan } = this.#scene;
+  async #clearNoSpace(): Promise<void> {
+    const { world, modelHistory: ledger, plan } = this.#context;
     const { machines } = this.#cluster;
-    await this.#at(this.#dice.one(machines), 'freeing space', clearWithLeases);
+    await this.#retryAt(this.#rng.pick(machines), 'freeing space', clearWithLeases);
     for (const machine of machines) {
-      await this.#at(machine, 'freeing space', async (root) => {
+      await this.#retryAt(machine, 'freeing space', async (root) => {
         const replies = [
           await root.read(range(rangeRequest.create(all))),
           await root.call(defragmentation),
@@ -363,7 +363,7 @@ export class Audit {
         await askStatus(root);
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
-        if (plan.capacities === null) world.break('an operator can clear NOSPACE', machine.name);
+        if (plan.capacities === null) world.fail('an operator can clear NOSPACE', machine.name);
         // Disk space is freed in steps. The space of tiny values needs one more compaction.
         await root.write(compaction(ledger.model.state.revision, false));
         return false;
@@ -372,10 +372,10 @@ export class Audit {
   }
 
   /** After a compaction at the newest revision, the maps of each member must have nothing but its last puts. */
-  async #checkRemains(): Promise<void> {
-    const { world, ledger } = this.#scene;
+  async #checkNoGarbage(): Promise<void> {
+    const { world, modelHistory: ledger } = this.#context;
     for (const machine of this.#cluster.machines) {
-      await this.#at(machine, 'the last compaction', async (root) => {
+      await this.#retryAt(machine, 'the last compaction', async (root) => {
         const { revision } = ledger.model.state;
         await root.write(compaction(revision, false));
         const replies = [
@@ -391,17 +391,17 @@ export class Audit {
         for (const { release } of views) release();
         if (`${counts}` === '0,1,0,0') return true;
         const detail = `${machine.name} has ${counts.join(', ')} entries in old, changes, values and leased`;
-        world.break('a compaction leaves nothing behind', detail);
+        world.fail('a compaction leaves nothing behind', detail);
         return true;
       });
     }
   }
 
   /** Runs the liveness test for slow networks, which has its own time limits. */
-  async #tryNetwork(): Promise<void> {
-    const { world } = this.#scene;
+  async #testNetworkLiveness(): Promise<void> {
+    const { world } = this.#context;
     let isOver = false;
-    void new Trial(this.#scene, this.#cluster, this.#workload.leases).run().then(
+    void new NetworkLivenessTest(this.#context, this.#cluster, this.#workload.leases).run().then(
       () => {
         isOver = true;
       },
@@ -414,24 +414,24 @@ export class Audit {
    * Changes a key on one member only. The periodic hash check must identify that member, if the other voters form a
    * majority.
    */
-  async #damage(): Promise<void> {
-    const { world, ledger } = this.#scene;
+  async #testHashCheck(): Promise<void> {
+    const { world, modelHistory: ledger } = this.#context;
     const { machines, spare } = this.#cluster;
     const machine =
-      machines.includes(spare) && this.#dice.chance(0.7) ? spare : this.#dice.one(machines);
-    const offer = machine.life?.offer;
+      machines.includes(spare) && this.#rng.chance(0.7) ? spare : this.#rng.pick(machines);
+    const offer = machine.process?.offer;
     if (!offer || world.violation !== null) return;
     const { member } = offer;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
     // A write that the member has acknowledged but not applied yet could overwrite the corrupted key.
-    await this.#demand(
+    await this.#waitFor(
       () => member.hasAcknowledged,
       () => `${machine.name} does not apply its writes`,
     );
-    machine.health.noteOtherKeys();
+    machine.health.noteDivergence();
     // A corrupted leader transfers leadership, so an election is expected.
-    this.#cluster.troubles.begin(machine.name);
+    this.#cluster.activeFaults.begin(machine.name);
     const pair = {
       key: 'n1',
       value: 'damaged',
@@ -441,17 +441,17 @@ export class Audit {
       lease: 0n,
     };
     offer.machine.keyspace.versions.live.set(pair.key, pair);
-    await this.#demand(
-      () => ledger.blamed.size > 0,
+    await this.#waitFor(
+      () => ledger.reportedCorrupt.size > 0,
       () => `the corruption of ${machine.name} is not detected`,
     );
-    if (`${[...ledger.blamed]}` === member.node) world.reach('a damaged member is found');
+    if (`${[...ledger.reportedCorrupt]}` === member.node) world.reach('a damaged member is found');
     else
-      world.break(
+      world.fail(
         'the hash check reports no intact member',
-        `${[...ledger.blamed]}, for ${machine.name}`,
+        `${[...ledger.reportedCorrupt]}, for ${machine.name}`,
       );
-    if (this.#scene.plan.victims === 'none') return;
+    if (this.#context.plan.victims === 'none') return;
     // A member that was added but never started keeps the feature level too low for this repair.
     if (!member.supports(commandKinds.renewal) && !machines.includes(spare)) {
       world.excuse('absentMember');

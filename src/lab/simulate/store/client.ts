@@ -9,10 +9,10 @@
 
 import { codes } from '../../../rpc/grpc/status.ts';
 import { type ApiErrorName, apiError } from '../../../store/api/errors.ts';
-import type { CallError, Caller, Connection } from './connection.ts';
-import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
+import type { CallError, Connection, Credentials } from './connection.ts';
+import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './ledger.ts';
 import { type State, sizeOf } from './model.ts';
-import { answerMs, transferMs } from './network.ts';
+import { responseLimitMs, transferMs } from './network.ts';
 import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
 import type { Plan } from './plan.ts';
 import type { Refusable, SpaceRules } from './space-rules.ts';
@@ -24,12 +24,12 @@ export type Reply<Response> =
   | { readonly answer?: undefined; readonly error: CallError };
 
 /** The data needed to check a completed RPC. */
-export interface Ended<Response> {
+export interface CompletedCall<Response> {
   readonly reply: Reply<Response>;
   /** The states that a linearizable response may reflect. */
   readonly since: readonly State[];
   /** The writes that were applied during the call. */
-  readonly logged: readonly Moment[];
+  readonly logged: readonly HistoryEntry[];
   /** The states that the member may have had. */
   readonly local: readonly State[];
   /** Whether the call took so long that the member may have stopped waiting for its database size to be measured. */
@@ -37,12 +37,12 @@ export interface Ended<Response> {
 }
 
 /** The states that a linearizable response may reflect, given its header revision. Empty after an error. */
-export const statesRead = ({ reply, since }: Ended<Answer>): State[] =>
+export const statesRead = ({ reply, since }: CompletedCall<Answer>): State[] =>
   since.filter(({ revision }) => revision === reply.answer?.header?.revision);
 
-export interface Scene {
+export interface RunContext {
   readonly world: World;
-  readonly ledger: Ledger;
+  readonly modelHistory: ModelHistory;
   readonly plan: Plan;
   readonly space: SpaceRules;
   /** The RPCs that have no response yet. */
@@ -51,7 +51,7 @@ export interface Scene {
 
 /** The client's timeout, which is longer than a member's request timeout. */
 const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
-  10_000 + 3 * answerMs(network) + 2 * transferMs(network, largeValueBytes);
+  10_000 + 3 * responseLimitMs(network) + 2 * transferMs(network, largeValueBytes);
 
 /** The RPCs whose responses have no revision in etcd. */
 const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
@@ -59,7 +59,7 @@ const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
 export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
   message === apiError(name).message;
 
-const needsRoom = ({ takesSpace, changes, revokes }: Refusable): boolean =>
+const needsSpace = ({ takesSpace, changes, revokes }: Refusable): boolean =>
   Boolean(takesSpace || changes) || revokes !== undefined;
 
 /** Matches a prefix, because the error for a deletion has advice appended. */
@@ -67,29 +67,34 @@ export const isNoSpace = ({ message }: CallError): boolean =>
   message.startsWith(apiError('noSpace').message);
 
 export class Client {
-  readonly scene: Scene;
+  readonly context: RunContext;
   readonly connection: Connection;
-  readonly caller: Caller | null;
+  readonly caller: Credentials | null;
   /** The client's name in the trace of a run. */
   readonly name: string;
 
-  constructor(scene: Scene, connection: Connection, caller: Caller | null, step: string) {
-    this.scene = scene;
+  constructor(
+    context: RunContext,
+    connection: Connection,
+    caller: Credentials | null,
+    step: string,
+  ) {
+    this.context = context;
     this.connection = connection;
     this.caller = caller;
-    this.name = `${step} at ${connection.life.name}${caller ? ` as ${caller.user}` : ''}`;
+    this.name = `${step} at ${connection.process.name}${caller ? ` as ${caller.user}` : ''}`;
   }
 
   /** The index of the earliest history entry that matches the member's current state. */
   get localMoment(): number {
     const { revision, compactRevision } = this.connection.offer.machine.keyspace;
-    return this.scene.ledger.moments.findIndex(
+    return this.context.modelHistory.entries.findIndex(
       ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
     );
   }
 
   statesFrom(moment: number): State[] {
-    return this.scene.ledger.moments.slice(Math.max(0, moment)).map(({ state }) => state);
+    return this.context.modelHistory.entries.slice(Math.max(0, moment)).map(({ state }) => state);
   }
 
   /**
@@ -98,14 +103,14 @@ export class Client {
    */
   call<Response extends Answer>(
     operation: Operation<Response>,
-    judge: (ended: Ended<Response>) => void = () => {},
+    check: (ended: CompletedCall<Response>) => void = () => {},
     request: Uint8Array = operation.request,
   ): Promise<Reply<Response>> {
-    const { world, ledger, openCalls } = this.scene;
+    const { world, modelHistory: ledger, openCalls } = this.context;
     const [first, firstLocal, startMs] = [ledger.now, this.localMoment, world.clock.now()];
     const open = { text: `${this.name}: ${operation.text}` };
     const messages: Buffer[] = [];
-    world.tell(open.text);
+    world.log(open.text);
     openCalls.add(open);
     return new Promise((resolve) => {
       const onEnd = (error: CallError | null): void => {
@@ -117,23 +122,23 @@ export class Client {
                 Buffer.concat(operation.join?.(messages) ?? messages),
               ),
             };
-        const said = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
-        world.tell(`  ${this.name}: ${said}`);
+        const summary = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
+        world.log(`  ${this.name}: ${summary}`);
         resolve(reply);
         if (error !== null && this.#isUnknown(open.text, error)) return;
         const hasWaited =
-          world.clock.now() - startMs > this.connection.life.thresholds.sizeWaitMs - 1 ||
-          this.connection.life.isTroubled();
+          world.clock.now() - startMs > this.connection.process.thresholds.sizeWaitMs - 1 ||
+          this.connection.process.isFaulty();
         const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
         try {
-          if (reply.answer) this.judgeHeader(operation, reply.answer, local);
-          judge({ reply, since, local, logged: ledger.moments.slice(first + 1), hasWaited });
+          if (reply.answer) this.checkHeader(operation, reply.answer, local);
+          check({ reply, since, local, logged: ledger.entries.slice(first + 1), hasWaited });
         } catch (thrown) {
           world.noteThrown(thrown);
         }
       };
       const { caller } = this;
-      const { method, timeoutMs = timeoutOf(this.scene.plan) } = operation;
+      const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
       const onMessage = (message: Buffer): void => void messages.push(message);
       const path = method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`;
       this.connection.call(path, { caller, timeoutMs, onMessage, onEnd }).send(request, true);
@@ -143,31 +148,31 @@ export class Client {
   /**
    * Checks that the header revision is within the range of these states. One lease expiry may span several revisions.
    */
-  judgeHeader(
+  checkHeader(
     { method, text }: Pick<Operation, 'method' | 'text'>,
     { header }: Answer,
     states: readonly State[],
   ): void {
     const revision = header?.revision ?? 0;
-    const [least = 0, most = 0] = [states[0]?.revision, states.at(-1)?.revision];
-    if (revision === 0 ? lacksRevision.test(method) : revision >= least && revision <= most) return;
+    const [min = 0, max = 0] = [states[0]?.revision, states.at(-1)?.revision];
+    if (revision === 0 ? lacksRevision.test(method) : revision >= min && revision <= max) return;
     const detail =
       `${this.name} received revision ${revision}, ` +
-      `but the store was at ${least} to ${most}. Request: ${text}`;
-    this.scene.world.break('each response header has the correct revision', detail);
+      `but the store was at ${min} to ${max}. Request: ${text}`;
+    this.context.world.fail('each response header has the correct revision', detail);
   }
 
   #isUnknown(text: string, { code, message }: CallError): boolean {
-    const { world } = this.scene;
+    const { world } = this.context;
     if (code === codes.unavailable) return world.excuse('unavailable');
     if (code !== codes.internal) return false;
-    if (this.connection.life.isTroubled()) return world.excuse('troubled');
-    world.break('no call has an internal error', `${text}: ${message}`);
+    if (this.connection.process.isFaulty()) return world.excuse('troubled');
+    world.fail('no call has an internal error', `${text}: ${message}`);
     return true;
   }
 
   read<Response extends Answer>(read: Read<Response>): Promise<Reply<Response>> {
-    const { model } = this.scene.ledger;
+    const { model } = this.context.modelHistory;
     return this.call(read, (ended) => {
       const { reply, since, local } = ended;
       if (this.isRefusedEarly(read, ended)) return;
@@ -175,66 +180,71 @@ export class Client {
       const revision = reply.answer?.header?.revision;
       const states = window.filter((state) => reply.error || state.revision === revision);
       const outcomeIn = (state: State): Outcome => outcomeOf(() => read.answer(model, state));
-      if (!this.mayBePermitted(read, local)) this.#wrong(read, reply, 'its user lacks permission');
+      if (!this.mayBePermitted(read, local))
+        this.#reportMismatch(read, reply, 'its user lacks permission');
       else if (states[0] === undefined) {
-        this.#wrong(read, reply, `the store was at ${window[0]?.revision} or later`);
+        this.#reportMismatch(read, reply, `the store was at ${window[0]?.revision} or later`);
       } else if (!states.some((state) => agrees(read, reply, outcomeIn(state))))
-        this.#wrong(read, reply, difference(read, reply, outcomeIn(states[0])));
+        this.#reportMismatch(read, reply, difference(read, reply, outcomeIn(states[0])));
     });
   }
 
   write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
-    const { world, ledger, plan } = this.scene;
-    const { life, offer } = this.connection;
+    const { world, modelHistory: ledger, plan } = this.context;
+    const { process: life, offer } = this.connection;
     const tag = ledger.expect(write, this.caller?.user ?? null);
     // A member accepts puts while it measures its database size.
     const { measurements } = life.counts;
     const wasMeasured = offer.machine.keyspace.sizes.isMeasured;
     const isExcused = (): boolean =>
       (!wasMeasured || life.counts.measurements > measurements) && world.excuse('unmeasured');
-    const judge = (ended: Ended<Response>): void => {
+    const check = (ended: CompletedCall<Response>): void => {
       const { reply, local } = ended;
       const name = write.name ?? `write ${tag}`;
       const logged = ended.logged.filter((moment) => moment.name === name);
-      const isRight = ({ state, outcome }: Moment): boolean =>
+      const isRight = ({ state, outcome }: HistoryEntry): boolean =>
         outcome !== undefined &&
         agrees(write, reply, outcome) &&
         (reply.error !== undefined || reply.answer.header?.revision === state.revision);
       if (logged.some(isRight)) {
         const hadRoom = local.some((state) => sizeOf(state) <= plan.quotaBytes);
         if (write.takesSpace && reply.answer && !hadRoom && !isExcused())
-          this.#wrong(write, reply, 'the quota was used up');
+          this.#reportMismatch(write, reply, 'the quota was used up');
         if (reply.answer && write.faults?.length)
-          this.#wrong(write, reply, `it should fail with ${write.faults}`);
+          this.#reportMismatch(write, reply, `it should fail with ${write.faults}`);
       } else if ((logged.length === 0 || write.name) && this.isRefusedEarly(write, ended)) {
         ledger.noteRefused(tag);
       } else if (logged[0]?.outcome === undefined)
-        this.#wrong(write, reply, 'it is not in the log');
+        this.#reportMismatch(write, reply, 'it is not in the log');
       else {
         const { state, outcome } = logged[0];
-        this.#wrong(
+        this.#reportMismatch(
           write,
           reply,
           `at revision ${state.revision}, ${difference(write, reply, outcome)}`,
         );
       }
     };
-    return this.call(write, judge, Buffer.concat([write.request, tagField.encode({ tag })]));
+    return this.call(write, check, Buffer.concat([write.request, tagField.encode({ tag })]));
   }
 
   /** Whether the call failed with an error that a member may return locally, without going through the log. */
   isRefusedEarly(
     operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
-    { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
+    {
+      reply: { error },
+      local,
+      hasWaited,
+    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited'>,
   ): boolean {
-    const { world, plan, space } = this.scene;
+    const { world, plan, space } = this.context;
     if (error === undefined) return false;
     if (isNoSpace(error)) return this.#isRefusedForSpace(operation, local, hasWaited);
     // The tag and etcd's own overhead count too.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
-    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities && needsRoom(operation))
-      space.judgeLongWait(this.connection.life.name, operation, local);
+    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities && needsSpace(operation))
+      space.checkLongWait(this.connection.process.name, operation, local);
     if (error.code === codes.resourceExhausted) {
       world.reach('a request is refused for memory');
       return world.excuse('overloaded');
@@ -247,17 +257,17 @@ export class Client {
   }
 
   #isRefusedForSpace(write: Refusable, states: readonly State[], hasWaited: boolean): boolean {
-    const { world, plan, space, ledger } = this.scene;
+    const { world, plan, space, modelHistory: ledger } = this.context;
     const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
     if (write.takesSpace && states.some(isOverQuota)) {
       world.reach('a write is refused for the quota');
       return true;
     }
-    if (write.takesSpace && hasWaited && ledger.moments.some(({ state }) => isOverQuota(state)))
+    if (write.takesSpace && hasWaited && ledger.entries.some(({ state }) => isOverQuota(state)))
       return world.excuse('unmeasured');
-    if (!needsRoom(write)) return false;
+    if (!needsSpace(write)) return false;
     world.reach('a write is refused for a disk');
-    space.judgeRefusal(this.connection.life.name, write, states);
+    space.checkRejection(this.connection.process.name, write, states);
     return true;
   }
 
@@ -272,13 +282,13 @@ export class Client {
     if (caller === null) return isError(error, 'userEmpty');
     // A member forgets its tokens when it starts.
     if (isError(error, 'invalidToken')) return caller.token !== undefined;
-    const { model } = this.scene.ledger;
+    const { model } = this.context.modelHistory;
     const isDenied = (state: State): boolean => !operation.isPermitted(model, state, caller.user);
     return isError(error, 'permissionDenied') && checked.some(isDenied);
   }
 
   mayBePermitted(operation: Pick<Operation, 'isPermitted'>, states: readonly State[]): boolean {
-    const { model } = this.scene.ledger;
+    const { model } = this.context.modelHistory;
     const user = this.caller?.user;
     return states.some(
       (state) =>
@@ -286,16 +296,16 @@ export class Client {
     );
   }
 
-  #wrong<Response extends Answer>(
+  #reportMismatch<Response extends Answer>(
     operation: Operation<Response>,
     reply: Reply<Response>,
     why: string,
   ): void {
-    const said = reply.error
+    const summary = reply.error
       ? `"${reply.error.message}"`
       : `revision ${reply.answer.header?.revision}`;
-    const detail = `${this.name} received ${said}, but ${why}. Request: ${operation.text}`;
-    this.scene.world.break('each response matches the model', detail);
+    const detail = `${this.name} received ${summary}, but ${why}. Request: ${operation.text}`;
+    this.context.world.fail('each response matches the model', detail);
   }
 }
 
@@ -324,10 +334,10 @@ function difference<Response extends Answer>(
   if ('refusal' in outcome) return `the model says "${apiError(outcome.refusal).message}"`;
   const shown = (answer: Answer): string =>
     show(operation.response.decode(bodyOf(operation, answer)));
-  const [told, right] = [shown(reply.answer ?? {}), shown(outcome.answer)];
+  const [actual, expected] = [shown(reply.answer ?? {}), shown(outcome.answer)];
   let at = 0;
-  while (at < told.length && told[at] === right[at]) at++;
+  while (at < actual.length && actual[at] === expected[at]) at++;
   const part = (text: string): string =>
     (at > 80 ? '…' : '') + text.slice(Math.max(0, at - 80), at + 160);
-  return `the response is ${part(told)} and the model's is ${part(right)}`;
+  return `the response is ${part(actual)} and the model's is ${part(expected)}`;
 }

@@ -3,14 +3,14 @@
 import { ownLevel } from '../../../store/server/config/version.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { perfectLink } from '../../ground/network/wire.ts';
-import { Copies } from './copies.ts';
-import { Dice } from './dice.ts';
+import { RetransmissionCheck } from './copies.ts';
+import { Rng } from './dice.ts';
 import { Elections } from './elections.ts';
-import type { Ledger } from './ledger.ts';
+import type { ModelHistory } from './ledger.ts';
 import { Machine } from './machine.ts';
 import { aftermathMs, linkName } from './network.ts';
 import { hasNetwork, nameOf, type Plan, promisedFiles } from './plan.ts';
-import { Troubles } from './troubles.ts';
+import { ActiveFaults } from './troubles.ts';
 import type { World } from './world.ts';
 
 const clusterOf = (machines: readonly Machine[]): string =>
@@ -23,7 +23,7 @@ export class Cluster {
   readonly machines: Machine[];
   /** The spare machine runs only when a client has added it. */
   readonly spare: Machine;
-  readonly troubles: Troubles;
+  readonly activeFaults: ActiveFaults;
   readonly elections: Elections;
   readonly #world: World;
   readonly #plan: Plan;
@@ -33,15 +33,15 @@ export class Cluster {
   readonly #sentBytes = new Map<string, number>();
   #hasWiped = false;
 
-  constructor(world: World, plan: Plan, ledger: Ledger) {
-    const dice = new Dice(plan.seed);
+  constructor(world: World, plan: Plan, modelHistory: ModelHistory) {
+    const rng = new Rng(plan.seed);
     this.#world = world;
     this.#plan = plan;
-    this.troubles = new Troubles(world.clock, aftermathMs(plan.network));
-    this.elections = new Elections(world, this.troubles);
+    this.activeFaults = new ActiveFaults(world.clock, aftermathMs(plan.network));
+    this.elections = new Elections(world, this.activeFaults);
     // With the tiny thresholds of other seeds, members drop large messages on purpose.
-    const copies = hasNetwork(plan) ? new Copies(world) : null;
-    this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs, {
+    const copies = hasNetwork(plan) ? new RetransmissionCheck(world) : null;
+    this.#hosts = new Hosts(world.clock, rng.random, plan.latencyMs, {
       linkOf: (from, to) =>
         plan.network.links.get(linkName(nameAt(from), nameAt(to))) ?? perfectLink,
       onSent: (sent) => {
@@ -55,16 +55,16 @@ export class Cluster {
     this.machines = plan.thresholds.map((thresholds, at) => {
       const machine: Machine = new Machine({
         name: nameOf(at),
-        troubles: this.troubles,
+        activeFaults: this.activeFaults,
         world,
         thresholds,
         hosts: this.#hosts,
-        seed: dice.seed(),
+        seed: rng.seed(),
         diskMs: plan.diskMs,
         flags: plan.flags,
-        onAdmitted: (cluster) => ledger.noteCluster(cluster),
+        onAdmitted: (cluster) => modelHistory.noteCluster(cluster),
         onEffects: (effects) => {
-          ledger.follow(effects);
+          modelHistory.follow(effects);
           for (const effect of effects)
             if (effect.kind === 'roleChange') this.elections.follow(machine, effect, this.machines);
         },
@@ -72,7 +72,7 @@ export class Cluster {
       machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
       machine.volume.isTiny =
         machine.volume.capacityBytes < promisedFiles * machine.thresholds.leastFileBytes;
-      machine.isHeld = plan.firstLevel < ownLevel && at === plan.founders - 1;
+      machine.isHeld = plan.firstLevel < ownLevel && at === plan.initialMembers - 1;
       return machine;
     });
     const all = clusterOf(this.machines);
@@ -81,7 +81,7 @@ export class Cluster {
     this.spare.ownFlags = [all, '--initial-cluster-state=existing'];
     for (const machine of this.machines) {
       machine.ownFlags = [clusterOf(this.machines)];
-      this.#later(dice.below(plan.spreadMs), () => machine.start());
+      this.#later(rng.below(plan.spreadMs), () => machine.start());
     }
   }
 
@@ -97,11 +97,11 @@ export class Cluster {
 
   /** Whether a majority would stay intact if this member lost its data. Always true in runs without corruption. */
   mayLose(machine: Machine): boolean {
-    const { victims, founders } = this.#plan;
+    const { victims, initialMembers: founders } = this.#plan;
     const others = [...new Set([...this.machines, this.spare])].filter(
       (other) => other !== machine,
     );
-    const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isWhole);
+    const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isHealthy);
     return victims === 'none' || 2 * (lacking.length + 1) < founders;
   }
 
@@ -121,111 +121,111 @@ export class Cluster {
   }
 
   /** Runs `action` after a random delay. Most delays are short, so that a run has time for other faults. */
-  #afterAWhile(dice: Dice, action: () => void): void {
-    this.#later(dice.between(10, 3000), action);
+  #afterAWhile(rng: Rng, action: () => void): void {
+    this.#later(rng.between(10, 3000), action);
   }
 
-  kill(dice: Dice): void {
-    const isPowerCut = dice.chance(0.4);
-    for (const machine of dice.chance(0.15) ? this.machines : [dice.one(this.machines)]) {
-      if (machine.life === null) continue;
+  kill(rng: Rng): void {
+    const isPowerCut = rng.chance(0.4);
+    for (const machine of rng.chance(0.15) ? this.machines : [rng.pick(this.machines)]) {
+      if (machine.process === null) continue;
       machine.kill(isPowerCut);
-      this.#afterAWhile(dice, () => machine.start());
+      this.#afterAWhile(rng, () => machine.start());
     }
   }
 
   /** Kills a member for a while, unless it is down. */
-  interrupt(machine: Machine, dice: Dice): void {
-    if (machine.life === null) return;
-    machine.kill(dice.chance(0.4));
-    this.#afterAWhile(dice, () => machine.start());
+  interrupt(machine: Machine, rng: Rng): void {
+    if (machine.process === null) return;
+    machine.kill(rng.chance(0.4));
+    this.#afterAWhile(rng, () => machine.start());
   }
 
-  stop(dice: Dice): void {
-    dice.one(this.machines).stop();
+  stop(rng: Rng): void {
+    rng.pick(this.machines).stop();
   }
 
   /** Gives a stopped member a new peer URL. All members have it in their flags from their next start. */
   move(machine: Machine, peerUrl: string): void {
-    this.#world.tell(`${machine.name} moves to ${peerUrl}`);
+    this.#world.log(`${machine.name} moves to ${peerUrl}`);
     for (const each of [...this.machines, this.spare])
       each.ownFlags = each.ownFlags.map((flag) => flag.replace(machine.peerUrl, peerUrl));
     machine.peerUrl = peerUrl;
   }
 
-  pause(dice: Dice): void {
-    const { name, life } = dice.one(this.machines);
-    this.#world.tell(`${name} pauses`);
+  pause(rng: Rng): void {
+    const { name, process: life } = rng.pick(this.machines);
+    this.#world.log(`${name} pauses`);
     life?.clock.pause();
-    const endTrouble = this.troubles.begin(name);
-    this.#afterAWhile(dice, () => {
+    const endFault = this.activeFaults.begin(name);
+    this.#afterAWhile(rng, () => {
       life?.clock.resume();
-      endTrouble();
+      endFault();
     });
   }
 
-  partition(dice: Dice): void {
-    this.#afterAWhile(dice, this.cutOff(dice.one(this.machines)));
+  partition(rng: Rng): void {
+    this.#afterAWhile(rng, this.cutOff(rng.pick(this.machines)));
   }
 
   /** Returns a function that ends the partition. */
   cutOff({ name, address }: Machine): () => void {
-    const endTrouble = this.troubles.begin(name);
-    this.#world.tell(`${name} is cut off`);
+    const endFault = this.activeFaults.begin(name);
+    this.#world.log(`${name} is cut off`);
     this.#hosts.partition([address]);
     return () => {
-      this.#world.tell('the partition ends');
+      this.#world.log('the partition ends');
       this.#hosts.partition([]);
-      endTrouble();
+      endFault();
     };
   }
 
-  breakDisk(dice: Dice): void {
-    const machine = dice.one(this.machines);
-    const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
+  breakDisk(rng: Rng): void {
+    const machine = rng.pick(this.machines);
+    const fault = rng.pick(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
     if (fault === 'full')
-      return this.#afterAWhile(dice, this.fillDisk(machine, dice.chance(0.3), dice.chance(0.3)));
+      return this.#afterAWhile(rng, this.fillDisk(machine, rng.chance(0.3), rng.chance(0.3)));
     const { name, volume } = machine;
-    const part = fault === 'readFailure' ? 'files' : dice.chance(0.7) ? 'tables' : 'log';
-    const code = part !== 'files' && dice.chance(0.5) ? 'ENOSPC' : 'EIO';
-    this.#world.tell(`the disk with the ${part} of ${name} has a fault: ${fault} with ${code}`);
-    if (part === 'files') volume.failReads(dice.one([0.02, 0.2, 1]));
+    const part = fault === 'readFailure' ? 'files' : rng.chance(0.7) ? 'tables' : 'log';
+    const code = part !== 'files' && rng.chance(0.5) ? 'ENOSPC' : 'EIO';
+    this.#world.log(`the disk with the ${part} of ${name} has a fault: ${fault} with ${code}`);
+    if (part === 'files') volume.failReads(rng.pick([0.02, 0.2, 1]));
     else volume[part].faults = { ...volume[part].faults, [fault]: 0.2, code };
-    const endTrouble = this.troubles.begin(name);
-    this.#afterAWhile(dice, () => {
+    const endFault = this.activeFaults.begin(name);
+    this.#afterAWhile(rng, () => {
       volume.failReads(0);
       volume.repair();
-      endTrouble();
+      endFault();
     });
   }
 
   /** Fills a member's disk, and returns a function that frees the space again. See `Volume.fill`. */
   fillDisk({ name, volume }: Machine, isGreedy: boolean, isHidden = false): () => void {
-    const endTrouble = this.troubles.begin(name);
+    const endFault = this.activeFaults.begin(name);
     const what = isHidden ? 'quota' : 'disk';
-    this.#world.tell(
+    this.#world.log(
       `another program fills the ${what} of ${name}${isGreedy ? ', and keeps it full' : ''}`,
     );
     this.#world.reach('another program fills a disk');
     volume.fill(isGreedy, isHidden);
     return () => {
-      this.#world.tell(`the other program frees its space on the disk of ${name}`);
+      this.#world.log(`the other program frees its space on the disk of ${name}`);
       volume.release();
-      endTrouble();
+      endFault();
     };
   }
 
   /** Wipes one initial member's directory, at most once per run, and only if there are at least three. */
-  wipe(dice: Dice): void {
+  wipe(rng: Rng): void {
     const founders = this.machines.filter((machine) => machine !== this.spare);
-    const isWhole = this.machines.every(
-      ({ life }) => life?.isReady && life.offer?.member.takesPart,
+    const isHealthy = this.machines.every(
+      ({ process: life }) => life?.isReady && life.offer?.member.takesPart,
     );
-    const machine = dice.one(founders);
-    if (this.#hasWiped || founders.length < 3 || !isWhole || !this.mayLose(machine)) return;
+    const machine = rng.pick(founders);
+    if (this.#hasWiped || founders.length < 3 || !isHealthy || !this.mayLose(machine)) return;
     this.#hasWiped = true;
     machine.loseDirectory();
-    this.#afterAWhile(dice, () => machine.start());
+    this.#afterAWhile(rng, () => machine.start());
   }
 
   startSpare(): void {
@@ -234,11 +234,11 @@ export class Cluster {
   }
 
   /** Makes a member forget its database size, as after a snapshot from a release that stores none. */
-  forgetSize(dice: Dice): void {
-    const { name, life } = dice.one(this.machines);
+  forgetSize(rng: Rng): void {
+    const { name, process: life } = rng.pick(this.machines);
     const machine = life?.offer?.machine;
     if (!life || !machine?.keyspace.sizes.isMeasured) return;
-    this.#world.tell(`${name} forgets its size`);
+    this.#world.log(`${name} forgets its size`);
     machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);
     life.offer?.services.garbage.start();
   }

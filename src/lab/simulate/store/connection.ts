@@ -5,8 +5,8 @@ import { codes } from '../../../rpc/grpc/status.ts';
 import { type Account, unlimited } from '../../../rpc/shares.ts';
 import type { ClientSocket } from '../../../store/server/net/client.ts';
 import { grpcErrorOf } from '../../../store/server/net/unary.ts';
-import type { Offer } from '../../../store/server/start/setup.ts';
-import type { Life } from './machine.ts';
+import type { FrontendContext } from '../../../store/server/start/setup.ts';
+import type { MemberProcess } from './machine.ts';
 
 export interface CallError {
   readonly code: number;
@@ -14,14 +14,14 @@ export interface CallError {
 }
 
 /** A client's credentials. */
-export interface Caller {
+export interface Credentials {
   readonly user: string;
   /** Without a token, the client presents a certificate. */
   readonly token?: string | undefined;
 }
 
 export interface CallOptions {
-  readonly caller: Caller | null;
+  readonly caller: Credentials | null;
   readonly timeoutMs: number;
   /** Called as soon as the member sends a message. */
   readonly onMessage: (message: Buffer) => void;
@@ -34,7 +34,7 @@ export interface Sender {
 
 const broken: CallError = { code: codes.unavailable, message: 'the connection is closed' };
 
-export const late: CallError = {
+export const deadlineExceeded: CallError = {
   code: codes.deadlineExceeded,
   message: 'context deadline exceeded',
 };
@@ -43,8 +43,8 @@ export class Connection implements ClientSocket {
   readonly remoteAddress = 'client';
   readonly bytesRead = 0;
   bytesWritten = 0;
-  readonly life: Life;
-  readonly offer: Offer;
+  readonly process: MemberProcess;
+  readonly offer: FrontendContext;
   readonly #account: Account | null;
   readonly #calls = new Set<Call>();
   readonly #bytesPerMs: number;
@@ -55,30 +55,30 @@ export class Connection implements ClientSocket {
   isOpen = true;
 
   /** @param bytesPerMs how fast the client reads */
-  constructor(life: Life, offer: Offer, bytesPerMs: number) {
-    this.life = life;
+  constructor(process: MemberProcess, offer: FrontendContext, bytesPerMs: number) {
+    this.process = process;
     this.offer = offer;
     this.#bytesPerMs = bytesPerMs;
-    life.closers.add(this.destroy);
+    process.closers.add(this.destroy);
     this.#account = offer.clients.admit(this);
     if (this.#account === null) this.destroy();
   }
 
   get writableLength(): number {
-    const fromMs = Math.max(this.life.clock.now(), this.#stalledUntilMs);
+    const fromMs = Math.max(this.process.clock.now(), this.#stalledUntilMs);
     return Math.max(0, Math.round((this.#readAtMs - fromMs) * this.#bytesPerMs));
   }
 
   /** Stops reading from the connection for `ms`. */
   stall(ms: number): void {
     const unreadBytes = this.writableLength;
-    this.#stalledUntilMs = this.life.clock.now() + ms;
+    this.#stalledUntilMs = this.process.clock.now() + ms;
     this.#readAtMs = this.#stalledUntilMs + unreadBytes / this.#bytesPerMs;
   }
 
   noteSent(bytes: number): void {
     this.bytesWritten += bytes;
-    this.#readAtMs = Math.max(this.#readAtMs, this.life.clock.now()) + bytes / this.#bytesPerMs;
+    this.#readAtMs = Math.max(this.#readAtMs, this.process.clock.now()) + bytes / this.#bytesPerMs;
     this.#account?.sent(bytes);
   }
 
@@ -89,7 +89,7 @@ export class Connection implements ClientSocket {
   readonly destroy = (): void => {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.life.closers.delete(this.destroy);
+    this.process.closers.delete(this.destroy);
     for (const call of this.#calls) call.abort(broken);
     this.#onClose();
   };
@@ -120,7 +120,7 @@ export class Connection implements ClientSocket {
     };
     return {
       send: (message, isLast = false) =>
-        this.life.clock.perform(() => call.isOver || deliver(message, isLast)),
+        this.process.clock.perform(() => call.isOver || deliver(message, isLast)),
     };
   }
 }
@@ -157,7 +157,7 @@ class Call implements StreamCall {
 
   limitTime(): void {
     if (this.timeoutMs === Number.POSITIVE_INFINITY) return;
-    this.#connection.life.clock.after(this.timeoutMs, () => this.abort(late));
+    this.#connection.process.clock.after(this.timeoutMs, () => this.abort(deadlineExceeded));
   }
 
   send(...parts: readonly Uint8Array[]): void {

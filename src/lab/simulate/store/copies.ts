@@ -1,7 +1,7 @@
 /** Checks that no large payload is sent twice, by inspecting the messages that members write to their connections. */
 
 import type { Fields } from '../../../raft/parsing/fields.ts';
-import { longBytes } from '../../../replica/relaying/conversation.ts';
+import { largeMessageBytes } from '../../../replica/relaying/conversation.ts';
 import { decodePacket } from '../../../transport/packets.ts';
 import type { Sent } from '../../ground/network/hosts.ts';
 import type { World } from './world.ts';
@@ -12,7 +12,7 @@ const largeBytes = 10_000;
 /** How long a leader may keep sending entries after a follower has dropped one. The follower rejects those too. */
 const gapMs = 5000;
 
-export class Copies {
+export class RetransmissionCheck {
   readonly #world: World;
   /** For each connection, the large payloads that it has carried, and when. */
   readonly #carried = new WeakMap<object, Map<string, number>>();
@@ -32,19 +32,19 @@ export class Copies {
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
       this.#refused.add(`forwarded command ${id} of ${to}`);
     // A new relay route drops large messages. The small ones that follow are then rejected, and sent again.
-    const isShortDetour = packet.kind === 'relayed' && message.length <= longBytes;
+    const isSmallRelayed = packet.kind === 'relayed' && message.length <= largeMessageBytes;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();
     this.#carried.set(connection, carried);
     for (const part of largePartsOf(packet.payload)) {
       const name = `${part} of ${origin}`;
       const sentMs = carried.get(name);
-      if (!isShortDetour) carried.set(name, this.#world.clock.now());
+      if (!isSmallRelayed) carried.set(name, this.#world.clock.now());
       if (sentMs === undefined) continue;
-      if (isShortDetour) this.#world.excuse('shortDetour');
+      if (isSmallRelayed) this.#world.excuse('shortDetour');
       else if (this.#refused.delete(name)) this.#world.excuse('refusedCommand');
       else if (ignoredMs > sentMs - gapMs) this.#world.excuse('ignoredMessage');
-      else this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
+      else this.#world.fail('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
     }
   }
 }

@@ -2,7 +2,7 @@
 
 import { createRandom, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 
-export class Dice {
+export class Rng {
   readonly random: Random;
 
   constructor(seed: number) {
@@ -19,11 +19,11 @@ export class Dice {
   }
 
   /** An integer from `min` to `max`, inclusive. Each order of magnitude is equally likely. */
-  between(least: number, most: number): number {
-    return Math.floor((least + 1) * ((most + 2) / (least + 1)) ** nextFraction(this.random)) - 1;
+  between(min: number, max: number): number {
+    return Math.floor((min + 1) * ((max + 2) / (min + 1)) ** nextFraction(this.random)) - 1;
   }
 
-  one<Item>(items: readonly Item[]): Item {
+  pick<Item>(items: readonly Item[]): Item {
     return items[this.below(items.length)] as Item;
   }
 

@@ -5,7 +5,7 @@
 
 import type { RoleChange } from '../../../raft/index.ts';
 import type { Machine } from './machine.ts';
-import type { Troubles } from './troubles.ts';
+import type { ActiveFaults } from './troubles.ts';
 import type { World } from './world.ts';
 
 export class Elections {
@@ -17,20 +17,20 @@ export class Elections {
   /** Whether a member is so low on disk space that it may transfer leadership. */
   isFull: (machine: Machine) => boolean = () => false;
   readonly #world: World;
-  readonly #troubles: Troubles;
+  readonly #activeFaults: ActiveFaults;
   #formerLeader: Machine | null = null;
   /** The members that have heard from the leader of the newest term. */
   readonly #informed = new Set<Machine>();
 
-  constructor(world: World, troubles: Troubles) {
+  constructor(world: World, activeFaults: ActiveFaults) {
     this.#world = world;
-    this.#troubles = troubles;
+    this.#activeFaults = activeFaults;
   }
 
   /** @param machines the machines that should be running */
   follow(machine: Machine, { role, term, leader }: RoleChange, machines: readonly Machine[]): void {
     if (term > this.term) {
-      if (this.leader !== null) this.#judge(this.leader, machine, term, machines);
+      if (this.leader !== null) this.#check(this.leader, machine, term, machines);
       this.term = term;
       this.#formerLeader = this.leader ?? this.#formerLeader;
       this.leader = null;
@@ -42,16 +42,17 @@ export class Elections {
     this.won++;
   }
 
-  #judge(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {
+  #check(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {
     const { voters = [], outgoing = [] } =
-      leader.life?.offer?.member.replica.status().membership ?? {};
+      leader.process?.offer?.member.replica.status().membership ?? {};
     const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
-    const troubled = machines.filter(({ name, isVoter }) => isVoter && this.#troubles.has(name));
-    if (this.#troubles.has(leader.name) || 2 * troubled.length >= fewestVoters) return;
+    const faulty = machines.filter(({ name, isVoter }) => isVoter && this.#activeFaults.has(name));
+    if (this.#activeFaults.has(leader.name) || 2 * faulty.length >= fewestVoters) return;
     if (this.isFull(leader)) return void this.#world.excuse('fullLeader');
-    const isFailover = this.#formerLeader !== null && this.#troubles.has(this.#formerLeader.name);
+    const isFailover =
+      this.#formerLeader !== null && this.#activeFaults.has(this.#formerLeader.name);
     if (isFailover && !this.#informed.has(first)) return void this.#world.excuse('unheardWinner');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
-    this.#world.break('no needless election', detail);
+    this.#world.fail('no needless election', detail);
   }
 }

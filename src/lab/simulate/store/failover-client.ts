@@ -6,7 +6,7 @@
 import { rangeRequest } from '../../../store/api/kv.ts';
 import { watchCreateRequest } from '../../../store/api/watch.ts';
 import { attemptAt, rootAt } from './attempt.ts';
-import type { Client, Scene } from './client.ts';
+import type { Client, RunContext } from './client.ts';
 import type { Machine } from './machine.ts';
 import { range } from './operations.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -16,18 +16,18 @@ const key = 'passing/0';
 const pauseMs = 200;
 
 export class FailoverClient {
-  readonly #scene: Scene;
+  readonly #context: RunContext;
   readonly #machines: readonly Machine[];
   readonly #limitMs: number;
   #stream: WatchStream | null = null;
   #isStopped = false;
 
   /** @param machines the members to use. The watch starts on the first one */
-  constructor(scene: Scene, machines: readonly Machine[], limitMs: number) {
-    this.#scene = scene;
+  constructor(context: RunContext, machines: readonly Machine[], limitMs: number) {
+    this.#context = context;
     this.#machines = machines;
     this.#limitMs = limitMs;
-    void this.#repeat('read', (machine) => attemptAt(scene, machine, name, read));
+    void this.#repeat('read', (machine) => attemptAt(context, machine, name, read));
     void this.#repeat('watch', (machine) => this.#watch(machine));
   }
 
@@ -38,10 +38,10 @@ export class FailoverClient {
 
   /** Resolves to true when the watch has reached the current revision, and to false when it has ended. */
   async #watch(next: Machine): Promise<boolean> {
-    const { world, ledger } = this.#scene;
+    const { world, modelHistory: ledger } = this.#context;
     if (!this.#stream?.isOpen) {
       this.#stream?.client.connection.destroy();
-      const root = rootAt(this.#scene, next, name);
+      const root = rootAt(this.#context, next, name);
       if (root === null) return false;
       this.#stream = new WatchStream(root, [watchCreateRequest.create({ key })]);
     }
@@ -54,10 +54,10 @@ export class FailoverClient {
   }
 
   async #repeat(what: string, attempt: (machine: Machine) => Promise<boolean>): Promise<void> {
-    const { world } = this.#scene;
+    const { world } = this.#context;
     const onTimeout = (): void => {
       const detail = `the ${what} of ${name} has waited ${Math.round(this.#limitMs)} ms`;
-      if (!this.#isStopped) world.break('a member that cannot serve returns an error', detail);
+      if (!this.#isStopped) world.fail('a member that cannot serve returns an error', detail);
     };
     let cancel = world.clock.after(this.#limitMs, onTimeout);
     for (let turn = 0; !this.#isStopped; turn++) {

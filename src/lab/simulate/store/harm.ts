@@ -5,10 +5,10 @@ import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
 import { tableName } from '../../../lsm/table-format.ts';
 import { stateDirectory } from '../../../store/server/directory/state-directory.ts';
 import type { SimulatedFile } from '../../ground/disk/simulated-file.ts';
-import type { Dice } from './dice.ts';
+import type { Rng } from './dice.ts';
 import type { Volume } from './volume.ts';
 
-export interface Harm {
+export interface FileCorruption {
   /** The description in the trace of a run. */
   readonly text: string;
   /** Whether live data is certainly still corrupted. Otherwise, the fault may have hit only unused bytes. */
@@ -25,20 +25,20 @@ const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
  *
  * @param sparesJson whether to skip the JSON files, which prove the member's cluster identity
  */
-export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | null {
+export function corruptFile(volume: Volume, rng: Rng, sparesJson: boolean): FileCorruption | null {
   const paths = [volume.dataDir, join(volume.dataDir, stateDirectory)]
     .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
     .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
   const kinds = new Set(paths.map(kindOf));
   // The member rewrites small files from memory. Only the other files need a repair, so they get twice the weight.
-  const kind = dice.one([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
-  const path = dice.one(paths.filter((each) => kindOf(each) === kind));
+  const kind = rng.pick([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
+  const path = rng.pick(paths.filter((each) => kindOf(each) === kind));
   const file = path === undefined ? undefined : volume.file(path);
   if (file === undefined) return null;
   // A segment ends with unused zeros.
   const usedBytes = contentsOf(file).findLastIndex((byte) => byte !== 0) + 1;
-  const at = dice.below(usedBytes > 0 && dice.chance(0.9) ? usedBytes : file.durableLength);
-  const way = dice.one(['flip', 'flip', 'cut', 'remove']);
+  const at = rng.below(usedBytes > 0 && rng.chance(0.9) ? usedBytes : file.durableLength);
+  const way = rng.pick(['flip', 'flip', 'cut', 'remove']);
   if (way === 'remove') {
     volume.remove(path);
     return { text: `${path} is removed`, isCertain: () => false };
@@ -48,7 +48,7 @@ export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | nu
     return { text: `${path} is truncated at byte ${at} of ${usedBytes}`, isCertain: () => false };
   }
   const [right] = file.read(at, 1);
-  file.flip(8 * at + dice.below(8));
+  file.flip(8 * at + rng.below(8));
   const [wrong] = file.read(at, 1);
   // An unsynced write may overwrite the flipped bit.
   const wasNeeded =

@@ -1,14 +1,14 @@
 /** Tracks the corruption injected into one member's files, and checks the member's reaction. */
 
-import type { Harm } from './harm.ts';
+import type { FileCorruption } from './harm.ts';
 import { dayMs, type World } from './world.ts';
 
 /** The daily limit of automatic repairs, as documented in docs/store/damage.md. */
-const healingsPerDay = 3;
+const maxRepairsPerDay = 3;
 
 export class Health {
   /** False until the member has joined, and after corruption or data loss until it is a voter or learner again. */
-  isWhole = false;
+  isHealthy = false;
   /** Whether the member has been healthy at some time since it got its directory. */
   hasJoined = false;
   /** When the member first reported corruption since it was last intact. */
@@ -16,60 +16,60 @@ export class Health {
   readonly #name: string;
   readonly #world: World;
   /** Injected faults whose files have been neither quarantined nor verified by a scrub. */
-  #harms: (Harm & { readonly atMs: number })[] = [];
+  #corruptions: (FileCorruption & { readonly atMs: number })[] = [];
   /** How many scrubs have found all files intact since the last injected fault. */
   #scrubs = 0;
   /** The wall-clock times of the member's repairs. */
-  #healings: number[] = [];
-  #hasOtherKeys = false;
+  #repairTimes: number[] = [];
+  #hasDiverged = false;
 
   constructor(name: string, world: World) {
     this.#name = name;
     this.#world = world;
   }
 
-  get isHarmed(): boolean {
-    return this.#harms.length > 0 || this.#hasOtherKeys;
+  get isCorrupted(): boolean {
+    return this.#corruptions.length > 0 || this.#hasDiverged;
   }
 
   get hasHealed(): boolean {
-    return this.#healings.length > 0;
+    return this.#repairTimes.length > 0;
   }
 
   get hasHealedTooOften(): boolean {
-    const recent = this.#healings.filter((ms) => this.#world.timeOfDayMs - ms < dayMs - 1000);
-    return recent.length >= healingsPerDay;
+    const recent = this.#repairTimes.filter((ms) => this.#world.timeOfDayMs - ms < dayMs - 1000);
+    return recent.length >= maxRepairsPerDay;
   }
 
   /** Returns an injected fault that any file check since `sinceMs` must have detected. */
-  certainHarm(sinceMs: number): Harm | undefined {
-    return this.#harms.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());
+  certainCorruption(sinceMs: number): FileCorruption | undefined {
+    return this.#corruptions.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());
   }
 
-  noteHarm(harm: Harm): void {
-    this.#world.tell(harm.text);
-    this.#harms.push({ ...harm, atMs: this.#world.clock.now() });
+  noteCorruption(corruption: FileCorruption): void {
+    this.#world.log(corruption.text);
+    this.#corruptions.push({ ...corruption, atMs: this.#world.clock.now() });
     this.#scrubs = 0;
-    this.isWhole = false;
+    this.isHealthy = false;
   }
 
   /** Records that a key was changed at this member only. A scrub cannot detect that. */
-  noteOtherKeys(): void {
-    this.#world.tell(`a key of ${this.#name} is corrupted`);
-    this.#hasOtherKeys = true;
-    this.isWhole = false;
+  noteDivergence(): void {
+    this.#world.log(`a key of ${this.#name} is corrupted`);
+    this.#hasDiverged = true;
+    this.isHealthy = false;
   }
 
   noteWipe(): void {
-    this.#harms = [];
-    this.#healings = [];
+    this.#corruptions = [];
+    this.#repairTimes = [];
     this.hasJoined = false;
-    this.isWhole = false;
+    this.isHealthy = false;
   }
 
-  noteWhole(): void {
-    this.#world.tell(`${this.#name} is healthy`);
-    this.isWhole = true;
+  noteHealthy(): void {
+    this.#world.log(`${this.#name} is healthy`);
+    this.isHealthy = true;
     this.hasJoined = true;
     this.reportedMs = null;
   }
@@ -77,31 +77,34 @@ export class Health {
   /** Records a clean scrub. The first does not count, because it may have begun before the corruption. */
   noteScrub(): void {
     if (++this.#scrubs < 2) return;
-    const missed = this.certainHarm(this.#world.clock.now());
-    if (missed) this.#world.break('a scrub detects all corruption', missed.text);
-    this.#harms = [];
+    const missed = this.certainCorruption(this.#world.clock.now());
+    if (missed) this.#world.fail('a scrub detects all corruption', missed.text);
+    this.#corruptions = [];
   }
 
   noteReport(text: string): void {
-    if (!this.isHarmed)
-      this.#world.break('no intact member reports corruption', `${this.#name}: ${text}`);
-    this.isWhole = false;
+    if (!this.isCorrupted)
+      this.#world.fail('no intact member reports corruption', `${this.#name}: ${text}`);
+    this.isHealthy = false;
     this.reportedMs ??= this.#world.clock.now();
   }
 
   /**
    * Runs and tracks the quarantine of corrupted files. If the process dies first, the directory is left incomplete.
    */
-  async follow<Result>(settingAside: () => Promise<Result>): Promise<Result> {
+  async follow<Result>(quarantine: () => Promise<Result>): Promise<Result> {
     const world = this.#world;
     if (this.hasHealedTooOften)
-      world.break('a member repairs itself at most three times a day', this.#name);
-    this.noteHarm({ text: `${this.#name} begins to quarantine its files`, isCertain: () => false });
-    const [earlier, timeOfDayMs] = [this.#harms.length, world.timeOfDayMs];
-    const result = await settingAside();
-    this.#harms.splice(0, earlier);
-    this.#hasOtherKeys = false;
-    this.#healings.push(timeOfDayMs);
+      world.fail('a member repairs itself at most three times a day', this.#name);
+    this.noteCorruption({
+      text: `${this.#name} begins to quarantine its files`,
+      isCertain: () => false,
+    });
+    const [earlier, timeOfDayMs] = [this.#corruptions.length, world.timeOfDayMs];
+    const result = await quarantine();
+    this.#corruptions.splice(0, earlier);
+    this.#hasDiverged = false;
+    this.#repairTimes.push(timeOfDayMs);
     return result;
   }
 }

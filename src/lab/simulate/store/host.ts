@@ -5,12 +5,12 @@ import { addressText } from '../../../common/socket-address.ts';
 import { ReadFailure } from '../../../persistence/read-failure.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Folders } from '../../../startup/folders.ts';
-import { dialled } from '../../../store/server/config/urls.ts';
+import { dialAddressOf } from '../../../store/server/config/urls.ts';
 import { damagedFilesOf } from '../../../store/server/directory/damaged-files.ts';
 import type { TextFiles } from '../../../store/server/directory/text-files.ts';
 import type { Host } from '../../../store/server/host.ts';
 import type { Hosts } from '../../ground/network/hosts.ts';
-import type { Dice } from './dice.ts';
+import type { Rng } from './dice.ts';
 import { type Mount, mountFolder, mountTables } from './member-disk.ts';
 import type { Threads } from './side-faults.ts';
 import type { Volume } from './volume.ts';
@@ -22,12 +22,12 @@ export interface HostOptions {
   /** The clock of the member's process. */
   readonly clock: Clock;
   readonly threads: Threads;
-  readonly dice: Dice;
+  readonly rng: Rng;
   /** False once the faults have ended. */
   readonly isBusy: () => boolean;
   readonly timeOfDayMs: () => number;
   /** Wraps the quarantine of the member's files. Must call its argument. */
-  readonly followHealing: (settingAside: () => Promise<string>) => Promise<string>;
+  readonly followHealing: (quarantine: () => Promise<string>) => Promise<string>;
 }
 
 export function simulatedHost({
@@ -36,20 +36,20 @@ export function simulatedHost({
   hosts,
   clock,
   threads,
-  dice,
+  rng,
   isBusy,
   timeOfDayMs,
   followHealing,
 }: HostOptions): Host {
   const later = <Value>(value: Value): Promise<Value> =>
-    new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
+    new Promise((resolve) => void clock.after(rng.below(50), () => resolve(value)));
   // Computation takes no virtual time, so long tasks would never yield. Each read of this clock therefore advances it.
-  const lookMs = dice.one([0.05, 0.5, 5, 5]);
+  const clockReadMs = rng.pick([0.05, 0.5, 5, 5]);
   // A busy member has long event loop turns, so its background work interleaves with more commands.
-  const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
+  const busyTurnMs = clockReadMs === 5 ? rng.pick([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
-  const mount: Mount = { volume, clock, dice, turnMs, threads };
+  const mount: Mount = { volume, clock, rng, turnMs, threads };
   // A crash can come between any two file operations.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {
@@ -64,7 +64,7 @@ export function simulatedHost({
     clock,
     loop: {
       now: () => {
-        workedMs += lookMs * dice.below(3);
+        workedMs += clockReadMs * rng.below(3);
         return clock.now() + workedMs;
       },
       after: (ms, action) => clock.after(ms, action),
@@ -72,7 +72,7 @@ export function simulatedHost({
       afterRequests: (action) => void clock.after(0, action),
     },
     sideWork: threads.budget,
-    randomBytes: (length) => dice.bytes(length),
+    randomBytes: (length) => rng.bytes(length),
     hashPassword: (password) => later(`plain:${password}`),
     isPassword: (password, hash) => later(hash === `plain:${password}`),
     files: textFiles(volume),
@@ -98,7 +98,7 @@ export function simulatedHost({
     ask: (question) =>
       hosts.ask(
         address,
-        dialled(`http://${addressText(question.address)}`),
+        dialAddressOf(`http://${addressText(question.address)}`),
         clock,
         question.timeoutMs,
       ),

@@ -23,7 +23,7 @@ import type { World } from './world.ts';
 export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: Answer };
 
 /** A state, and the client write that produced it, if any. */
-export interface Moment {
+export interface HistoryEntry {
   readonly state: State;
   readonly name?: string;
   readonly outcome?: Outcome;
@@ -46,12 +46,12 @@ export function outcomeOf(evaluate: () => Answer): Outcome {
   }
 }
 
-export class Ledger {
+export class ModelHistory {
   readonly model: Model = new Model();
   /** All states of the model, oldest first. */
-  readonly moments: Moment[] = [{ state: this.model.state }];
+  readonly entries: HistoryEntry[] = [{ state: this.model.state }];
   /** The members that the periodic hash check has reported as corrupted. */
-  readonly blamed: Set<string> = new Set();
+  readonly reportedCorrupt: Set<string> = new Set();
   /** The size of all committed entries. */
   loggedBytes = 0;
   onExpired: (lease: bigint) => void = () => {};
@@ -68,7 +68,7 @@ export class Ledger {
 
   /** The index of the newest history entry. */
   get now(): number {
-    return this.moments.length - 1;
+    return this.entries.length - 1;
   }
 
   /** Notes a write that is about to be sent, and returns its tag. */
@@ -83,7 +83,7 @@ export class Ledger {
   /** Records the identity of the cluster that has admitted a member. */
   noteCluster(cluster: string): void {
     this.#cluster ??= cluster;
-    if (cluster !== this.#cluster) this.#world.break('no second cluster is bootstrapped', cluster);
+    if (cluster !== this.#cluster) this.#world.fail('no second cluster is bootstrapped', cluster);
   }
 
   /** Applies each entry to the model when the first member applies it. */
@@ -93,7 +93,7 @@ export class Ledger {
     )) {
       const term = this.#terms.get(entry.index);
       if (term !== undefined && term !== entry.term)
-        this.#world.break(
+        this.#world.fail(
           'no committed entry is lost',
           `entry ${entry.index} of term ${term} is replaced in term ${entry.term}`,
         );
@@ -112,13 +112,13 @@ export class Ledger {
         ? decodeUserCommand(logged.subarray(1))
         : { identity: null, command: logged };
     const found = this.#writeIn(command, identity?.user);
-    if (found === null) return this.#applyOwn(command);
+    if (found === null) return this.#applyInternal(command);
     const [name, write] = found;
     const outcome = outcomeOf(() => {
-      this.#checkRights(write, identity);
+      this.#checkPermissions(write, identity);
       return write.apply(this.model);
     });
-    this.moments.push({ state: this.model.state, name, outcome });
+    this.entries.push({ state: this.model.state, name, outcome });
   }
 
   /** Returns the client write that a command represents, or null for an internal command. */
@@ -154,10 +154,10 @@ export class Ledger {
     const sent = this.#sent[tag - 1];
     if (sent === undefined) throw new Error('the log has a write that no client has sent');
     const { write } = sent;
-    if (sent.isApplied) this.#world.break('a write takes effect once', write.text);
-    if (sent.isRefused) this.#world.break('a refused write takes no effect', write.text);
+    if (sent.isApplied) this.#world.fail('a write takes effect once', write.text);
+    if (sent.isRefused) this.#world.fail('a refused write takes no effect', write.text);
     if (user !== undefined && user !== sent.user)
-      this.#world.break(
+      this.#world.fail(
         'a write is logged for the user who sent it',
         `${write.text} was sent by ${sent.user}, but logged for ${user}`,
       );
@@ -166,7 +166,7 @@ export class Ledger {
   }
 
   /** @throws Refused */
-  #checkRights(write: Write, identity: UserCommand['identity'] | null): void {
+  #checkPermissions(write: Write, identity: UserCommand['identity'] | null): void {
     const { state } = this.model;
     if (!state.users.isEnabled) return;
     if (identity === null) throw new Refused('userEmpty');
@@ -177,19 +177,19 @@ export class Ledger {
   }
 
   /** Applies an internal command, which a member proposed without a client request. */
-  #applyOwn(command: Uint8Array): void {
+  #applyInternal(command: Uint8Array): void {
     const { model } = this;
     if (command[0] === commandKinds.corrupt) {
-      this.blamed.add(Buffer.from(command.subarray(1)).toString());
+      this.reportedCorrupt.add(Buffer.from(command.subarray(1)).toString());
     } else if (command[0] === commandKinds.ownCompact) {
       const { revision } = compactionRequest.decode(command, 1);
-      this.#world.tell(`  the leader compacts at ${revision}`);
+      this.#world.log(`  the leader compacts at ${revision}`);
       this.#world.reach('the leader compacts by itself');
       if (revision > model.state.compactRevision) model.compact(revision);
     } else if (command[0] === commandKinds.leaseExpire) {
       const { term, ids } = leaseExpiry.decode(command, 1);
       for (const id of model.expire(term, ids)) this.onExpired(id);
     }
-    if (model.state !== this.moments.at(-1)?.state) this.moments.push({ state: model.state });
+    if (model.state !== this.entries.at(-1)?.state) this.entries.push({ state: model.state });
   }
 }

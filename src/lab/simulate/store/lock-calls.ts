@@ -4,10 +4,10 @@ import * as api from '../../../store/api/concurrency.ts';
 import * as kv from '../../../store/api/kv.ts';
 import { afterPrefix } from '../../../store/api/prefix.ts';
 import type { Pair } from '../../check/store/timeline.ts';
-import { type Client, type Ended, isError, type Scene, statesRead } from './client.ts';
-import { late } from './connection.ts';
-import type { Dice } from './dice.ts';
-import type { Moment } from './ledger.ts';
+import { type Client, type CompletedCall, isError, type RunContext, statesRead } from './client.ts';
+import { deadlineExceeded } from './connection.ts';
+import type { Rng } from './dice.ts';
+import type { HistoryEntry } from './ledger.ts';
 import { lockNames, lockWriteName, ownerOf } from './locks-model.ts';
 import type { State } from './model.ts';
 import { type Answer, deletion, type Operation, transaction } from './operations.ts';
@@ -21,11 +21,11 @@ interface Call<Response extends Answer>
 }
 
 /** A request for a lock or for leadership. Without a lease, the member grants one. */
-export type Wish = api.CampaignRequest;
+export type LockRequest = api.CampaignRequest;
 
 const rule = 'locks and elections match the model';
 
-const keyOf = ({ name, lease }: Wish): string =>
+const keyOf = ({ name, lease }: LockRequest): string =>
   `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
 
 const reading = (name: string): Partial<kv.RequestOp> => ({
@@ -40,11 +40,14 @@ const writing = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
 });
 
 /** Finds the named write at the revision in the response header. */
-const ownWrite = ({ reply, logged }: Ended<Answer>, name: string): Moment | undefined =>
+const ownWrite = (
+  { reply, logged }: CompletedCall<Answer>,
+  name: string,
+): HistoryEntry | undefined =>
   logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
 
 /** A call that starts before authentication is enabled has no user, and fails at its next read or write. */
-const isOvertaken = ({ reply: { error }, local }: Ended<Answer>): boolean =>
+const isOvertaken = ({ reply: { error }, local }: CompletedCall<Answer>): boolean =>
   error !== undefined &&
   isError(error, 'userEmpty') &&
   new Set(local.map(({ users }) => users.isEnabled)).size > 1;
@@ -60,19 +63,19 @@ function isNewLeaseDenied(client: Client, key: string, since: readonly State[]):
   );
 }
 
-const isSamePair = (told: kv.KeyValue | undefined, pair: Pair | undefined): boolean =>
+const isSamePair = (actual: kv.KeyValue | undefined, pair: Pair | undefined): boolean =>
   pair !== undefined &&
-  told?.key === pair.key &&
-  told.modRevision === pair.modRevision &&
-  told.value === pair.value;
+  actual?.key === pair.key &&
+  actual.modRevision === pair.modRevision &&
+  actual.value === pair.value;
 
 export class LockCalls {
-  readonly #scene: Scene;
+  readonly #context: RunContext;
   /** The calls without a deadline that have no answer yet. */
-  readonly #waiting = new Set<Wish>();
+  readonly #waiting = new Set<LockRequest>();
 
-  constructor(scene: Scene) {
-    this.#scene = scene;
+  constructor(context: RunContext) {
+    this.#context = context;
   }
 
   get isWaiting(): boolean {
@@ -82,26 +85,39 @@ export class LockCalls {
   /** Deletes the key of each owner, unless a call still waits to learn that it is the owner. */
   async release(root: Client): Promise<boolean> {
     for (const name of lockNames) {
-      const { key } = this.#ownerOf(name, this.#scene.ledger.model.state) ?? {};
-      if (key === undefined || [...this.#waiting].some((wish) => keyOf(wish) === key)) continue;
+      const { key } = this.#ownerOf(name, this.#context.modelHistory.model.state) ?? {};
+      if (key === undefined || [...this.#waiting].some((lockRequest) => keyOf(lockRequest) === key))
+        continue;
       await root.write(deletion({ key, rangeEnd: '', prevKv: false }));
     }
     return true;
   }
 
   /** Acquires a lock, and usually releases it. @param next returns a client of a random member */
-  async lock(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
+  async lock(
+    client: Client,
+    lockRequest: LockRequest,
+    rng: Rng,
+    next: () => Client | null,
+  ): Promise<void> {
     const call = {
       method: 'v3lockpb.Lock/Lock',
-      request: api.lockRequest.encode(wish),
+      request: api.lockRequest.encode(lockRequest),
       response: api.lockResponse,
     };
-    const answer = await this.#win(client, { ...wish, value: '' }, dice, call, (answer, ended) =>
-      statesRead(ended).some((state) => this.#ownerOf(wish.name, state)?.key === answer.key)
-        ? answer.key
-        : null,
+    const answer = await this.#acquire(
+      client,
+      { ...lockRequest, value: '' },
+      rng,
+      call,
+      (answer, ended) =>
+        statesRead(ended).some(
+          (state) => this.#ownerOf(lockRequest.name, state)?.key === answer.key,
+        )
+          ? answer.key
+          : null,
     );
-    if (answer === undefined || dice.chance(0.1)) return;
+    if (answer === undefined || rng.chance(0.1)) return;
     const { key } = answer;
     const unlock = {
       method: 'v3lockpb.Lock/Unlock',
@@ -111,7 +127,7 @@ export class LockCalls {
       needs: [writing(key)],
     };
     await this.#later(
-      dice,
+      rng,
       next,
       unlock,
       (ended) => ownWrite(ended, lockWriteName('unlock', key)) !== undefined,
@@ -119,35 +135,41 @@ export class LockCalls {
   }
 
   /** Campaigns, proclaims, and usually resigns. */
-  async lead(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
+  async lead(
+    client: Client,
+    lockRequest: LockRequest,
+    rng: Rng,
+    next: () => Client | null,
+  ): Promise<void> {
     const call = {
       method: 'v3electionpb.Election/Campaign',
-      request: api.campaignRequest.encode(wish),
+      request: api.campaignRequest.encode(lockRequest),
       response: api.campaignResponse,
     };
     const { leader } =
-      (await this.#win(client, wish, dice, call, ({ leader }, ended) => {
+      (await this.#acquire(client, lockRequest, rng, call, ({ leader }, ended) => {
         // As in etcd, the header has the revision at which the candidate entered the queue.
         const written = leader && ownWrite(ended, lockWriteName('put', leader.key))?.state;
-        if (!leader || !written || this.#pairOf(leader, written)?.value !== wish.value) return null;
+        if (!leader || !written || this.#pairOf(leader, written)?.value !== lockRequest.value)
+          return null;
         const leads = (state: State): boolean =>
           state.revision >= written.revision &&
-          this.#ownerOf(wish.name, state)?.createRevision === leader.rev;
+          this.#ownerOf(lockRequest.name, state)?.createRevision === leader.rev;
         return ended.since.some(leads) ? leader.key : null;
       })) ?? {};
     if (leader === undefined) return;
-    for (let left = dice.below(3); left > 0; left--) await this.#proclaim(leader, dice, next);
-    if (dice.chance(0.1)) return;
-    await this.#later(dice, next, this.#changeOf('Resign', leader, ''), (ended) => {
+    for (let left = rng.below(3); left > 0; left--) await this.#proclaim(leader, rng, next);
+    if (rng.chance(0.1)) return;
+    await this.#later(rng, next, this.#changeOf('Resign', leader, ''), (ended) => {
       const written = ownWrite(ended, lockWriteName('resign', leader.key));
       return written !== undefined && this.#pairOf(leader, written.state) === null;
     });
-    if (dice.chance(0.2)) await this.#proclaim(leader, dice, next);
+    if (rng.chance(0.2)) await this.#proclaim(leader, rng, next);
   }
 
-  #proclaim(leader: api.LeaderKey, dice: Dice, next: () => Client | null): Promise<void> {
-    const value = `value ${dice.below(1000)}`;
-    return this.#later(dice, next, this.#changeOf('Proclaim', leader, value), (ended) => {
+  #proclaim(leader: api.LeaderKey, rng: Rng, next: () => Client | null): Promise<void> {
+    const value = `value ${rng.below(1000)}`;
+    return this.#later(rng, next, this.#changeOf('Proclaim', leader, value), (ended) => {
       const { reply, since } = ended;
       if (reply.error)
         return (
@@ -191,7 +213,7 @@ export class LockCalls {
 
   /** Observes an election until the connection ends. */
   observe(client: Client, name: string): void {
-    const { world, ledger } = this.#scene;
+    const { world, modelHistory: ledger } = this.#context;
     const text = `${client.name}: Observe ${name}`;
     let earliest = ledger.model.state.revision;
     const onMessage = (message: Buffer): void => {
@@ -201,7 +223,7 @@ export class LockCalls {
       earliest = revision + 1;
       if (isInOrder && isSamePair(answer.kv, this.#ownerOf(name, { revision })))
         world.reach('a leader is observed');
-      else world.break(rule, `${text} received ${show(answer)}`);
+      else world.fail(rule, `${text} received ${show(answer)}`);
     };
     const options = {
       caller: client.caller,
@@ -209,32 +231,32 @@ export class LockCalls {
       onMessage,
       onEnd() {},
     };
-    world.tell(text);
+    world.log(text);
     client.connection
       .call('/v3electionpb.Election/Observe', options)
       .send(api.leaderRequest.encode({ name }), true);
   }
 
   /** @param wonKey returns the key in the response if the response is correct, and otherwise null */
-  async #win<Response extends Answer>(
+  async #acquire<Response extends Answer>(
     client: Client,
-    wish: Wish,
-    dice: Dice,
+    lockRequest: LockRequest,
+    rng: Rng,
     call: Pick<Call<Response>, 'method' | 'request' | 'response'>,
-    wonKey: (answer: Response, ended: Ended<Response>) => string | null,
+    wonKey: (answer: Response, ended: CompletedCall<Response>) => string | null,
   ): Promise<Response | undefined> {
-    const { world, ledger, plan } = this.#scene;
-    const { name, lease } = wish;
-    const own = keyOf(wish);
+    const { world, modelHistory: ledger, plan } = this.#context;
+    const { name, lease } = lockRequest;
+    const own = keyOf(lockRequest);
     // Without a majority, nobody could release the lock.
-    const isPatient = lease !== 0n && plan.victims !== 'majority' && dice.chance(0.7);
-    if (isPatient) this.#waiting.add(wish);
-    const timeoutMs = isPatient ? Number.POSITIVE_INFINITY : dice.between(1, 3000);
+    const hasNoDeadline = lease !== 0n && plan.victims !== 'majority' && rng.chance(0.7);
+    if (hasNoDeadline) this.#waiting.add(lockRequest);
+    const timeoutMs = hasNoDeadline ? Number.POSITIVE_INFINITY : rng.between(1, 3000);
     const needs = [reading(name), writing(own, lease)];
     const isTaken = this.#ownerOf(name, ledger.model.state) !== undefined;
     const answer = await this.#call(
       client,
-      { ...call, fields: wish, needs, timeoutMs },
+      { ...call, fields: lockRequest, needs, timeoutMs },
       (ended) => {
         const { reply } = ended;
         if (reply.error === undefined) {
@@ -242,7 +264,7 @@ export class LockCalls {
           return key !== null && (lease === 0n || key === own);
         }
         const { error } = reply;
-        if (error.message === late.message) return !isPatient;
+        if (error.message === deadlineExceeded.message) return !hasNoDeadline;
         if (isError(error, 'permissionDenied'))
           return lease === 0n && isNewLeaseDenied(client, own, ended.since);
         const isLost = ['mutex: session is expired', 'election: not leader'].includes(
@@ -256,28 +278,28 @@ export class LockCalls {
           : ended.since.some(({ leases }) => !leases.has(lease));
       },
     );
-    this.#waiting.delete(wish);
+    this.#waiting.delete(lockRequest);
     if (answer && isTaken) world.reach('a lock is handed over');
     return answer;
   }
 
   /** Makes a call to a random member, after a random delay. */
   async #later(
-    dice: Dice,
+    rng: Rng,
     next: () => Client | null,
     call: Call<Answer>,
-    isRight: (ended: Ended<Answer>) => boolean,
+    isRight: (ended: CompletedCall<Answer>) => boolean,
   ): Promise<void> {
-    const { world } = this.#scene;
-    await world.sleep(dice.between(0, 500));
-    const client = world.isCalm ? null : next();
+    const { world } = this.#context;
+    await world.sleep(rng.between(0, 500));
+    const client = world.isWorkloadOver ? null : next();
     if (client) await this.#call(client, call, isRight);
   }
 
   async #call<Response extends Answer>(
     client: Client,
     { fields, needs, ...call }: Call<Response>,
-    isRight: (ended: Ended<Response>) => boolean,
+    isRight: (ended: CompletedCall<Response>) => boolean,
   ): Promise<Response | undefined> {
     const success = needs.map((need) => kv.requestOp.create(need));
     const { isPermitted } = transaction(kv.txnRequest.create({ success }));
@@ -285,8 +307,8 @@ export class LockCalls {
     const operation = { ...call, text, isPermitted, takesSpace: true };
     const { answer } = await client.call(operation, (ended) => {
       if (client.isRefusedEarly(operation, ended) || isRight(ended)) return;
-      if (isOvertaken(ended)) return void this.#scene.world.excuse('overtaken');
-      this.#scene.world.break(
+      if (isOvertaken(ended)) return void this.#context.world.excuse('overtaken');
+      this.#context.world.fail(
         rule,
         `${client.name} called ${text}, and received ${ended.reply.error?.message ?? show(ended.reply.answer)}`,
       );
@@ -295,17 +317,17 @@ export class LockCalls {
   }
 
   #ownerOf(name: string, { revision }: Pick<State, 'revision'>): Pair | undefined {
-    return ownerOf(this.#scene.ledger.model, name, revision);
+    return ownerOf(this.#context.modelHistory.model, name, revision);
   }
 
   /** Null if the key of this leader was deleted, even if it was created again. */
   #pairOf({ key, rev }: api.LeaderKey, { revision }: State): Pair | null {
-    const pair = this.#scene.ledger.model.timeline.pairAt(key, revision);
+    const pair = this.#context.modelHistory.model.timeline.pairAt(key, revision);
     return pair?.createRevision === rev ? pair : null;
   }
 
   #wasDeleted(key: string, [first]: readonly State[]): boolean {
-    const { events } = this.#scene.ledger.model;
+    const { events } = this.#context.modelHistory.model;
     return events.some(
       (it) => it.key === key && it.value === null && it.revision > (first?.revision ?? 0),
     );

@@ -7,7 +7,7 @@ import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts'
 import type { DiskObserver } from '../../../persistence/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
-import type { Dice } from './dice.ts';
+import type { Rng } from './dice.ts';
 import type { Threads } from './side-faults.ts';
 import type { Volume } from './volume.ts';
 
@@ -16,7 +16,7 @@ export interface Mount {
   /** The clock of the process, so that no disk operation completes after a crash. */
   readonly clock: Clock;
   readonly threads: Threads;
-  readonly dice: Dice;
+  readonly rng: Rng;
   /** The duration of one event loop turn. An SSTable read takes several turns. */
   readonly turnMs: () => number;
 }
@@ -27,7 +27,7 @@ export function mountFolder(
   observer?: DiskObserver,
 ): Disk {
   const folder = volume.folder(path);
-  const sound = mountDisk(folder);
+  const reliable = mountDisk(folder);
   const timed = (file: DiskFile): DiskFile => {
     const persist = file.persist.bind(file);
     file.persist = (data, position, done) => {
@@ -43,17 +43,17 @@ export function mountFolder(
   };
   return Object.assign(mountDisk(folder), {
     path,
-    list: () => sound.list().then((names) => volume.read(names, path)),
-    read: (...part) => sound.read(...part).then((bytes) => volume.read(bytes)),
-    open: (name) => sound.open(name).then(timed),
+    list: () => reliable.list().then((names) => volume.read(names, path)),
+    read: (...part) => reliable.read(...part).then((bytes) => volume.read(bytes)),
+    open: (name) => reliable.open(name).then(timed),
   } satisfies Partial<Disk>);
 }
 
 export function mountTables(mount: Mount, path: string): Disk {
-  const { volume, clock, dice, turnMs } = mount;
+  const { volume, clock, rng, turnMs } = mount;
   const disk = volume.folder(path);
   /** The chance that a read hits the page cache. */
-  const cachedChance = dice.one([0, 0.7, 1]);
+  const cachedChance = rng.pick([0, 0.7, 1]);
   const openToRead = async (name: string): Promise<ReadableFile> => {
     // As on Linux, an open file stays readable after it is unlinked.
     const file = disk.file(name);
@@ -68,14 +68,12 @@ export function mountTables(mount: Mount, path: string): Disk {
       async read(offset, length, into) {
         const bytes = readNow(offset, length, into);
         await new Promise<void>((resolve) =>
-          volume.clock.perform(() => clock.after(turnMs() * dice.below(6), resolve)),
+          volume.clock.perform(() => clock.after(turnMs() * rng.below(6), resolve)),
         );
         return bytes;
       },
       readAtOnce: (...read) =>
-        volume.readFailure === 0 && dice.chance(cachedChance) && !isClosed
-          ? readNow(...read)
-          : null,
+        volume.readFailure === 0 && rng.chance(cachedChance) && !isClosed ? readNow(...read) : null,
       async close() {
         isClosed = true;
       },
@@ -83,5 +81,5 @@ export function mountTables(mount: Mount, path: string): Disk {
   };
   const link = async (from: string, to: string): Promise<void> =>
     disk.changeNames([to, disk.file(from)]);
-  return Object.assign(mountFolder(mount, path), { openToRead }, dice.chance(0.8) && { link });
+  return Object.assign(mountFolder(mount, path), { openToRead }, rng.chance(0.8) && { link });
 }

@@ -1,7 +1,7 @@
 /** Generates the network links of a run, and derives time limits from them. */
 
-import { patiencesToConnect } from '../../../transport/lanes.ts';
-import { slowPatienceMs } from '../../../transport/link-meter.ts';
+import { timeoutsToConnect } from '../../../transport/lanes.ts';
+import { slowLinkTimeoutMs } from '../../../transport/link-meter.ts';
 import { maxRetryMs, silenceMs } from '../../../transport/tcp/options.ts';
 import {
   type Link,
@@ -10,7 +10,7 @@ import {
   retransmissionMs,
   sendingMs,
 } from '../../ground/network/wire.ts';
-import type { Dice } from './dice.ts';
+import type { Rng } from './dice.ts';
 
 export interface Network {
   /** The links by names such as `n1-n3`. A link that is not listed is perfect. */
@@ -24,19 +24,19 @@ export const perfectNetwork: Network = { links: new Map(), electionMs: 0 };
 export const linkName = (one: string, other: string): string => [one, other].sort().join('-');
 
 /** All links are alike, or one member is remote, or each link is different. */
-export function drawNetwork(dice: Dice, names: readonly string[]): Network {
+export function drawNetwork(rng: Rng, names: readonly string[]): Network {
   const drawLink = (): Link => ({
-    roundTripMs: dice.one([0, 0, 30, 100, 280, 600]),
-    bitsPerSecond: 1e6 * dice.one([1, 1, 4, 20, 100, 1000]),
-    loss: dice.one([0, 0, 0, 0.005, 0.02]),
+    roundTripMs: rng.pick([0, 0, 30, 100, 280, 600]),
+    bitsPerSecond: 1e6 * rng.pick([1, 1, 4, 20, 100, 1000]),
+    loss: rng.pick([0, 0, 0, 0.005, 0.02]),
   });
-  const [shape, remote, usual] = [dice.below(3), dice.one(names.slice(0, -1)), drawLink()];
+  const [shape, remote, usual] = [rng.below(3), rng.pick(names.slice(0, -1)), drawLink()];
   const pairs = names
     .flatMap((one, at) => names.slice(at + 1).map((other) => [one, other] as const))
     .filter((pair) => shape !== 1 || pair.includes(remote));
   return {
     links: new Map(pairs.map((pair) => [linkName(...pair), shape === 2 ? drawLink() : usual])),
-    electionMs: dice.one([0, 0, 0, 0, 1000, 5000]),
+    electionMs: rng.pick([0, 0, 0, 0, 1000, 5000]),
   };
 }
 
@@ -65,7 +65,7 @@ export const worst = ({ links }: Network, measure: (link: Link) => number): numb
  * previous write. A fifth round trip is the margin. Each message may queue behind one packet, three packets may be
  * lost, and disks and timers get 300 ms.
  */
-export const answerMs = (network: Network): number =>
+export const responseLimitMs = (network: Network): number =>
   300 +
   worst(network, (link) => 5 * link.roundTripMs + 10 * sendingMs(link, packetBytes)) +
   worst(network, (link) => (link.loss > 0 ? 3 * retransmissionMs(link) : 0));
@@ -78,21 +78,21 @@ export const transferMs = (network: Network, bytes: number): number =>
 const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
 /** For this long, a new relay route around the link carries no large messages. */
-export const detourMs = ({ links }: Network, name: string): number =>
-  mayBeAvoided(links.get(name) ?? perfectLink) ? patiencesToConnect * slowPatienceMs : 0;
+export const relaySetupMs = ({ links }: Network, name: string): number =>
+  mayBeAvoided(links.get(name) ?? perfectLink) ? timeoutsToConnect * slowLinkTimeoutMs : 0;
 
 /**
  * The time limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without
  * the flag, members wait longer after slow transfers of large values.
  */
 export const failoverMs = (network: Network): number =>
-  2 * Math.max(network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +
-  3 * answerMs(network);
+  2 * Math.max(network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
+  3 * responseLimitMs(network);
 
 /** The time limit until the clients of a stalled member are served by another one. */
 export const outageMs = (network: Network): number =>
-  5 * Math.max(1000, network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +
-  3 * answerMs(network);
+  5 * Math.max(1000, network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
+  3 * responseLimitMs(network);
 
 /** For this long after its end, a fault may still break connections and cause elections. */
 export const aftermathMs = (network: Network): number =>

@@ -25,9 +25,9 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
     if (sizes.includes(answer.dbSize)) return;
     // While a large command is being applied, the size already includes some of its puts.
     if (hasWaited || machine.keyspace.isChanging || machine.keyspace.deferred.isPostponed)
-      return void client.scene.world.excuse('unmeasured');
+      return void client.context.world.excuse('unmeasured');
     const detail = `${client.name} has ${answer.dbSize} bytes at revision ${answer.header?.revision}, and the model has ${sizes.join(' or ')}`;
-    client.scene.world.break('the database size matches the model', detail);
+    client.context.world.fail('the database size matches the model', detail);
   });
   return answer;
 }
@@ -48,7 +48,7 @@ export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promis
   const { answer: again } = await ask('HashKV', revision);
   if (again === undefined || again.hash === answer.hash) return;
   const detail = `${client.name} received revision ${revision} with the hash of a different revision`;
-  client.scene.world.break('each response header has the correct revision', detail);
+  client.context.world.fail('each response header has the correct revision', detail);
 }
 
 /** @param alarm the alarm type, or 0 for all types */
@@ -76,7 +76,7 @@ export function disarm(client: Client): Promise<Reply<unknown>> {
   const request = api.alarmRequest.encode({ action: 2, alarm: 1, memberID });
   const operation = plainCall('Maintenance/Alarm', request, api.alarmResponse);
   return client.call(operation, ({ reply: { answer }, since }) => {
-    if (answer) client.judgeHeader(operation, answer, since);
+    if (answer) client.checkHeader(operation, answer, since);
   });
 }
 
@@ -103,14 +103,14 @@ export async function logIn(client: Client, name: string): Promise<string | unde
   const operation = plainCall('Auth/Authenticate', request, authenticateResponse);
   const { answer } = await client.call(operation, ({ reply, local }) => {
     if (reply.answer === undefined) return;
-    client.scene.world.reach('a user logs in');
+    client.context.world.reach('a user logs in');
     if (
       !local.some(
         ({ users, revision }) =>
           revision === reply.answer.header?.revision && users.isEnabled && users.users.has(name),
       )
     )
-      client.scene.world.break(
+      client.context.world.fail(
         'only existing users can authenticate',
         `${client.name} has a token of ${name}`,
       );

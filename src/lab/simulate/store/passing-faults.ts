@@ -1,22 +1,22 @@
 /** Transient faults. recovery.ts tests a cluster with them. */
 
-import type { Dice } from './dice.ts';
+import type { Rng } from './dice.ts';
 import type { Machine } from './machine.ts';
-import type { SideFault } from './side-faults.ts';
+import type { BackgroundIoFault } from './side-faults.ts';
 
 /**
  * Begins a fault, and returns a function that ends it. All machines that share a fault get the same random sequence.
  */
-type Begin = (machine: Machine, dice: Dice) => () => void;
+type Begin = (machine: Machine, rng: Rng) => () => void;
 
 export type FaultKind =
   | 'failing reads'
   | 'a slow disk'
   | 'a frozen disk'
   | 'a full disk'
-  | SideFault;
+  | BackgroundIoFault;
 
-function beginSideFault(machine: Machine, fault: SideFault): () => void {
+function beginSideFault(machine: Machine, fault: BackgroundIoFault): () => void {
   machine.sideFault = fault;
   return () => {
     machine.sideFault = null;
@@ -24,11 +24,11 @@ function beginSideFault(machine: Machine, fault: SideFault): () => void {
 }
 
 export const faults: { readonly [kind in FaultKind]: Begin } = {
-  'failing reads': ({ volume }, dice) => volume.failReads(dice.one([0.2, 1, 1])),
-  'a slow disk': ({ volume }, dice) => volume.slowDown(dice.one([200, 1000, 2500])),
+  'failing reads': ({ volume }, rng) => volume.failReads(rng.pick([0.2, 1, 1])),
+  'a slow disk': ({ volume }, rng) => volume.slowDown(rng.pick([200, 1000, 2500])),
   'a frozen disk': ({ volume }) => volume.freeze(),
-  'a full disk': ({ volume }, dice) => {
-    volume.fill(dice.chance(0.5));
+  'a full disk': ({ volume }, rng) => {
+    volume.fill(rng.chance(0.5));
     return () => volume.release();
   },
   'a hung backup volume': (machine) => beginSideFault(machine, 'a hung backup volume'),
@@ -50,25 +50,25 @@ export interface Replacement {
   readonly keepsAddresses: boolean;
 }
 
-export type PassingFault = Fault | Replacement;
+export type TransientFault = Fault | Replacement;
 
-export function drawPassingFault(dice: Dice): PassingFault {
-  if (dice.chance(0.3))
+export function drawTransientFault(rng: Rng): TransientFault {
+  if (rng.chance(0.3))
     return {
       kind: 'a rolling replacement',
-      isGraceful: dice.chance(0.5),
-      keepsDisks: dice.chance(0.4),
-      keepsAddresses: dice.chance(0.6),
+      isGraceful: rng.chance(0.5),
+      keepsDisks: rng.chance(0.4),
+      keepsAddresses: rng.chance(0.6),
     };
-  if (dice.chance(0.15))
+  if (rng.chance(0.15))
     return {
       kind: 'a partition',
-      target: dice.one(['leader', 'follower'] as const),
+      target: rng.pick(['leader', 'follower'] as const),
       restarts: false,
     };
   return {
-    kind: dice.one(Object.keys(faults) as FaultKind[]),
-    target: dice.one(['leader', 'leader', 'follower', 'learner', 'all', 'all'] as const),
-    restarts: dice.chance(0.25),
+    kind: rng.pick(Object.keys(faults) as FaultKind[]),
+    target: rng.pick(['leader', 'leader', 'follower', 'learner', 'all', 'all'] as const),
+    restarts: rng.chance(0.25),
   };
 }

@@ -5,9 +5,9 @@
 
 import { ownLevel } from '../../../store/server/config/version.ts';
 import type { ThresholdName } from '../../../store/tuning/thresholds.ts';
-import { Dice } from './dice.ts';
+import { Rng } from './dice.ts';
 import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
-import { drawPassingFault, type PassingFault } from './passing-faults.ts';
+import { drawTransientFault, type TransientFault } from './passing-faults.ts';
 import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
 
 /** The kinds of steps, with their relative frequencies in runs that enable them. */
@@ -82,7 +82,7 @@ export interface Plan {
   /** The seed of the network, the disks and the members. */
   readonly seed: number;
   /** The number of initial members. */
-  readonly founders: number;
+  readonly initialMembers: number;
   /** The feature level during the steps. If it is not the highest, the last initial member starts only in the audit. */
   readonly firstLevel: number;
   /** The thresholds of each initial member, and of one more member that may be added. */
@@ -113,9 +113,9 @@ export interface Plan {
   /** Whether the audit lets a follower with a stalled watch miss a compaction. */
   readonly strandsWatches: boolean;
   /** How many writes the audit compares with their estimated size. */
-  readonly weighedWrites: number;
+  readonly sizeCheckedWrites: number;
   /** Transient faults run one at a time, after the steps. */
-  readonly passingFaults: readonly PassingFault[];
+  readonly transientFaults: readonly TransientFault[];
 }
 
 /** The parts of a plan to keep. */
@@ -138,7 +138,7 @@ export const nameOf = (at: number): string => `n${at + 1}`;
 const networkEvery = 5;
 
 /** One seed in this many corrupts files. */
-const damageEvery = 3;
+const corruptionEvery = 3;
 
 /** One seed in this many has small disks, unless it draws a network. */
 const smallDisksEvery = 4;
@@ -153,58 +153,61 @@ export const promisedFiles = 4096;
 const promisedBytes = promisedFiles * 1000;
 
 /** Draws thresholds for a small disk, in the proportions that the defaults have to 256 MiB. */
-function drawScale(dice: Dice): DrawnThresholds {
-  const leastFileBytes = dice.between(500, promisedBytes / promisedFiles);
+function drawScale(rng: Rng): DrawnThresholds {
+  const leastFileBytes = rng.between(500, promisedBytes / promisedFiles);
   return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
 }
 
 export function drawPlan(seed: number): Plan {
-  const dice = new Dice(seed);
+  const rng = new Rng(seed);
   const isSlow = seed % networkEvery === 0;
   const victims =
-    seed % damageEvery === 0
-      ? dice.one(['any', 'any', 'inTurn', 'inTurn', 'same', 'majority'] as const)
+    seed % corruptionEvery === 0
+      ? rng.pick(['any', 'any', 'inTurn', 'inTurn', 'same', 'majority'] as const)
       : 'none';
   const heals = victims !== 'none' && victims !== 'majority';
-  const founders = dice.one(isSlow ? [3, 3, 5] : heals ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3]);
-  const names = Array.from({ length: founders + 1 }, (_, at) => nameOf(at));
-  const network = isSlow ? drawNetwork(dice, names) : perfectNetwork;
+  const initialMembers = rng.pick(
+    isSlow ? [3, 3, 5] : heals ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3],
+  );
+  const names = Array.from({ length: initialMembers + 1 }, (_, at) => nameOf(at));
+  const network = isSlow ? drawNetwork(rng, names) : perfectNetwork;
   // Steps are spaced further apart on high-latency links.
   const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
   const hasSmallDisks = !isSlow && seed % smallDisksEvery === 0;
-  const isPromised = hasSmallDisks && dice.chance(0.5);
+  const isPromised = hasSmallDisks && rng.chance(0.5);
   const quotaBytes =
-    !isSlow && !hasSmallDisks && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
-  const drawnRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
+    !isSlow && !hasSmallDisks && rng.chance(0.25) ? rng.between(5000, 300_000) : 2 ** 31;
+  const drawnRequestBytes = !isSlow && rng.chance(0.2) ? 3000 : 1_500_000;
   const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
-  const comparesHashes = dice.chance(0.4);
-  const hasUsers = dice.chance(0.2);
+  const comparesHashes = rng.chance(0.4);
+  const hasUsers = rng.chance(0.2);
   // An absent initial member and a corrupted member together might not be a minority.
-  const isLate = founders >= 3 && victims === 'none' && dice.chance(hasSmallDisks ? 0.5 : 0.2);
-  const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
+  const isLate = initialMembers >= 3 && victims === 'none' && rng.chance(hasSmallDisks ? 0.5 : 0.2);
+  const largeValueBytes = isSlow ? rng.pick([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.
-  const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};
-  const ownSeed = dice.seed();
-  const thresholds = drawThresholds(dice, founders + 1, { hasNetwork: isSlow, hasSmallDisks }).map(
-    (own) => ({
-      ...own,
-      ...shortLog,
-      ...(isPromised && drawScale(dice)),
-      ...(victims !== 'none' && drawQuickScrub(dice)),
-    }),
-  );
+  const shortLog = isSlow && rng.chance(0.5) ? { logBytes: largeValueBytes } : {};
+  const ownSeed = rng.seed();
+  const thresholds = drawThresholds(rng, initialMembers + 1, {
+    hasNetwork: isSlow,
+    hasSmallDisks,
+  }).map((own) => ({
+    ...own,
+    ...shortLog,
+    ...(isPromised && drawScale(rng)),
+    ...(victims !== 'none' && drawQuickScrub(rng)),
+  }));
   return {
     seed: ownSeed,
-    founders,
-    firstLevel: isLate ? dice.one([0, dice.below(ownLevel)]) : ownLevel,
+    initialMembers,
+    firstLevel: isLate ? rng.pick([0, rng.below(ownLevel)]) : ownLevel,
     thresholds,
-    capacities: hasSmallDisks ? drawCapacities(dice, founders + 1, isPromised) : null,
+    capacities: hasSmallDisks ? drawCapacities(rng, initialMembers + 1, isPromised) : null,
     flags: [
       `--quota-backend-bytes=${quotaBytes}`,
       `--max-request-bytes=${maxRequestBytes}`,
-      `--snapshot-count=${dice.one([3, 10, 30, 1000])}`,
-      `--corrupt-check-time=${comparesHashes ? dice.between(300, 2000) * (isSlow ? 10 : 1) : 0}ms`,
-      dice.chance(0.1)
+      `--snapshot-count=${rng.pick([3, 10, 30, 1000])}`,
+      `--corrupt-check-time=${comparesHashes ? rng.between(300, 2000) * (isSlow ? 10 : 1) : 0}ms`,
+      rng.chance(0.1)
         ? '--auto-compaction-retention=1s'
         : `--auto-compaction-mode=${seed % spaceModeEvery === 0 ? 'space' : 'periodic'}`,
       '--watch-progress-notify-interval=500ms',
@@ -217,44 +220,42 @@ export function drawPlan(seed: number): Plan {
     comparesHashes,
     victims,
     hasUsers,
-    keyCount: dice.one([6, 30, 100, 300, 1000]),
-    longChance: dice.one([0, 0.005, 0.03]),
-    latencyMs: dice.one([0.2, 1, 5]),
+    keyCount: rng.pick([6, 30, 100, 300, 1000]),
+    longChance: rng.pick([0, 0.005, 0.03]),
+    latencyMs: rng.pick([0.2, 1, 5]),
     network,
     largeValueBytes,
-    diskMs: dice.one([0, 0.5, 3]),
-    spreadMs: dice.one([10, 10, 10, 3000]),
-    steps: drawSteps(dice, {
+    diskMs: rng.pick([0, 0.5, 3]),
+    spreadMs: rng.pick([10, 10, 10, 3000]),
+    steps: drawSteps(rng, {
       hasUsers,
-      needsMember: comparesHashes && founders === 1,
+      needsMember: comparesHashes && initialMembers === 1,
       floods: hasSmallDisks ? 2 : 0,
-      corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
+      corruptions: { none: 0, any: 5, inTurn: 2 * initialMembers, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
     // The clients that run during transient faults need free space for their puts.
-    passingFaults:
+    transientFaults:
       quotaBytes < 2 ** 31
         ? []
-        : dice.some(dice.one(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () =>
-            drawPassingFault(dice),
+        : rng.some(rng.pick(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () =>
+            drawTransientFault(rng),
           ),
-    weighedWrites: isSlow ? 0 : dice.one([0, 0, 8]),
-    strandsWatches: founders >= 3 && !isSlow && dice.chance(0.25),
+    sizeCheckedWrites: isSlow ? 0 : rng.pick([0, 0, 8]),
+    strandsWatches: initialMembers >= 3 && !isSlow && rng.chance(0.25),
   };
 }
 
 /** In half of the runs, all disks are alike. */
-function drawCapacities(dice: Dice, count: number, isPromised: boolean): number[] {
+function drawCapacities(rng: Rng, count: number, isPromised: boolean): number[] {
   const draw = (): number =>
-    isPromised
-      ? dice.between(promisedBytes, 1.3 * promisedBytes)
-      : dice.between(150_000, 1_000_000);
-  return dice.chance(0.5) ? dice.some(count, draw) : Array(count).fill(draw());
+    isPromised ? rng.between(promisedBytes, 1.3 * promisedBytes) : rng.between(150_000, 1_000_000);
+  return rng.chance(0.5) ? rng.some(count, draw) : Array(count).fill(draw());
 }
 
 /** Makes scrubs fast, because a run waits for two of them after each corruption that hits only unused bytes. */
-const drawQuickScrub = (dice: Dice): DrawnThresholds => ({
-  scrubPauseMs: dice.between(300, 3000),
-  scrubBytesPerSecond: dice.between(2_000_000, 10_000_000),
+const drawQuickScrub = (rng: Rng): DrawnThresholds => ({
+  scrubPauseMs: rng.between(300, 3000),
+  scrubBytesPerSecond: rng.between(2_000_000, 10_000_000),
 });
 
 interface StepsOptions extends Record<'hasUsers' | 'needsMember', boolean> {
@@ -265,40 +266,39 @@ interface StepsOptions extends Record<'hasUsers' | 'needsMember', boolean> {
 
 /** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
 function drawSteps(
-  dice: Dice,
+  rng: Rng,
   { hasUsers, needsMember, corruptions, floods }: StepsOptions,
 ): readonly Step[] {
   const isAllowed = (kind: string): boolean => hasUsers || !['changeUsers', 'logIn'].includes(kind);
-  const urn = Object.entries(weights)
+  const weightedKinds = Object.entries(weights)
     .filter(([kind]) => isAllowed(kind))
     .flatMap(([kind, weight]) =>
-      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
+      rng.some(Math.round(10 * weight * rng.pick([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
     );
-  const longestGapMs = dice.one([20, 100, 200]);
+  const longestGapMs = rng.pick([20, 100, 200]);
   const fixed = new Map<number, StepKind>();
-  if (dice.chance(0.5)) fixed.set(0, 'grantLong');
+  if (rng.chance(0.5)) fixed.set(0, 'grantLong');
   if (hasUsers) fixed.set(10, 'setUpUsers');
   if (needsMember) fixed.set(30, 'addMember');
-  const length = dice.one([60, 100, 200]);
+  const length = rng.pick([60, 100, 200]);
   const scatter = (kind: StepKind, count: number): void => {
-    for (const at of dice.some(count, () => dice.below(length)))
-      fixed.set(at, fixed.get(at) ?? kind);
+    for (const at of rng.some(count, () => rng.below(length))) fixed.set(at, fixed.get(at) ?? kind);
   };
   scatter('corrupt', corruptions);
   scatter('flood', floods);
   let atMs = 0;
   const steps = Array.from({ length }, (_, at) => {
     // Steps at the same moment share batches.
-    if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
-    const kind = fixed.get(at) ?? dice.one(urn);
-    return { atMs, kind, seed: dice.seed() };
+    if (rng.chance(0.6)) atMs += rng.between(1, longestGapMs);
+    const kind = fixed.get(at) ?? rng.pick(weightedKinds);
+    return { atMs, kind, seed: rng.seed() };
   });
-  const beside = dice.some(dice.one([0, 0, length / 10, length / 2]), () => ({
-    atMs: dice.one(steps).atMs,
-    kind: dice.one(sideKinds),
-    seed: dice.seed(),
+  const extraSteps = rng.some(rng.pick([0, 0, length / 10, length / 2]), () => ({
+    atMs: rng.pick(steps).atMs,
+    kind: rng.pick(sideKinds),
+    seed: rng.seed(),
   }));
-  return [...steps, ...beside]
+  return [...steps, ...extraSteps]
     .sort((one, other) => one.atMs - other.atMs)
     .map((step, at) => ({ number: at + 1, ...step }));
 }

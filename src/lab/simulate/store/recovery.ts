@@ -6,16 +6,16 @@
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
 import { memberListResponse, memberUpdateRequest } from '../../../store/api/maintenance.ts';
 import { attemptAt } from './attempt.ts';
-import type { Client, Scene } from './client.ts';
+import type { Client, RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Dice } from './dice.ts';
+import { Rng } from './dice.ts';
 import { FailoverClient } from './failover-client.ts';
 import type { Machine } from './machine.ts';
-import { aftermathMs, answerMs, outageMs, transferMs } from './network.ts';
+import { aftermathMs, outageMs, responseLimitMs, transferMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { plainCall } from './other-calls.ts';
-import { type Fault, faults, type PassingFault, type Replacement } from './passing-faults.ts';
-import { isSideFault } from './side-faults.ts';
+import { type Fault, faults, type Replacement, type TransientFault } from './passing-faults.ts';
+import { isBackgroundIoFault } from './side-faults.ts';
 import { show } from './world.ts';
 
 const rules = {
@@ -30,52 +30,52 @@ const rules = {
 const lingeringMs = (key: string): number => (key === 'elections' ? 150_000 : 60_000);
 
 export class Recovery {
-  readonly #scene: Scene;
+  readonly #context: RunContext;
   readonly #cluster: Cluster;
-  readonly #dice: Dice;
+  readonly #rng: Rng;
   readonly #aftermathMs: number;
 
-  constructor(scene: Scene, cluster: Cluster, dice: Dice) {
-    this.#scene = scene;
+  constructor(context: RunContext, cluster: Cluster, rng: Rng) {
+    this.#context = context;
     this.#cluster = cluster;
-    this.#dice = dice;
-    this.#aftermathMs = aftermathMs(scene.plan.network);
+    this.#rng = rng;
+    this.#aftermathMs = aftermathMs(context.plan.network);
   }
 
-  async try(fault: PassingFault): Promise<void> {
-    const { world } = this.#scene;
+  async try(fault: TransientFault): Promise<void> {
+    const { world } = this.#context;
     await this.#awaitReadiness();
     // Wait, so that an earlier fault cannot excuse an election.
     if (await world.until(() => false, this.#aftermathMs)) return;
-    world.tell(`a transient fault begins: ${show(fault)}`);
+    world.log(`a transient fault begins: ${show(fault)}`);
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
-    else await this.#suffer(fault);
+    else await this.#injectFault(fault);
     await this.#awaitEndOfConditions();
   }
 
-  async #suffer({ kind, target, restarts }: Fault): Promise<void> {
-    const { world, plan } = this.#scene;
-    const { machines, troubles, elections } = this.#cluster;
-    const [victims, seed] = [this.#victims(target), this.#dice.seed()];
+  async #injectFault({ kind, target, restarts }: Fault): Promise<void> {
+    const { world, plan } = this.#context;
+    const { machines, activeFaults: troubles, elections } = this.#cluster;
+    const [victims, seed] = [this.#victims(target), this.#rng.seed()];
     const { term, won } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
     // A background I/O fault does not affect the data, so it justifies no failure unless members restart.
-    const excused = isSideFault(kind) && !restarts ? [] : victims;
+    const excused = isBackgroundIoFault(kind) && !restarts ? [] : victims;
     const endings = victims.flatMap((machine) => {
-      world.tell(`${machine.name} has ${kind}`);
+      world.log(`${machine.name} has ${kind}`);
       const end =
         kind === 'a partition'
           ? this.#cluster.cutOff(machine)
-          : faults[kind](machine, new Dice(seed));
+          : faults[kind](machine, new Rng(seed));
       return excused.includes(machine) ? [troubles.begin(machine.name), end] : end;
     });
-    if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#dice);
+    if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#rng);
     const failoverMs = target === 'leader' ? this.#aftermathMs + plan.network.electionMs : 0;
-    const lastingMs = this.#dice.one([0.4, 3, 10]) * this.#aftermathMs;
+    const lastingMs = this.#rng.pick([0.4, 3, 10]) * this.#aftermathMs;
     const stopChecking = this.#checkService(victims, failoverMs);
-    await this.#work(rules.minority, excused, lastingMs, failoverMs);
+    await this.#runClients(rules.minority, excused, lastingMs, failoverMs);
     stopChecking();
-    world.tell('the transient fault ends');
+    world.log('the transient fault ends');
     for (const end of endings) end();
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.won - won];
@@ -85,7 +85,7 @@ export class Recovery {
     if (forReads > 1) world.excuse('unreadableLeaders');
     const needed = Number(restarts) + forReads;
     if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
-      world.break(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
+      world.fail(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
   }
 
@@ -94,16 +94,16 @@ export class Recovery {
    * the check.
    */
   #checkService(victims: readonly Machine[], failoverMs: number): () => void {
-    const { world, plan } = this.#scene;
+    const { world, plan } = this.#context;
     const survivors = this.#survivors(victims);
     if (survivors.length === 0) {
       return world.clock.every(250, () => {
-        if (this.#cluster.machines.every(({ life }) => life?.member?.outage))
-          world.break(rules.service, 'all members are out of service');
+        if (this.#cluster.machines.every(({ process: life }) => life?.member?.outage))
+          world.fail(rules.service, 'all members are out of service');
       });
     }
     const limitMs = failoverMs + outageMs(plan.network);
-    const client = new FailoverClient(this.#scene, [...victims, ...survivors], limitMs);
+    const client = new FailoverClient(this.#context, [...victims, ...survivors], limitMs);
     return () => client.stop();
   }
 
@@ -124,22 +124,22 @@ export class Recovery {
   }
 
   /** Runs clients on all members for `lastingMs`. Clients of healthy members must wait no longer than a failover. */
-  async #work(
+  async #runClients(
     rule: string,
     victims: readonly Machine[],
     lastingMs: number,
     failoverMs: number,
   ): Promise<void> {
-    const { world, plan } = this.#scene;
-    const roundMs = 2 * answerMs(plan.network);
+    const { world, plan } = this.#context;
+    const roundMs = 2 * responseLimitMs(plan.network);
     const limitMs = failoverMs + 2 * roundMs;
     const survivors = this.#survivors(victims);
     const stops = this.#cluster.machines.map((machine) => {
       let servedMs = world.clock.now();
       return world.clock.every(roundMs, async () => {
         if (survivors.includes(machine) && world.clock.now() - servedMs > limitMs)
-          world.break(rule, `${machine.name} has served no client for ${Math.round(limitMs)} ms`);
-        if (await attemptAt(this.#scene, machine, 'a client', (root) => this.#putAndRead(root)))
+          world.fail(rule, `${machine.name} has served no client for ${Math.round(limitMs)} ms`);
+        if (await attemptAt(this.#context, machine, 'a client', (root) => this.#putAndRead(root)))
           servedMs = world.clock.now();
       });
     });
@@ -148,31 +148,36 @@ export class Recovery {
   }
 
   async #putAndRead(root: Client): Promise<boolean> {
-    const key = `passing/${this.#dice.below(20)}`;
+    const key = `passing/${this.#rng.below(20)}`;
     const { error } = await root.write(put(putRequest.create({ key, value: key, prevKv: true })));
     return !error && !(await root.read(range(rangeRequest.create({ key })))).error;
   }
 
   async #replaceAll({ isGraceful, keepsDisks, keepsAddresses }: Replacement): Promise<void> {
-    const { world } = this.#scene;
-    const [cluster, dice] = [this.#cluster, this.#dice];
+    const { world } = this.#context;
+    const [cluster, rng] = [this.#cluster, this.#rng];
     const rule = rules.replacement;
     for (const left = [...cluster.machines]; left.length > 0 && world.violation === null; ) {
-      const [machine] = left.splice(dice.below(left.length), 1) as [Machine];
+      const [machine] = left.splice(rng.below(left.length), 1) as [Machine];
       // Only a majority can admit a member without data.
       const isWiped = !keepsDisks && this.#survivors([machine]).length > 0;
       const peerUrl = machine.peerUrl.replace(/:\d+$/, '.new$&');
       if (!keepsAddresses && !isWiped) await this.#announce(machine, peerUrl);
       if (isGraceful) machine.stop();
-      else machine.kill(dice.chance(0.5));
+      else machine.kill(rng.chance(0.5));
       machine.isHeld = true;
-      await this.#demand(rule, () => machine.life !== null && `${machine.name} does not stop`);
+      await this.#waitFor(rule, () => machine.process !== null && `${machine.name} does not stop`);
       if (isWiped) machine.loseDirectory();
       if (!keepsAddresses) cluster.move(machine, peerUrl);
-      await this.#work(rule, [machine], dice.one([0, 2]) * this.#aftermathMs, this.#aftermathMs);
+      await this.#runClients(
+        rule,
+        [machine],
+        rng.pick([0, 2]) * this.#aftermathMs,
+        this.#aftermathMs,
+      );
       machine.isHeld = false;
       machine.start();
-      await this.#demand(rule, () => !machine.life?.isReady && `${machine.name} is not ready`);
+      await this.#waitFor(rule, () => !machine.process?.isReady && `${machine.name} is not ready`);
     }
     await this.#awaitReadiness();
     world.reach('all members are replaced');
@@ -183,22 +188,22 @@ export class Recovery {
    * clone.
    */
   async #announce(machine: Machine, peerUrl: string): Promise<void> {
-    const ID = machine.life?.member?.id ?? 0n;
+    const ID = machine.process?.member?.id ?? 0n;
     const request = memberUpdateRequest.encode({ ID, peerURLs: [peerUrl] });
     const update = plainCall('Cluster/MemberUpdate', request, memberListResponse);
     let isDone = false;
-    void attemptAt(this.#scene, machine, 'the operator', async (root) => {
+    void attemptAt(this.#context, machine, 'the operator', async (root) => {
       isDone = !(await root.call(update)).error;
       return isDone;
     });
-    await this.#demand(rules.replacement, () => !isDone && `${machine.name} gets no new address`);
+    await this.#waitFor(rules.replacement, () => !isDone && `${machine.name} gets no new address`);
   }
 
   #awaitReadiness(): Promise<void> {
-    return this.#demand(rules.recovery, () => {
+    return this.#waitFor(rules.recovery, () => {
       if (this.#cluster.leader === null) return 'no leader is elected';
       const late = this.#cluster.machines.find(
-        ({ isInItsRole, life }) =>
+        ({ isInItsRole, process: life }) =>
           !isInItsRole || life?.offer?.services.health.obstacles.length !== 0,
       );
       return late !== undefined && `${late.name} is not ready`;
@@ -206,7 +211,7 @@ export class Recovery {
   }
 
   async #awaitEndOfConditions(): Promise<void> {
-    const { world } = this.#scene;
+    const { world } = this.#context;
     const sinceMs = world.clock.now() + 2 * this.#aftermathMs;
     while (!(await world.until(() => false, 1000))) {
       const open = this.#cluster.machines.flatMap(({ name, conditions }) =>
@@ -214,15 +219,15 @@ export class Recovery {
       );
       if (open.length === 0) return;
       const late = open.find(({ key }) => world.clock.now() - sinceMs > lingeringMs(key));
-      if (late) world.break(rules.recovery, late.text);
+      if (late) world.fail(rules.recovery, late.text);
     }
   }
 
   /** Waits until `problem` returns false. Allows time for a member to be readmitted and to receive all data. */
-  async #demand(rule: string, lack: () => string | false): Promise<void> {
-    const { world, plan, ledger } = this.#scene;
+  async #waitFor(rule: string, problem: () => string | false): Promise<void> {
+    const { world, plan, modelHistory: ledger } = this.#context;
     const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, ledger.loggedBytes);
-    if (await world.until(() => lack() === false, limitMs)) return;
-    world.break(rule, `${lack()} within ${Math.round(limitMs)} ms`);
+    if (await world.until(() => problem() === false, limitMs)) return;
+    world.fail(rule, `${problem()} within ${Math.round(limitMs)} ms`);
   }
 }

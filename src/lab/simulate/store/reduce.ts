@@ -1,6 +1,6 @@
 /** Shrinks a failing run to few steps, few non-default thresholds and few slow links. */
 
-import { leaveOutParts } from '../../../common/leave-out-parts.ts';
+import { deltaDebug } from '../../../common/leave-out-parts.ts';
 import { drawPlan, type Selection } from './plan.ts';
 import { type StoreResult, simulateStore } from './run.ts';
 import { alwaysDrawn, drawnNames } from './thresholds.ts';
@@ -36,15 +36,15 @@ export async function reduce(failed: StoreResult): Promise<Reduced> {
   };
   for (let before: Reduced | null = null; before !== best; ) {
     before = best;
-    await leaveOutParts(
+    await deltaDebug(
       () => best.selection.steps,
       (kept) => stillFails({ steps: kept }),
     );
-    await leaveOutParts(
+    await deltaDebug(
       () => best.selection.thresholds,
       (kept) => stillFails({ thresholds: kept }),
     );
-    await leaveOutParts(
+    await deltaDebug(
       () => best.selection.links,
       (kept) => stillFails({ links: kept }),
     );

@@ -2,7 +2,7 @@
 
 import { putRequest } from '../../../store/api/kv.ts';
 import { attemptAt } from './attempt.ts';
-import { type Client, isNoSpace, type Scene } from './client.ts';
+import { type Client, isNoSpace, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import type { Exemption } from './exemptions.ts';
 import type { Machine } from './machine.ts';
@@ -11,25 +11,25 @@ import { spareBytes } from './space-rules.ts';
 import { allKeys } from './workload.ts';
 
 /** How long a member reports a lack of space before the operator acts, in milliseconds. */
-const patienceMs = 3000;
+const operatorDelayMs = 3000;
 
 /**
  * Starts the operator. A member that lags for lack of space must catch up once the keys are deleted. Disks are enlarged
  * only in the documented cases.
  */
-export function keepRelieving(scene: Scene, cluster: Cluster): void {
-  const { world } = scene;
+export function startSpaceOperator(context: RunContext, cluster: Cluster): void {
+  const { world } = context;
   const { machines } = cluster;
   const enlarge = ({ name, volume }: Machine, exemption: Exemption): void => {
-    world.tell(`an operator enlarges the disk of ${name}`);
+    world.log(`an operator enlarges the disk of ${name}`);
     world.excuse(exemption);
     volume.capacityBytes *= 2;
     volume.release();
   };
-  const relieve = async (behind: readonly Machine[]): Promise<void> => {
-    const other = machines.find((machine) => machine.life?.isReady && !behind.includes(machine));
-    if (other !== undefined) await attemptAt(scene, other, 'the operator', clearAndPut);
-    await world.sleep(patienceMs);
+  const freeSpace = async (behind: readonly Machine[]): Promise<void> => {
+    const other = machines.find((machine) => machine.process?.isReady && !behind.includes(machine));
+    if (other !== undefined) await attemptAt(context, other, 'the operator', clearAndPut);
+    await world.sleep(operatorDelayMs);
     const left = behind.filter(({ asksForSpace }) => asksForSpace);
     if (left.length === 0) world.reach('a member stays behind until keys are deleted');
     if (!cluster.isMinority(left)) return;
@@ -38,8 +38,8 @@ export function keepRelieving(scene: Scene, cluster: Cluster): void {
       if (spareBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
   };
   let asking: readonly Machine[] = [];
-  let relieving: Promise<null> | null = null;
-  world.clock.every(patienceMs, () => {
+  let freeing: Promise<null> | null = null;
+  world.clock.every(operatorDelayMs, () => {
     const before = asking;
     asking = machines.filter(
       (it) => it.asksForSpace || (it.volume.isTiny && (it.hasAlarm || it.keepsGarbage)),
@@ -47,18 +47,20 @@ export function keepRelieving(scene: Scene, cluster: Cluster): void {
     const stuck = asking.filter((machine) => before.includes(machine));
     for (const machine of stuck) if (machine.volume.isTiny) enlarge(machine, 'tinyDiskGrows');
     const behind = stuck.filter(({ volume }) => !volume.isTiny);
-    if (behind.length > 0) relieving ??= relieve(behind).then(() => (relieving = null));
+    if (behind.length > 0) freeing ??= freeSpace(behind).then(() => (freeing = null));
   });
 }
 
 async function compact(root: Client): Promise<boolean> {
-  const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
+  const { error } = await root.write(
+    compaction(root.context.modelHistory.model.state.revision, false),
+  );
   return error === undefined || /compacted/.test(error.message);
 }
 
 /** Deletes all keys, and compacts after each batch. Halves the batch after NOSPACE. Resolves to true on success. */
 export async function clear(root: Client): Promise<boolean> {
-  const { world, ledger } = root.scene;
+  const { world, modelHistory: ledger } = root.context;
   for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {
     const pairs = ledger.model.timeline.stateAt(ledger.model.state.revision);
     const rangeEnd = pairs[count]?.key ?? allKeys.rangeEnd;
@@ -73,7 +75,7 @@ export async function clear(root: Client): Promise<boolean> {
 }
 
 export async function clearWithLeases(root: Client): Promise<boolean> {
-  const { model } = root.scene.ledger;
+  const { model } = root.context.modelHistory;
   for (const id of model.state.leases.keys()) await root.write(revocation(id));
   return (await clear(root)) && model.state.leases.size === 0;
 }

@@ -3,7 +3,7 @@
 import * as kv from '../../../store/api/kv.ts';
 import { type WatchCreateRequest, watchCreateRequest } from '../../../store/api/watch.ts';
 import { within } from '../../check/store/model.ts';
-import type { Dice } from './dice.ts';
+import type { Rng } from './dice.ts';
 import type { Model } from './model.ts';
 import type { Plan } from './plan.ts';
 
@@ -15,13 +15,13 @@ const prefixes = ['a/', 'b/', 'c/'];
 const oddEndings = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
 
 export class Requests {
-  readonly #dice: Dice;
+  readonly #rng: Rng;
   readonly #plan: Plan;
   readonly #model: Model;
 
   /** @param model provides the existing revisions, keys and leases */
-  constructor(dice: Dice, plan: Plan, model: Model) {
-    this.#dice = dice;
+  constructor(rng: Rng, plan: Plan, model: Model) {
+    this.#rng = rng;
     this.#plan = plan;
     this.#model = model;
   }
@@ -35,53 +35,53 @@ export class Requests {
   /** A key number. A few are drawn often, so that their keys get many versions. */
   #number(): number {
     const { keyCount } = this.#plan;
-    return this.#dice.chance(0.3)
-      ? Math.floor((keyCount * this.#dice.below(4)) / 4)
-      : this.#dice.below(keyCount);
+    return this.#rng.chance(0.3)
+      ? Math.floor((keyCount * this.#rng.below(4)) / 4)
+      : this.#rng.below(keyCount);
   }
 
   key(): string {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const key = this.#keyAt(this.#number());
-    if (dice.chance(this.#plan.longChance)) return key.padEnd(dice.one([1500, 20_000]), '.');
-    return dice.chance(0.1) ? key + dice.one(oddEndings) : key;
+    if (rng.chance(this.#plan.longChance)) return key.padEnd(rng.pick([1500, 20_000]), '.');
+    return rng.chance(0.1) ? key + rng.pick(oddEndings) : key;
   }
 
   value(): string {
-    const dice = this.#dice;
-    if (dice.chance(0.1)) return '';
-    const length = dice.chance(this.#plan.longChance)
-      ? dice.between(1000, 50_000)
-      : dice.between(1, 150);
+    const rng = this.#rng;
+    if (rng.chance(0.1)) return '';
+    const length = rng.chance(this.#plan.longChance)
+      ? rng.between(1000, 50_000)
+      : rng.between(1, 150);
     // Some values are compressible.
-    return ''.padEnd(length, dice.bytes(dice.one([2, 200])).toString('latin1'));
+    return ''.padEnd(length, rng.bytes(rng.pick([2, 200])).toString('latin1'));
   }
 
   keys(): Keys {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const from = this.#number();
-    const prefix = dice.one(prefixes);
+    const prefix = rng.pick(prefixes);
     const [one, other] = [this.key(), this.key()].sort() as [string, string];
-    return dice.one([
+    return rng.pick([
       { key: one, rangeEnd: '' },
       { key: one, rangeEnd: `${one}\0` },
       { key: one, rangeEnd: `${other}\0` },
       { key: other, rangeEnd: '\0' },
       // Permissions for an empty range are not modelled.
       { key: other, rangeEnd: this.#plan.hasUsers ? '' : one },
-      { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + dice.between(1, 30)) },
-      { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + dice.between(1, 300)) },
+      { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + rng.between(1, 30)) },
+      { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + rng.between(1, 300)) },
       { key: prefix, rangeEnd: `${prefix[0]}0` },
-      dice.chance(0.3) ? { key: '\0', rangeEnd: '\0' } : { key: other, rangeEnd: '' },
+      rng.chance(0.3) ? { key: '\0', rangeEnd: '\0' } : { key: other, rangeEnd: '' },
     ]);
   }
 
   /** A revision, usually one that can be read. */
   revision(): number {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const { revision, compactRevision } = this.#model.state;
-    const within = compactRevision + dice.below(revision - compactRevision + 1);
-    return dice.one([
+    const within = compactRevision + rng.below(revision - compactRevision + 1);
+    return rng.pick([
       within,
       within,
       within,
@@ -95,26 +95,26 @@ export class Requests {
   /** A lease id, usually one that exists. */
   lease(): bigint {
     const ids = [...this.#model.state.leases.keys()];
-    return ids.length > 0 && this.#dice.chance(0.95) ? this.#dice.one(ids) : this.leaseId();
+    return ids.length > 0 && this.#rng.chance(0.95) ? this.#rng.pick(ids) : this.leaseId();
   }
 
   /** Draws from few ids, so that the same id is granted again. */
   leaseId(): bigint {
-    return this.#dice.one([1n, 2n, 3n, 255n, 256n, -1n, 2n ** 63n - 1n]);
+    return this.#rng.pick([1n, 2n, 3n, 255n, 256n, -1n, 2n ** 63n - 1n]);
   }
 
   range(): kv.RangeRequest {
-    const dice = this.#dice;
-    const bound = (): number => (dice.chance(0.04) ? Math.max(0, this.revision()) : 0);
+    const rng = this.#rng;
+    const bound = (): number => (rng.chance(0.04) ? Math.max(0, this.revision()) : 0);
     return kv.rangeRequest.create({
       ...this.keys(),
-      ...(dice.chance(0.005) && { key: '' }),
-      ...(dice.chance(0.2) && { sortOrder: dice.below(3), sortTarget: dice.below(5) }),
-      limit: dice.chance(0.5) ? dice.between(1, 100) : 0,
-      revision: dice.chance(0.35) ? this.revision() : 0,
-      serializable: dice.chance(0.4),
-      keysOnly: dice.chance(0.15),
-      countOnly: dice.chance(0.15),
+      ...(rng.chance(0.005) && { key: '' }),
+      ...(rng.chance(0.2) && { sortOrder: rng.below(3), sortTarget: rng.below(5) }),
+      limit: rng.chance(0.5) ? rng.between(1, 100) : 0,
+      revision: rng.chance(0.35) ? this.revision() : 0,
+      serializable: rng.chance(0.4),
+      keysOnly: rng.chance(0.15),
+      countOnly: rng.chance(0.15),
       minModRevision: bound(),
       maxModRevision: bound(),
       minCreateRevision: bound(),
@@ -123,30 +123,30 @@ export class Requests {
   }
 
   put(key: string = this.key()): kv.PutRequest {
-    const dice = this.#dice;
-    const [ignoreValue, ignoreLease] = [dice.chance(0.04), dice.chance(0.04)];
-    const hasLease = dice.chance(this.#model.state.leases.size > 0 ? 0.5 : 0.02);
+    const rng = this.#rng;
+    const [ignoreValue, ignoreLease] = [rng.chance(0.04), rng.chance(0.04)];
+    const hasLease = rng.chance(this.#model.state.leases.size > 0 ? 0.5 : 0.02);
     return {
-      key: dice.chance(0.005) ? '' : key,
-      value: ignoreValue && dice.chance(0.9) ? '' : this.value(),
-      lease: hasLease && (!ignoreLease || dice.chance(0.1)) ? this.lease() : 0n,
-      prevKv: dice.chance(0.3),
+      key: rng.chance(0.005) ? '' : key,
+      value: ignoreValue && rng.chance(0.9) ? '' : this.value(),
+      lease: hasLease && (!ignoreLease || rng.chance(0.1)) ? this.lease() : 0n,
+      prevKv: rng.chance(0.3),
       ignoreValue,
       ignoreLease,
     };
   }
 
   deletion(): kv.DeleteRangeRequest {
-    return { ...this.keys(), prevKv: this.#dice.chance(0.25) };
+    return { ...this.keys(), prevKv: this.#rng.chance(0.25) };
   }
 
   /** Puts many neighbouring keys. */
   fill(): kv.TxnRequest {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const { keyCount } = this.#plan;
-    const from = dice.below(keyCount);
-    const length = Math.min(keyCount - from, dice.one([5, 20, 120]));
-    const lease = this.#model.state.leases.size > 0 && dice.chance(0.3) ? this.lease() : 0n;
+    const from = rng.below(keyCount);
+    const length = Math.min(keyCount - from, rng.pick([5, 20, 120]));
+    const lease = this.#model.state.leases.size > 0 && rng.chance(0.3) ? this.lease() : 0n;
     const success = Array.from({ length }, (_, at) => {
       const requestPut = kv.putRequest.create({
         key: this.#keyAt(from + at),
@@ -161,53 +161,51 @@ export class Requests {
   /** Puts values that cannot be compressed. */
   putAll(keys: readonly string[], valueBytes: number, lease: bigint): kv.TxnRequest {
     const success = keys.map((key) => {
-      const value = this.#dice.bytes(valueBytes).toString('latin1');
+      const value = this.#rng.bytes(valueBytes).toString('latin1');
       return kv.requestOp.create({ requestPut: kv.putRequest.create({ key, value, lease }) });
     });
     return kv.txnRequest.create({ success });
   }
 
   transaction(isReadOnly: boolean, depth = 0): kv.TxnRequest {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const operation = (): Partial<kv.RequestOp> => {
-      if (depth < 2 && dice.chance(0.12))
+      if (depth < 2 && rng.chance(0.12))
         return { requestTxn: this.transaction(isReadOnly, depth + 1) };
-      if (isReadOnly || dice.chance(0.35)) return { requestRange: this.range() };
-      return dice.chance(0.7)
-        ? { requestPut: this.put() }
-        : { requestDeleteRange: this.deletion() };
+      if (isReadOnly || rng.chance(0.35)) return { requestRange: this.range() };
+      return rng.chance(0.7) ? { requestPut: this.put() } : { requestDeleteRange: this.deletion() };
     };
     const branch = (): kv.RequestOp[] =>
-      (!isReadOnly && dice.chance(0.3)
+      (!isReadOnly && rng.chance(0.3)
         ? this.#sameKeyAgain()
-        : dice.some(dice.below(4), operation)
+        : rng.some(rng.below(4), operation)
       ).map((each) => kv.requestOp.create(each));
-    const compare = dice.some(dice.one([0, 0, 1, 1, 2]), () => this.#comparison());
+    const compare = rng.some(rng.pick([0, 0, 1, 1, 2]), () => this.#comparison());
     return { compare, success: branch(), failure: branch() };
   }
 
   /** Touches one key several times in a branch. etcd allows an open-ended deletion to cover a key that is also put. */
   #sameKeyAgain(): Partial<kv.RequestOp>[] {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const key = [this.key(), this.key(), this.key()].sort()[2] as string;
     const deletion = (): Partial<kv.RequestOp> => {
-      const from = dice.chance(0.7) ? key : key.slice(0, 5);
-      return { requestDeleteRange: { key: from, rangeEnd: '\0', prevKv: dice.chance(0.3) } };
+      const from = rng.chance(0.7) ? key : key.slice(0, 5);
+      return { requestDeleteRange: { key: from, rangeEnd: '\0', prevKv: rng.chance(0.3) } };
     };
     const read = (): Partial<kv.RequestOp> => ({
-      requestRange: { ...this.range(), key, rangeEnd: dice.one(['', '\0']) },
+      requestRange: { ...this.range(), key, rangeEnd: rng.pick(['', '\0']) },
     });
     const others = (): Partial<kv.RequestOp>[] =>
-      dice.some(dice.below(3), () => (dice.chance(0.6) ? deletion() : read()));
+      rng.some(rng.below(3), () => (rng.chance(0.6) ? deletion() : read()));
     return [...others(), { requestPut: this.put(key) }, ...others()];
   }
 
   #comparison(): kv.Compare {
-    const dice = this.#dice;
-    const keys = dice.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
+    const rng = this.#rng;
+    const keys = rng.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
     // A comparison with an existing pair holds for some keys of a range, and not for others.
-    const pair = dice.one(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
-    const target = dice.below(5);
+    const pair = rng.pick(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
+    const target = rng.below(5);
     const wanted = [
       { version: pair?.version ?? 0 },
       { createRevision: pair?.createRevision ?? 0 },
@@ -219,28 +217,28 @@ export class Requests {
       ...keys,
       ...wanted[target],
       target,
-      result: dice.one([0, 0, 1, 2, 3]),
+      result: rng.pick([0, 0, 1, 2, 3]),
     });
   }
 
   /** Watches of one stream. Some differ in one option only, to catch a member that confuses them. */
   watches(): WatchCreateRequest[] {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const options = (): Partial<WatchCreateRequest> => ({
-      prevKv: dice.chance(0.5),
-      filters: dice.chance(0.15) ? [dice.below(2)] : [],
-      fragment: dice.chance(0.3),
-      progressNotify: dice.chance(0.3),
+      prevKv: rng.chance(0.5),
+      filters: rng.chance(0.15) ? [rng.below(2)] : [],
+      fragment: rng.chance(0.3),
+      progressNotify: rng.chance(0.3),
     });
     const { key, rangeEnd } = this.keys();
     const first = watchCreateRequest.create({
       ...options(),
       key,
       rangeEnd: rangeEnd === '\0' || rangeEnd > key ? rangeEnd : '',
-      startRevision: dice.chance(0.5) ? Math.max(0, this.revision() + dice.one([0, 0, 0, 5])) : 0,
+      startRevision: rng.chance(0.5) ? Math.max(0, this.revision() + rng.pick([0, 0, 0, 5])) : 0,
     });
     const similar = (): WatchCreateRequest =>
-      dice.one([first, { ...first, prevKv: !first.prevKv }, { ...first, ...options() }]);
-    return [first, ...dice.some(dice.below(4), similar)];
+      rng.pick([first, { ...first, prevKv: !first.prevKv }, { ...first, ...options() }]);
+    return [first, ...rng.some(rng.below(4), similar)];
   }
 }

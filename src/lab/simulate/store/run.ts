@@ -21,12 +21,12 @@ import { ownLevel } from '../../../store/server/config/version.ts';
 import { commandKinds } from '../../../store/server/machine/commands.ts';
 import { settled } from '../../ground/time/virtual-clock.ts';
 import { Audit } from './audit.ts';
-import type { Scene } from './client.ts';
+import type { RunContext } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { Corruption } from './corruption.ts';
-import { Dice } from './dice.ts';
+import { Rng } from './dice.ts';
 import type { Exemption } from './exemptions.ts';
-import { Ledger } from './ledger.ts';
+import { ModelHistory } from './ledger.ts';
 import { aftermathMs, describe } from './network.ts';
 import { drawPlan, type Plan, type Selection, select } from './plan.ts';
 import { SpaceRules } from './space-rules.ts';
@@ -38,7 +38,7 @@ export interface StoreResult {
   /** The first rule that was broken, or null. */
   readonly violation: Violation | null;
   /** The trace of the run, one line for each event. */
-  readonly story: readonly string[];
+  readonly trace: readonly string[];
   /** How often each mode was reached. */
   readonly reached: ReadonlyMap<Reached, number>;
   /** How often each exemption was used. */
@@ -56,37 +56,37 @@ export async function simulateStore(seed: number, selection: Selection = {}): Pr
 
 export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'>> {
   const world = new World();
-  const ledger = new Ledger(world);
+  const modelHistory = new ModelHistory(world);
   // An unhandled rejection would crash a real member. Node.js reports it only when the run returns to the event loop.
   const onRejection = (error: unknown): void => world.noteThrown(error);
   process.on('unhandledRejection', onRejection);
   try {
-    await run(world, ledger, plan);
+    await run(world, modelHistory, plan);
     await settled();
   } finally {
     process.off('unhandledRejection', onRejection);
   }
-  const { violation, story, reached, excused } = world;
-  return { violation, story, reached, excused, revisions: ledger.model.state.revision };
+  const { violation, trace, reached, excused } = world;
+  return { violation, trace, reached, excused, revisions: modelHistory.model.state.revision };
 }
 
-async function run(world: World, ledger: Ledger, plan: Plan): Promise<void> {
-  for (const line of describe(plan.network)) world.tell(line);
-  const cluster = new Cluster(world, plan, ledger);
-  const space = new SpaceRules(world, cluster, ledger.model);
-  const scene: Scene = { world, ledger, plan, space, openCalls: new Set() };
-  const corruption = new Corruption(scene, cluster);
-  const workload = new Workload(scene, cluster);
-  const serves = (): boolean => cluster.machines.some(({ life }) => life?.isReady);
+async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promise<void> {
+  for (const line of describe(plan.network)) world.log(line);
+  const cluster = new Cluster(world, plan, modelHistory);
+  const space = new SpaceRules(world, cluster, modelHistory.model);
+  const context: RunContext = { world, modelHistory, plan, space, openCalls: new Set() };
+  const corruption = new Corruption(context, cluster);
+  const workload = new Workload(context, cluster);
+  const serves = (): boolean => cluster.machines.some(({ process: life }) => life?.isReady);
   await world.until(serves, 10_000 + aftermathMs(plan.network));
   if (plan.firstLevel > 0 && plan.firstLevel < ownLevel) raiseLevel(cluster, plan.firstLevel);
-  await takeSteps(scene, workload, corruption);
-  await new Audit(scene, cluster, workload).run();
+  await takeSteps(context, workload, corruption);
+  await new Audit(context, cluster, workload).run();
 }
 
 /** Raises the feature level as the leader would if the absent initial member had once run an earlier release. */
 function raiseLevel({ leader }: Cluster, level: number): void {
-  const member = leader?.life?.member;
+  const member = leader?.process?.member;
   const rise = JSON.stringify({ level, members: member?.replica.status().membership.voters });
   const call = { timeoutMs: Number.POSITIVE_INFINITY, fail() {} };
   member?.command(commandKinds.level, Buffer.from(rise), call, () => {});
@@ -94,7 +94,7 @@ function raiseLevel({ leader }: Cluster, level: number): void {
 
 /** A `corrupt` step may wait for an earlier repair, and a `flood` for an earlier flood. That delays all later steps. */
 async function takeSteps(
-  { world, plan }: Scene,
+  { world, plan }: RunContext,
   workload: Workload,
   corruption: Corruption,
 ): Promise<void> {
@@ -104,7 +104,7 @@ async function takeSteps(
       world.clock.after(step.atMs - sinceMs, () => workload.take(step));
       continue;
     }
-    const dice = new Dice(step.seed);
+    const rng = new Rng(step.seed);
     await world.until(() => false, step.atMs - sinceMs);
     sinceMs = step.atMs;
     if (step.kind === 'flood') {
@@ -112,9 +112,9 @@ async function takeSteps(
       workload.take(step);
       continue;
     }
-    if (!corruption.isImpatient(dice))
+    if (!corruption.skipsWait(rng))
       await world.until(() => corruption.isDue, 20_000 + aftermathMs(plan.network));
-    corruption.strike(dice);
+    corruption.inject(rng);
   }
   await world.until(() => false, (plan.steps.at(-1)?.atMs ?? 0) - sinceMs);
   await world.until(() => workload.floods === 0, floodMs);

@@ -5,23 +5,23 @@
  */
 
 import { Lookups } from '../../../common/host-names.ts';
-import { SideVolume } from '../../../common/side-volume.ts';
-import { briefLane, SideWork } from '../../../common/side-work.ts';
+import { AuxiliaryVolume } from '../../../common/side-volume.ts';
+import { BackgroundIo, shortTaskLane } from '../../../common/side-work.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { wait } from '../../../store/server/pauses.ts';
 
-export type SideFault = 'a hung backup volume' | 'DNS timeouts';
+export type BackgroundIoFault = 'a hung backup volume' | 'DNS timeouts';
 
-export const isSideFault = (kind: string): boolean =>
+export const isBackgroundIoFault = (kind: string): boolean =>
   kind === 'a hung backup volume' || kind === 'DNS timeouts';
 
 const sideFiles = ['backup', 'draft', 'log', 'audit', 'certificate'].map((name) => `/side/${name}`);
 
 /** The host names of removed members, whose DNS lookups time out. */
-const silentNames = ['gone1', 'gone2', 'gone3'];
+const unresolvableNames = ['gone1', 'gone2', 'gone3'];
 
 /** How long glibc waits for a name server, in milliseconds. */
-const silenceMs = 10_000;
+const dnsTimeoutMs = 10_000;
 
 /** The interval of the stubs' I/O, and the time limit for I/O that the fault must not delay, in milliseconds. */
 const roundMs = 1000;
@@ -55,34 +55,39 @@ class Pool {
 
 /** The threads of one process. */
 export class Threads {
-  readonly budget: SideWork;
+  readonly budget: BackgroundIo;
   readonly #pool = new Pool(4);
   /** libuv gives lookups half of its threads. */
   readonly #forLookups = new Pool(2);
   readonly #lookups: Lookups;
   readonly #clock: Clock;
-  readonly #fault: () => SideFault | null;
+  readonly #fault: () => BackgroundIoFault | null;
 
   /** @param onDelay called with the work that an unrelated fault has delayed */
-  constructor(clock: Clock, fault: () => SideFault | null, onDelay: (what: string) => void) {
-    this.budget = new SideWork(clock);
+  constructor(
+    clock: Clock,
+    fault: () => BackgroundIoFault | null,
+    onDelay: (what: string) => void,
+  ) {
+    this.budget = new BackgroundIo(clock);
     this.#lookups = new Lookups(this.budget, clock);
     this.#clock = clock;
     this.#fault = fault;
-    const demand = (what: string, work: Promise<unknown>): void =>
+    const expectInTime = (what: string, work: Promise<unknown>): void =>
       void work.then(clock.after(roundMs, () => onDelay(what)));
     let hadFault = false;
     const round = (): void => {
-      if (hadFault && fault() === null) demand('a recovered volume', this.#write('/side/log'));
+      if (hadFault && fault() === null)
+        expectInTime('a recovered volume', this.#write('/side/log'));
       hadFault = fault() !== null;
       if (!hadFault) return;
       for (const path of sideFiles) void this.#write(path);
-      for (const name of silentNames) void this.#find(name);
-      demand('another volume', this.#write('/sound/log'));
-      demand('the DNS lookup of another name', this.#find('near'));
-      demand(
+      for (const name of unresolvableNames) void this.#find(name);
+      expectInTime('another volume', this.#write('/sound/log'));
+      expectInTime('the DNS lookup of another name', this.#find('near'));
+      expectInTime(
         'a password hash',
-        this.budget.run(briefLane, () => this.#pool.run(() => wait(clock, 50))),
+        this.budget.run(shortTaskLane, () => this.#pool.run(() => wait(clock, 50))),
       );
     };
     round();
@@ -101,8 +106,9 @@ export class Threads {
   }
 
   #find(name: string): Promise<unknown> {
-    const isSilent = (): boolean => this.#fault() === 'DNS timeouts' && silentNames.includes(name);
-    const ask = () => wait(this.#clock, isSilent() ? silenceMs : 1);
+    const isSilent = (): boolean =>
+      this.#fault() === 'DNS timeouts' && unresolvableNames.includes(name);
+    const ask = () => wait(this.#clock, isSilent() ? dnsTimeoutMs : 1);
     const answer = async () => (isSilent() ? Promise.reject(new Error('EAI_AGAIN')) : [name]);
     const system = () => this.#forLookups.run(() => this.#pool.run(ask)).then(answer);
     return this.#lookups.find(name, system, () => ask().then(answer)).catch(() => {});
@@ -110,7 +116,7 @@ export class Threads {
 
   #write(path: string): Promise<void> {
     const [clock, isSide] = [this.#clock, sideFiles.includes(path)];
-    const volume = new SideVolume(path, {
+    const volume = new AuxiliaryVolume(path, {
       clock,
       budget: this.budget,
       deviceOf: async () => Number(isSide),

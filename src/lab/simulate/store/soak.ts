@@ -6,7 +6,7 @@ import { type StoreResult, simulateStore } from './run.ts';
 /** The result omits the trace, which only a single run prints. */
 export const runStoreSeed = async (seed: number): Promise<StoreResult> => ({
   ...(await simulateStore(seed)),
-  story: [],
+  trace: [],
 });
 
 export const soakStore = (options: SeedsOptions<StoreResult>): Promise<void> =>

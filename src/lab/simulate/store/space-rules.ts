@@ -9,10 +9,10 @@ import { type Model, operationsIn, type State } from './model.ts';
 import type { Write } from './operations.ts';
 import type { World } from './world.ts';
 
-const lookMs = 50;
+const pollIntervalMs = 50;
 
 /** A member may reject a write based on a free-space report up to this old. */
-const memoryMs = 6000;
+const maxReportAgeMs = 6000;
 
 /** A change writes each key up to six times, and may copy its value. */
 const copyBytesOf = (pairs: readonly Pair[]): number =>
@@ -35,7 +35,7 @@ function neededBytes(write: Refusable, { timeline }: Model, { revision }: State)
 }
 
 /** The free space of a disk, minus all margins that its member may reserve. */
-export function spareBytes({ volume, life, thresholds }: Machine): number {
+export function spareBytes({ volume, process: life, thresholds }: Machine): number {
   const marginBytes = Math.min(thresholds.reserveBytes, volume.capacityBytes / 8);
   const unappliedBytes = life?.member?.replica.unappliedBytes ?? 0;
   const debtBytes =
@@ -66,7 +66,7 @@ export class SpaceRules {
   readonly #cluster: Cluster;
   readonly #model: Model;
   /** The recent values of `spareBytes`. */
-  readonly #looks = new Map<Machine, number[]>();
+  readonly #samples = new Map<Machine, number[]>();
   /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
 
@@ -75,22 +75,22 @@ export class SpaceRules {
     this.#cluster = cluster;
     this.#model = model;
     for (const machine of [...cluster.machines, cluster.spare])
-      machine.onNoSpace = () => this.#judgeWait(machine);
+      machine.onNoSpace = () => this.#checkWait(machine);
     const put = { request: new Uint8Array(0), takesSpace: true };
     cluster.elections.isFull = (leader) =>
       this.#lacks(leader, neededBytes(put, model, model.state));
-    world.clock.every(lookMs, () => this.#look());
+    world.clock.every(pollIntervalMs, () => this.#poll());
   }
 
-  #look(): void {
+  #poll(): void {
     for (const machine of this.#cluster.machines) {
-      const looks = this.#looks.get(machine) ?? [];
-      this.#looks.set(machine, looks);
-      looks.push(machine.volume.isLimited ? spareBytes(machine) : Number.POSITIVE_INFINITY);
-      if (looks.length > memoryMs / lookMs) looks.shift();
+      const samples = this.#samples.get(machine) ?? [];
+      this.#samples.set(machine, samples);
+      samples.push(machine.volume.isLimited ? spareBytes(machine) : Number.POSITIVE_INFINITY);
+      if (samples.length > maxReportAgeMs / pollIntervalMs) samples.shift();
       if (machine.keepsGarbage && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
         machine.volume.isTiny = this.#world.excuse('longKeys');
-      if (this.#world.clock.now() - machine.ignoredMs > memoryMs) continue;
+      if (this.#world.clock.now() - machine.ignoredMs > maxReportAgeMs) continue;
       if (spareBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());
     }
@@ -98,14 +98,14 @@ export class SpaceRules {
 
   /** Whether a member has recently had fewer than `bytes` available. */
   #lacks(machine: Machine, bytes: number): boolean {
-    const leastBytes = Math.min(spareBytes(machine), ...(this.#looks.get(machine) ?? []));
-    if (leastBytes < bytes) return true;
-    const sinceMs = this.#world.clock.now() - memoryMs;
-    const { takenMs, surprisedMs } = machine.volume;
+    const minBytes = Math.min(spareBytes(machine), ...(this.#samples.get(machine) ?? []));
+    if (minBytes < bytes) return true;
+    const sinceMs = this.#world.clock.now() - maxReportAgeMs;
+    const { filledUntilMs: takenMs, unexpectedEnospcMs: surprisedMs } = machine.volume;
     if (takenMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
       return this.#world.excuse('lacksTables');
-    if (leastBytes - 32 * longBoundsBytes(machine) < bytes) return this.#world.excuse('longKeys');
+    if (minBytes - 32 * longBoundsBytes(machine) < bytes) return this.#world.excuse('longKeys');
     return (
       surprisedMs > sinceMs - machine.thresholds.hiddenLimitMs && this.#world.excuse('hiddenLimit')
     );
@@ -115,15 +115,15 @@ export class SpaceRules {
    * Checks that a NOSPACE error, which the quota does not explain, was justified.
    * @param states the states that the member may have had
    */
-  judgeRefusal(name: string, write: Refusable, states: readonly State[]): void {
-    const { machines, troubles } = this.#cluster;
+  checkRejection(name: string, write: Refusable, states: readonly State[]): void {
+    const { machines, activeFaults: troubles } = this.#cluster;
     const bytes = Math.max(...states.map((state) => neededBytes(write, this.#model, state)));
     const short = machines.filter((machine) => this.#lacks(machine, bytes));
     const away = machines.filter((machine) => troubles.has(machine.name) || troubles.has(name));
     if (short.some(({ isVoter }) => isVoter) && !this.#cluster.isMinority([...short, ...away]))
       return;
     const spare = machines.map((each) => `${each.name} ${Math.round(spareBytes(each))}`);
-    this.#world.break(
+    this.#world.fail(
       short.length > 0
         ? 'a faulty minority never blocks the majority'
         : 'NOSPACE is returned only when space is short',
@@ -132,24 +132,27 @@ export class SpaceRules {
   }
 
   /** Checks a write that timed out waiting for space. Without a fault, it needs the same justification as a refusal. */
-  judgeLongWait(name: string, write: Refusable, states: readonly State[]): void {
-    const { machines, troubles } = this.#cluster;
-    if (!machines.some((it) => troubles.has(it.name))) this.judgeRefusal(name, write, states);
+  checkLongWait(name: string, write: Refusable, states: readonly State[]): void {
+    const { machines, activeFaults: troubles } = this.#cluster;
+    if (!machines.some((it) => troubles.has(it.name))) this.checkRejection(name, write, states);
   }
 
   /** Checks a member that has used up its reserve and cannot write. */
-  #judgeWait(machine: Machine): void {
+  #checkWait(machine: Machine): void {
     const world = this.#world;
     const { name, volume } = machine;
     const waiting = this.#cluster.machines.filter((it) => it === machine || it.asksForSpace);
-    if (Math.max(volume.takenMs, volume.surprisedMs) > world.clock.now() - memoryMs)
+    if (
+      Math.max(volume.filledUntilMs, volume.unexpectedEnospcMs) >
+      world.clock.now() - maxReportAgeMs
+    )
       world.excuse('takenSpace');
     else if (volume.isTiny) world.excuse('tinyDiskFull');
     else if (this.#cluster.isMinority(waiting)) world.excuse('fullMinority');
     else if (longBoundsBytes(machine) > 0) volume.isTiny = world.excuse('longKeys');
     else {
       const detail = `${name} waits with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
-      world.break('a member does not fill its disk', detail);
+      world.fail('a member does not fill its disk', detail);
     }
   }
 }

@@ -2,11 +2,11 @@
 
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
 import { watchCreateRequest } from '../../../store/api/watch.ts';
-import { Client, type Reply, type Scene } from './client.ts';
+import { Client, type Reply, type RunContext } from './client.ts';
 import { Connection } from './connection.ts';
 import type { LeaseCalls } from './lease-calls.ts';
 import type { Machine } from './machine.ts';
-import { answerMs } from './network.ts';
+import { responseLimitMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys, asRoot } from './workload.ts';
@@ -17,55 +17,55 @@ const roundMs = 1000;
 /** The clients at one member. */
 export class SteadyClients {
   readonly root: Client;
-  readonly #scene: Scene;
+  readonly #context: RunContext;
   readonly #name: string;
-  readonly #answerMs: number;
+  readonly #responseLimitMs: number;
   readonly #watch: WatchStream;
   readonly #loops: Promise<void>[] = [];
   #isOver = false;
 
   /** @throws Error if the member is not serving clients */
-  constructor(scene: Scene, { name, life }: Machine) {
+  constructor(context: RunContext, { name, process: life }: Machine) {
     if (!life?.offer) throw new Error(`${name} is not serving clients`);
     const connection = new Connection(life, life.offer, 1e9);
     this.root = new Client(
-      scene,
+      context,
       connection,
-      scene.plan.hasUsers ? asRoot : null,
+      context.plan.hasUsers ? asRoot : null,
       'the liveness test',
     );
-    this.#scene = scene;
+    this.#context = context;
     this.#name = name;
-    this.#answerMs = answerMs(scene.plan.network);
+    this.#responseLimitMs = responseLimitMs(context.plan.network);
     this.#watch = new WatchStream(this.root, [watchCreateRequest.create(allKeys)]);
   }
 
   /**
    * Requires a call to succeed in time, and returns its response. @param loadMs extra time for large values ahead of it
    */
-  async demand<Response>(
+  async expectSuccess<Response>(
     what: string,
     loadMs: number,
     call: Promise<Reply<Response>>,
   ): Promise<Response | undefined> {
-    const { world } = this.#scene;
+    const { world } = this.#context;
     const name = `${what} at ${this.#name}`;
-    const { answer, error } = await world.within(name, this.#answerMs + loadMs, call);
-    if (error) world.break('the cluster makes progress', `${name} fails: ${error.message}`);
+    const { answer, error } = await world.within(name, this.#responseLimitMs + loadMs, call);
+    if (error) world.fail('the cluster makes progress', `${name} fails: ${error.message}`);
     return answer;
   }
 
   /** Resolves to the revision of the put. */
   async put(key: string, value: string, loadMs: number): Promise<number> {
     const call = this.root.write(put(putRequest.create({ key, value })));
-    return (await this.demand('a put', loadMs, call))?.header?.revision ?? 0;
+    return (await this.expectSuccess('a put', loadMs, call))?.header?.revision ?? 0;
   }
 
   /** Resolves when the watch has the event of a revision. */
-  see(revision: number, loadMs: number): Promise<void> {
-    const { world } = this.#scene;
+  awaitEvent(revision: number, loadMs: number): Promise<void> {
+    const { world } = this.#context;
     const seen = world.when(() => this.#watch.hasSeen(revision));
-    return world.within(`an event at ${this.#name}`, this.#answerMs + loadMs, seen);
+    return world.within(`an event at ${this.#name}`, this.#responseLimitMs + loadMs, seen);
   }
 
   /** Puts, reads and watches until `stop`. A leader's reads never wait for large values. */
@@ -73,8 +73,8 @@ export class SteadyClients {
     const key = `small/${this.#name}`;
     const read = range(rangeRequest.create({ key }));
     this.#repeat(roundMs, async () => {
-      await this.see(await this.put(key, '', loadMs), loadMs);
-      await this.demand('a read', isLeader ? 0 : loadMs, this.root.read(read));
+      await this.awaitEvent(await this.put(key, '', loadMs), loadMs);
+      await this.expectSuccess('a read', isLeader ? 0 : loadMs, this.root.read(read));
     });
   }
 
@@ -83,19 +83,19 @@ export class SteadyClients {
    * completes before the previous TTL runs out, so `LeaseCalls` fails the run if the lease expires.
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
-    const ttl = Math.max(2, Math.ceil((2 * this.#answerMs) / 1000));
-    await this.demand('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
+    const ttl = Math.max(2, Math.ceil((2 * this.#responseLimitMs) / 1000));
+    await this.expectSuccess('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
     // The renewal of a long lease waits for the log, but for a second or two round trips at most.
-    const loggingMs = isLong ? 1000 + this.#answerMs : 0;
+    const loggingMs = isLong ? 1000 + this.#responseLimitMs : 0;
     // etcd's clients renew after a third of the TTL.
     this.#repeat((1000 * ttl) / 3, () =>
-      this.demand('a renewal', loggingMs, leases.renew(this.root, id)),
+      this.expectSuccess('a renewal', loggingMs, leases.renew(this.root, id)),
     );
   }
 
   #repeat(everyMs: number, round: () => Promise<unknown>): void {
     const loop = async (): Promise<void> => {
-      while (!this.#isOver) await Promise.all([round(), this.#scene.world.sleep(everyMs)]);
+      while (!this.#isOver) await Promise.all([round(), this.#context.world.sleep(everyMs)]);
     };
     this.#loops.push(loop());
   }

@@ -22,7 +22,7 @@ export async function strandWatches(
   [stalled, reader, writer]: readonly [Client, Client, Client],
   cutOff: () => () => void,
 ): Promise<void> {
-  const { world, ledger } = writer.scene;
+  const { world, modelHistory: ledger } = writer.context;
   const writeAndCompact = async (client: Client): Promise<void> => {
     const write = put(putRequest.create({ key, value: ''.padEnd(2000, key) }));
     for (let left = 40; left > 0; left--) if ((await client.write(write)).error) break;

@@ -1,7 +1,7 @@
 /** Randomizes the thresholds of a member, as FoundationDB's simulator randomizes its knobs. */
 
 import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
-import { Dice } from './dice.ts';
+import { Rng } from './dice.ts';
 
 export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
@@ -83,7 +83,7 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
 /** These are drawn from a generator of their own, so that they do not change the plans of recorded seeds. */
-const ofOverload: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
+const overloadNames: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
 
 /** With the defaults of these thresholds, a run would spend its time filling megabytes with zeros. */
 export const alwaysDrawn: readonly ThresholdName[] = [
@@ -114,16 +114,16 @@ const keptForNetworks: readonly ThresholdName[] = [
 
 /** The thresholds of each member of a cluster. Those that are left out keep their defaults. */
 export function drawThresholds(
-  dice: Dice,
+  rng: Rng,
   memberCount: number,
   {
     hasNetwork = false,
     hasSmallDisks = false,
   }: { hasNetwork?: boolean; hasSmallDisks?: boolean } = {},
 ): readonly DrawnThresholds[] {
-  const draw = (rng: Dice, names: readonly ThresholdName[]): DrawnThresholds => {
+  const draw = (rng: Rng, names: readonly ThresholdName[]): DrawnThresholds => {
     // The defaults are made for larger disks.
-    const share = hasSmallDisks ? 1 : rng.one([0.3, 0.7, 1]);
+    const share = hasSmallDisks ? 1 : rng.pick([0.3, 0.7, 1]);
     const chosen = names
       .filter((name) => !hasNetwork || !keptForNetworks.includes(name))
       .filter((name) => alwaysDrawn.includes(name) || rng.chance(share));
@@ -131,10 +131,12 @@ export function drawThresholds(
       chosen.map((name) => [name, rng.between(...(ranges[name] as Range))]),
     );
   };
-  const ofCluster = draw(dice, shared);
-  const others = drawnNames.filter((name) => !shared.includes(name) && !ofOverload.includes(name));
-  return dice.some(memberCount, () => {
-    const own = draw(dice, others);
-    return { ...own, ...draw(new Dice(own.segmentBytes as number), ofOverload), ...ofCluster };
+  const sharedValues = draw(rng, shared);
+  const others = drawnNames.filter(
+    (name) => !shared.includes(name) && !overloadNames.includes(name),
+  );
+  return rng.some(memberCount, () => {
+    const own = draw(rng, others);
+    return { ...own, ...draw(new Rng(own.segmentBytes as number), overloadNames), ...sharedValues };
   });
 }

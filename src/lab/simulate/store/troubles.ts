@@ -2,10 +2,10 @@
 
 import type { Clock } from '../../../replica/index.ts';
 
-export class Troubles {
+export class ActiveFaults {
   readonly #clock: Clock;
   readonly #aftermathMs: number;
-  readonly #troubles = new Set<{ readonly name: string; untilMs: number }>();
+  readonly #faults = new Set<{ readonly name: string; untilMs: number }>();
 
   /** @param aftermathMs how long a fault still counts after its end */
   constructor(clock: Clock, aftermathMs: number) {
@@ -15,15 +15,15 @@ export class Troubles {
 
   /** Records a fault of a member, and returns a function that ends it. */
   begin(name: string): () => void {
-    const trouble = { name, untilMs: Number.POSITIVE_INFINITY };
-    this.#troubles.add(trouble);
+    const fault = { name, untilMs: Number.POSITIVE_INFINITY };
+    this.#faults.add(fault);
     return () => {
-      trouble.untilMs = Math.min(trouble.untilMs, this.#clock.now() + this.#aftermathMs);
+      fault.untilMs = Math.min(fault.untilMs, this.#clock.now() + this.#aftermathMs);
     };
   }
 
   has(name: string): boolean {
     const nowMs = this.#clock.now();
-    return [...this.#troubles].some((each) => each.name === name && each.untilMs > nowMs);
+    return [...this.#faults].some((each) => each.name === name && each.untilMs > nowMs);
   }
 }

@@ -33,9 +33,9 @@ export class Volume {
   /** Whether the volume is below the size for which docs/store/disk-space.md gives all guarantees. */
   isTiny = false;
   /** When the volume last returned ENOSPC although it reported free space. */
-  surprisedMs: number = Number.NEGATIVE_INFINITY;
+  unexpectedEnospcMs: number = Number.NEGATIVE_INFINITY;
   /** Until when another program has filled the volume. */
-  takenMs: number = Number.NEGATIVE_INFINITY;
+  filledUntilMs: number = Number.NEGATIVE_INFINITY;
   /** Whether the other program uses up a quota, which the file system does not report. */
   #isHidden = false;
   readonly #now: () => number;
@@ -58,7 +58,7 @@ export class Volume {
       roomBytes: () => this.freeBytes,
       onFailure: (code, isInjected) => {
         if (code === 'EIO') this.hasFailedWrite = true;
-        else if (isInjected || this.#isHidden) this.surprisedMs = this.#now();
+        else if (isInjected || this.#isHidden) this.unexpectedEnospcMs = this.#now();
       },
     };
   }
@@ -115,7 +115,7 @@ export class Volume {
   /** Simulates another program that fills the disk. If `isGreedy`, it also takes all space that the member frees. */
   fill(isGreedy: boolean, isHidden = false): void {
     this.#isHidden = isHidden;
-    this.takenMs = Number.POSITIVE_INFINITY;
+    this.filledUntilMs = Number.POSITIVE_INFINITY;
     this.#left = isGreedy ? 'nothing' : this.usedBytes;
   }
 
@@ -123,7 +123,7 @@ export class Volume {
   release(): void {
     this.#left = null;
     this.#isHidden = false;
-    this.takenMs = Math.min(this.takenMs, this.#now());
+    this.filledUntilMs = Math.min(this.filledUntilMs, this.#now());
   }
 
   /**

@@ -9,12 +9,12 @@ import {
   watchRequest,
   watchResponse,
 } from '../../../store/api/watch.ts';
-import { judgeWatch } from '../../check/store/judge.ts';
+import { checkWatchEvents } from '../../check/store/judge.ts';
 import { within } from '../../check/store/model.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 import type { Client } from './client.ts';
 import type { CallError, Sender } from './connection.ts';
-import type { Life } from './machine.ts';
+import type { MemberProcess } from './machine.ts';
 import type { Operation } from './operations.ts';
 import { isAllowed } from './users-model.ts';
 import { show } from './world.ts';
@@ -29,7 +29,7 @@ interface Watch {
   /** Whether the watch's last message was a fragment. */
   isInMessage: boolean;
   /** The member's state and counters when the watch was created. */
-  readonly atFirst: Life['counts'] & {
+  readonly atFirst: MemberProcess['counts'] & {
     readonly ms: number;
     readonly compactRevision: number;
     readonly writtenBytes: number;
@@ -42,16 +42,16 @@ export class WatchStream {
   readonly client: Client;
   readonly #call: Sender;
   /** The requests that have no answer yet, the oldest first. */
-  readonly #asked: WatchCreateRequest[];
+  readonly #pendingRequests: WatchCreateRequest[];
   readonly #watches = new Map<number, Watch>();
   readonly #firstMoment: number;
   isOpen = true;
 
   constructor(client: Client, requests: readonly WatchCreateRequest[]) {
     this.client = client;
-    this.#asked = [...requests];
+    this.#pendingRequests = [...requests];
     this.#firstMoment = client.localMoment;
-    client.scene.world.tell(`${client.name}: Watch ${show(requests)}`);
+    client.context.world.log(`${client.name}: Watch ${show(requests)}`);
     this.#call = client.connection.call('/etcdserverpb.Watch/Watch', {
       caller: client.caller,
       timeoutMs: Number.POSITIVE_INFINITY,
@@ -66,18 +66,18 @@ export class WatchStream {
     const watches = [...this.#watches.values()];
     // A member sends no progress notification while one watch of the stream begins in the future.
     if (!this.isOpen || watches.some(({ from }) => from > revision + 1)) return true;
-    return this.#asked.length === 0 && watches.every(({ until }) => until >= revision);
+    return this.#pendingRequests.length === 0 && watches.every(({ until }) => until >= revision);
   }
 
   /** Whether each watch has got the events of a revision, or later ones. */
   hasSeen(revision: number): boolean {
     const isThere = ({ seen }: Watch): boolean => (seen.at(-1)?.revision ?? 0) >= revision;
-    return this.#asked.length === 0 && [...this.#watches.values()].every(isThere);
+    return this.#pendingRequests.length === 0 && [...this.#watches.values()].every(isThere);
   }
 
   /** Resolves to true when the stream has all events, or has ended. */
   async catchUp(): Promise<true> {
-    const { world, ledger } = this.client.scene;
+    const { world, modelHistory: ledger } = this.client.context;
     for (;;) {
       this.askProgress();
       if (this.hasAllUntil(ledger.model.state.revision)) return true;
@@ -99,24 +99,24 @@ export class WatchStream {
     const [id, revision] = [Number(response.watchId), response.header?.revision ?? 0];
     // Events may come from an earlier state. As in etcd, the end of a watch that was compacted has no revision.
     const states = this.client.statesFrom(created || canceled ? this.#firstMoment : 0);
-    if (compactRevision === 0) this.client.judgeHeader(watching, response, states);
+    if (compactRevision === 0) this.client.checkHeader(watching, response, states);
     if (created) return this.#begin(id, revision, response);
     const watch = this.#watches.get(id);
-    if (id === -1) for (const each of this.#watches.values()) this.#judge(each, revision);
+    if (id === -1) for (const each of this.#watches.values()) this.#check(each, revision);
     else if (watch === undefined)
-      this.#break(`${this.client.name} receives a response for the unknown watch ${id}`);
+      this.#fail(`${this.client.name} receives a response for the unknown watch ${id}`);
     else if (events.length > 0) this.#take(watch, response);
-    else if (!canceled) this.#judge(watch, revision);
+    else if (!canceled) this.#check(watch, revision);
     else {
-      this.#judge(watch);
+      this.#check(watch);
       this.#watches.delete(id);
-      if (compactRevision > 0) this.#judgeEnd(watch, compactRevision);
+      if (compactRevision > 0) this.#checkCancellation(watch, compactRevision);
     }
   }
 
   #begin(id: number, revision: number, { canceled, cancelReason }: WatchResponse): void {
     const { client } = this;
-    const request = this.#asked.shift() as WatchCreateRequest;
+    const request = this.#pendingRequests.shift() as WatchCreateRequest;
     const states = client.statesFrom(this.#firstMoment);
     const isPermitted: Operation['isPermitted'] = (_, { users }, user) =>
       isAllowed(users, user, { ...request, isWrite: false });
@@ -125,13 +125,13 @@ export class WatchStream {
       const code = /too many/.test(message) ? codes.resourceExhausted : codes.unknown;
       const ended = { reply: { error: { code, message } }, local: states, hasWaited: false };
       if (!client.isRefusedEarly({ isPermitted, request: new Uint8Array(0) }, ended))
-        this.#break(`${client.name} is refused the watch ${show(request)}: ${cancelReason}`);
+        this.#fail(`${client.name} is refused the watch ${show(request)}: ${cancelReason}`);
       return;
     }
     const name = `${id} of ${client.name}`;
     if (!client.mayBePermitted({ isPermitted }, states))
-      this.#break(`the watch ${name} lacks permission for its keys`);
-    const { life, offer } = client.connection;
+      this.#fail(`the watch ${name} lacks permission for its keys`);
+    const { process: life, offer } = client.connection;
     const { compactRevision, sizes } = offer.machine.keyspace;
     const atFirst = {
       ...life.counts,
@@ -148,23 +148,23 @@ export class WatchStream {
     const revisions = events.map(({ kv }) => kv?.modRevision ?? 0);
     const [first = 0] = revisions;
     if (first <= watch.until)
-      this.#break(`the watch ${name} gets revision ${first} after a progress notification`);
+      this.#fail(`the watch ${name} gets revision ${first} after a progress notification`);
     if (first === seen.at(-1)?.revision && !watch.isInMessage)
-      this.#break(`the watch ${name} gets revision ${first} in two messages`);
+      this.#fail(`the watch ${name} gets revision ${first} in two messages`);
     if (revisions.some((revision) => revision > (header?.revision ?? 0)))
-      this.#break(`the watch ${name} gets events that are newer than their message`);
+      this.#fail(`the watch ${name} gets events that are newer than their message`);
     if (watch.from < atFirst.compactRevision)
-      this.#break(`the watch ${name} receives compacted events`);
+      this.#fail(`the watch ${name} receives compacted events`);
     if (!request.prevKv && events.some(({ prevKv }) => prevKv))
-      this.#break(`the watch ${name} gets previous pairs that it has not asked for`);
-    if (fragment) this.client.scene.world.reach('events come in fragments');
+      this.#fail(`the watch ${name} gets previous pairs that it has not asked for`);
+    if (fragment) this.client.context.world.reach('events come in fragments');
     watch.isInMessage = fragment;
     for (const event of events) seen.push(this.#asSeen(event, request));
   }
 
   #asSeen({ type, kv: pair, prevKv }: Event, request: WatchCreateRequest): StoreEvent {
     const [key, revision] = [pair?.key ?? '', pair?.modRevision ?? 0];
-    const isKept = revision > this.client.scene.ledger.model.state.compactRevision;
+    const isKept = revision > this.client.context.modelHistory.model.state.compactRevision;
     return {
       key,
       revision,
@@ -174,22 +174,22 @@ export class WatchStream {
   }
 
   /** @param until the revision of a progress notification, up to which the watch must have all events */
-  #judge(watch: Watch, until?: number): void {
-    const { events, timeline } = this.client.scene.ledger.model;
+  #check(watch: Watch, until?: number): void {
+    const { events, timeline } = this.client.context.modelHistory.model;
     const { name, request, from, seen } = watch;
     const watched = { name, request, from, seen, ...(until !== undefined && { until }) };
-    const fault = judgeWatch(watched, events, timeline);
-    if (fault !== null) this.#break(fault);
+    const fault = checkWatchEvents(watched, events, timeline);
+    if (fault !== null) this.#fail(fault);
     watch.until = Math.max(watch.until, until ?? 0);
   }
 
   /** A member may cancel a watch as compacted only if the next events are no longer available, or too large. */
-  #judgeEnd({ name, request, from, atFirst }: Watch, compactRevision: number): void {
-    const { world, ledger } = this.client.scene;
-    const { life, offer } = this.client.connection;
+  #checkCancellation({ name, request, from, atFirst }: Watch, compactRevision: number): void {
+    const { world, modelHistory: ledger } = this.client.context;
+    const { process: life, offer } = this.client.connection;
     const { keptHistoryMs, revisionBytes } = life.thresholds;
     world.reach('a watch ends as compacted');
-    world.tell(`  the watch ${name} ends as compacted at ${compactRevision}`);
+    world.log(`  the watch ${name} ends as compacted at ${compactRevision}`);
     const last = ledger.model.timeline.revisions.get(compactRevision - 1) ?? [];
     if (life.counts.largeRevisions > atFirst.largeRevisions && within(last, request).length > 0)
       return void world.excuse('largeRevision');
@@ -202,17 +202,17 @@ export class WatchStream {
       offer.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
     if (isCompacted && isLost) return void world.excuse('lostHistory');
     const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
-    world.break('a watch that keeps up is not cancelled', detail);
+    world.fail('a watch that keeps up is not cancelled', detail);
   }
 
   #end(error: CallError | null): void {
     this.isOpen = false;
-    for (const watch of this.#watches.values()) this.#judge(watch);
+    for (const watch of this.#watches.values()) this.#check(watch);
     if (error?.code === codes.internal)
-      this.#break(`${this.client.name} ends with ${error.message}`);
+      this.#fail(`${this.client.name} ends with ${error.message}`);
   }
 
-  #break(detail: string): void {
-    this.client.scene.world.break('a watch gets the events of the model', detail);
+  #fail(detail: string): void {
+    this.client.context.world.fail('a watch gets the events of the model', detail);
   }
 }

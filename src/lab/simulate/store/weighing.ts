@@ -5,7 +5,7 @@
 
 import { releasing } from '../../../store/mvcc/ordered-map.ts';
 import { stepByStep } from '../../../store/mvcc/steps.ts';
-import { priceOf } from '../../../store/server/space/price.ts';
+import { estimateSize } from '../../../store/server/space/price.ts';
 import type { EngineVersions } from '../../../store/server/state/engine-versions.ts';
 import type { Client } from './client.ts';
 import { authStatus, type Write } from './operations.ts';
@@ -16,8 +16,8 @@ import { authStatus, type Write } from './operations.ts';
  */
 const pauseMs = 100;
 
-export async function weigh(root: Client, write: Write): Promise<void> {
-  const { world, ledger } = root.scene;
+export async function checkSizeEstimate(root: Client, write: Write): Promise<void> {
+  const { world, modelHistory: ledger } = root.context;
   const { machine } = root.connection.offer;
   const { space } = root.connection.offer.services;
   const before = ledger.now;
@@ -26,23 +26,26 @@ export async function weigh(root: Client, write: Write): Promise<void> {
   const { keyspace } = machine;
   const { holdCollector } = space;
   const revokedKeys = write.revokes ? ledger.model.keysOf(write.revokes, ledger.model.state) : [];
-  const priced = { hasPut: true, operation: { requestTxn: write.changes }, revokedKeys };
-  const price = await releasing(keyspace.view(), (view) =>
-    stepByStep(priceOf(view, priced, write.request.length, Number.POSITIVE_INFINITY), () => null),
+  const estimatedWrite = { hasPut: true, operation: { requestTxn: write.changes }, revokedKeys };
+  const estimate = await releasing(keyspace.view(), (view) =>
+    stepByStep(
+      estimateSize(view, estimatedWrite, write.request.length, Number.POSITIVE_INFINITY),
+      () => null,
+    ),
   );
   const pause = world.sleep(2 * pauseMs);
   space.holdCollector = () => pause;
   await world.sleep(pauseMs);
-  const priceBytes = price.bytes + Math.min(price.rangeBytes, keyspace.copyBytes);
+  const estimatedBytes = estimate.bytes + Math.min(estimate.rangeBytes, keyspace.copyBytes);
   const { keysBytes } = keyspace.leases;
-  const { counts } = root.connection.life;
+  const { counts } = root.connection.process;
   const { hastyCopies } = counts;
-  const { isTight } = keyspace.deferred;
+  const { isLowOnSpace: isTight } = keyspace.deferred;
   const versions = keyspace.versions as EngineVersions;
   const { write: store } = versions;
-  let takenBytes = write.request.length;
+  let usedBytes = write.request.length;
   versions.write = (key, value) => {
-    takenBytes += key.length + (value?.length ?? 0);
+    usedBytes += key.length + (value?.length ?? 0);
     store.call(versions, key, value);
   };
   const writing = root.write(write);
@@ -53,12 +56,12 @@ export async function weigh(root: Client, write: Write): Promise<void> {
   if (ledger.now === before + 1) {
     world.reach('a write is weighed');
     // The space for deleting a leased key was already reserved when the key was put.
-    const asideBytes = priceBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
-    const isHasty = !isTight && counts.hastyCopies > hastyCopies;
-    const detail = `${root.name} reserves ${asideBytes} bytes, but uses ${takenBytes} for ${write.text}`;
-    if (takenBytes > asideBytes && isHasty) world.excuse('hastyCopies');
-    else if (takenBytes > asideBytes)
-      world.break('a write uses no more space than was reserved', detail);
+    const reservedBytes = estimatedBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
+    const hitDeferralLimit = !isTight && counts.hastyCopies > hastyCopies;
+    const detail = `${root.name} reserves ${reservedBytes} bytes, but uses ${usedBytes} for ${write.text}`;
+    if (usedBytes > reservedBytes && hitDeferralLimit) world.excuse('hastyCopies');
+    else if (usedBytes > reservedBytes)
+      world.fail('a write uses no more space than was reserved', detail);
   }
   await writing;
 }

@@ -2,14 +2,14 @@
 
 import { headerResponse } from '../../../store/api/kv.ts';
 import * as api from '../../../store/api/maintenance.ts';
-import { Client, isError, type Scene } from './client.ts';
+import { Client, isError, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { type Caller, Connection } from './connection.ts';
-import { Dice } from './dice.ts';
+import { Connection, type Credentials } from './connection.ts';
+import { Rng } from './dice.ts';
 import { LeaseCalls } from './lease-calls.ts';
 import { LockCalls } from './lock-calls.ts';
 import { lockNames } from './locks-model.ts';
-import type { Life } from './machine.ts';
+import type { MemberProcess } from './machine.ts';
 import { operationsIn } from './model.ts';
 import * as operations from './operations.ts';
 import {
@@ -30,7 +30,7 @@ const userNames = ['root', 'ann', 'bob'];
 const roleNames = ['root', 'ann', 'bob', 'shared'];
 
 /** The modes that mark the start of background work. */
-const changes: readonly Reached[] = [
+const backgroundModes: readonly Reached[] = [
   'tables are purged',
   'a command waits between steps',
   'a part of the counts is divided',
@@ -41,11 +41,11 @@ const changes: readonly Reached[] = [
 
 export const allKeys = { key: '\0', rangeEnd: '\0' } as const;
 
-export const asRoot: Caller = { user: 'root' };
+export const asRoot: Credentials = { user: 'root' };
 
 /** The random sources and clients that a step can use. */
-interface Means {
-  readonly dice: Dice;
+interface StepContext {
+  readonly rng: Rng;
   readonly requests: Requests;
   readonly client: Client;
   /** A client with all permissions. */
@@ -60,22 +60,22 @@ export class Workload {
   streams: WatchStream[] = [];
   /** How many steps are filling the disks. */
   floods = 0;
-  readonly #scene: Scene;
+  readonly #context: RunContext;
   readonly #cluster: Cluster;
   /** The open connections to each process. Some of their clients read slowly. */
-  readonly #connections = new WeakMap<Life, Connection[]>();
+  readonly #connections = new WeakMap<MemberProcess, Connection[]>();
   readonly #tokens = new Map<string, string>();
   #isSpareAsked = false;
 
-  constructor(scene: Scene, cluster: Cluster) {
-    this.#scene = scene;
+  constructor(context: RunContext, cluster: Cluster) {
+    this.#context = context;
     this.#cluster = cluster;
-    this.leases = new LeaseCalls(scene);
-    this.locks = new LockCalls(scene);
+    this.leases = new LeaseCalls(context);
+    this.locks = new LockCalls(context);
   }
 
   take({ number, kind, seed }: Omit<Step, 'atMs'>): void {
-    const dice = new Dice(seed);
+    const rng = new Rng(seed);
     const cluster = this.#cluster;
     switch (kind) {
       case 'kill':
@@ -85,30 +85,30 @@ export class Workload {
       case 'breakDisk':
       case 'wipe':
       case 'forgetSize':
-        return cluster[kind](dice);
+        return cluster[kind](rng);
       case 'lurk':
-        return this.#lurk(number, dice);
+        return this.#runOnBackgroundWork(number, rng);
     }
-    const connection = this.#connect(dice);
+    const connection = this.#connect(rng);
     if (connection === null) return;
-    const [scene, step] = [this.#scene, `step ${number}`];
-    const caller = this.#caller(dice);
-    const means: Means = {
-      dice,
-      requests: new Requests(dice, this.#scene.plan, scene.ledger.model),
-      client: new Client(scene, connection, caller, step),
+    const [context, step] = [this.#context, `step ${number}`];
+    const caller = this.#caller(rng);
+    const stepContext: StepContext = {
+      rng,
+      requests: new Requests(rng, this.#context.plan, context.modelHistory.model),
+      client: new Client(context, connection, caller, step),
       elsewhere: () => {
-        const other = this.#connect(dice);
-        return other && new Client(scene, other, caller, step);
+        const other = this.#connect(rng);
+        return other && new Client(context, other, caller, step);
       },
-      root: new Client(scene, connection, this.#scene.plan.hasUsers ? asRoot : null, step),
+      root: new Client(context, connection, this.#context.plan.hasUsers ? asRoot : null, step),
     };
-    this.#call(kind, means).catch((error: unknown) => scene.world.noteThrown(error));
+    this.#call(kind, stepContext).catch((error: unknown) => context.world.noteThrown(error));
   }
 
   /** Runs a step just as some member starts background work, which a random time would rarely hit. */
-  #lurk(number: number, dice: Dice): void {
-    const kind = dice.one([
+  #runOnBackgroundWork(number: number, rng: Rng): void {
+    const kind = rng.pick([
       'keepWriting',
       'keepWriting',
       'keepWriting',
@@ -117,16 +117,18 @@ export class Workload {
       'watch',
       'range',
     ] as const);
-    this.#scene.world.lurk(dice.one(changes), () => {
-      for (const seed of dice.some(kind === 'keepWriting' ? 3 : 1, () => dice.seed()))
+    this.#context.world.onNextReach(rng.pick(backgroundModes), () => {
+      for (const seed of rng.some(kind === 'keepWriting' ? 3 : 1, () => rng.seed()))
         this.take({ number, kind, seed });
     });
   }
 
   /** Returns a connection to a random member, or null if no member is serving. */
-  #connect(dice: Dice): Connection | null {
-    const serving = this.#cluster.machines.flatMap(({ life }) => (life?.offer ? [life] : []));
-    const [life, at] = [dice.one(serving), dice.below(4)];
+  #connect(rng: Rng): Connection | null {
+    const serving = this.#cluster.machines.flatMap(({ process: life }) =>
+      life?.offer ? [life] : [],
+    );
+    const [life, at] = [rng.pick(serving), rng.below(4)];
     if (!life?.offer) return null;
     const connections = this.#connections.get(life) ?? [];
     this.#connections.set(life, connections);
@@ -135,14 +137,14 @@ export class Workload {
     return connections[at]?.isOpen ? connections[at] : null;
   }
 
-  #caller(dice: Dice): Caller | null {
-    if (!this.#scene.plan.hasUsers || dice.chance(0.05)) return null;
-    const user = dice.one(['root', 'root', ...userNames]);
-    return { user, token: dice.chance(0.5) ? this.#tokens.get(user) : undefined };
+  #caller(rng: Rng): Credentials | null {
+    if (!this.#context.plan.hasUsers || rng.chance(0.05)) return null;
+    const user = rng.pick(['root', 'root', ...userNames]);
+    return { user, token: rng.chance(0.5) ? this.#tokens.get(user) : undefined };
   }
 
-  async #call(kind: StepKind, means: Means): Promise<unknown> {
-    const { dice, requests, client, root } = means;
+  async #call(kind: StepKind, stepContext: StepContext): Promise<unknown> {
+    const { rng, requests, client, root } = stepContext;
     this.streams = this.streams.filter(({ isOpen }) => isOpen);
     switch (kind) {
       case 'put':
@@ -159,16 +161,16 @@ export class Workload {
           : client.write(operations.transaction(request));
       }
       case 'compact':
-        return client.write(operations.compaction(requests.revision(), dice.chance(0.3)));
+        return client.write(operations.compaction(requests.revision(), rng.chance(0.3)));
       case 'clear':
-        return clearAndWrite(means);
+        return clearAndWrite(stepContext);
       case 'keepWriting':
-        return keepWriting(means);
+        return keepWriting(stepContext);
       case 'overload':
-        return overload(means);
+        return overload(stepContext);
       case 'flood':
         this.floods++;
-        return flood(means, Math.min(...(this.#scene.plan.capacities ?? []))).finally(
+        return flood(stepContext, Math.min(...(this.#context.plan.capacities ?? []))).finally(
           () => this.floods--,
         );
       case 'range':
@@ -180,13 +182,13 @@ export class Workload {
       case 'watch':
         return this.streams.push(new WatchStream(client, requests.watches()));
       case 'askProgress':
-        return dice.one(this.streams)?.askProgress();
+        return rng.pick(this.streams)?.askProgress();
       case 'cancelWatch':
-        return dice.one(this.streams)?.cancelOne();
+        return rng.pick(this.streams)?.cancelOne();
       case 'stall':
-        return client.connection.stall(dice.between(10, 2000));
+        return client.connection.stall(rng.between(10, 2000));
       case 'grant':
-        return this.#grant(means);
+        return this.#grant(stepContext);
       case 'grantLong':
         return this.leases.grant(root, 0n, 600);
       case 'revoke':
@@ -194,69 +196,74 @@ export class Workload {
       case 'renew':
         return this.leases.renew(client, requests.lease());
       case 'askLeases':
-        return dice.chance(0.8)
+        return rng.chance(0.8)
           ? this.leases.timeToLive(client, requests.lease())
           : this.leases.list(client);
       case 'lock':
       case 'lead':
-        return this.#compete(kind, means);
+        return this.#compete(kind, stepContext);
       case 'askLeader':
-        return this.locks.askLeader(client, dice.one(lockNames));
+        return this.locks.askLeader(client, rng.pick(lockNames));
       case 'observe':
-        return this.locks.observe(client, dice.one(lockNames));
+        return this.locks.observe(client, rng.pick(lockNames));
       case 'inspect':
-        return this.#inspect(means);
+        return this.#inspect(stepContext);
       case 'setUpUsers':
         return setUpUsers(root);
       case 'changeUsers':
-        await (dice.chance(0.8) ? root : client).write(drawUsersChange(means));
+        await (rng.chance(0.8) ? root : client).write(drawUsersChange(stepContext));
         return client.read(operations.authStatus);
       case 'logIn':
-        return this.#logIn(client, dice.one(userNames));
+        return this.#logIn(client, rng.pick(userNames));
       case 'moveLeader':
-        return this.#moveLeader(means);
+        return this.#moveLeader(stepContext);
       default:
-        return this.#addMember(means);
+        return this.#addMember(stepContext);
     }
   }
 
   /** Grants a lease. Some clients renew it just as it expires. Others renew early, and then transfer leadership. */
-  async #grant(means: Means): Promise<void> {
-    const { dice, requests, client, root } = means;
-    const { world } = this.#scene;
-    const id = dice.chance(0.3) ? 0n : requests.leaseId();
-    const ttl = dice.one([1, 2, 2, 3, 4, 600]);
+  async #grant(stepContext: StepContext): Promise<void> {
+    const { rng, requests, client, root } = stepContext;
+    const { world } = this.#context;
+    const id = rng.chance(0.3) ? 0n : requests.leaseId();
+    const ttl = rng.pick([1, 2, 2, 3, 4, 600]);
     await this.leases.grant(client, id, ttl);
     if (id === 0n || ttl > 4) return;
     const renew = (): void => void (client.connection.isOpen && this.leases.renew(client, id));
-    if (!dice.chance(0.4)) return void world.clock.after(1000 * ttl + dice.below(250), renew);
+    if (!rng.chance(0.4)) return void world.clock.after(1000 * ttl + rng.below(250), renew);
     if (ttl < 3) return;
     // The leader does not log this renewal of a long lease, because it comes soon after the grant.
     world.clock.after(900, renew);
     world.clock.after(1000, () => {
-      if (root.connection.isOpen && !world.isCalm) void this.#moveLeader(means);
+      if (root.connection.isOpen && !world.isWorkloadOver) void this.#moveLeader(stepContext);
     });
   }
 
   async #compete(
     kind: 'lock' | 'lead',
-    { dice, requests, client, elsewhere }: Means,
+    { rng, requests, client, elsewhere }: StepContext,
   ): Promise<void> {
-    const lease = dice.chance(0.15) ? 0n : requests.lease();
-    if (lease !== 0n && !this.#scene.ledger.model.state.leases.has(lease) && dice.chance(0.9))
-      await this.leases.grant(client, lease, dice.one([2, 600, 600]));
-    const wish = { name: dice.one(lockNames), lease, value: dice.one(['one', 'other']) };
-    if (!this.#scene.world.isCalm) await this.locks[kind](client, wish, dice, elsewhere);
+    const lease = rng.chance(0.15) ? 0n : requests.lease();
+    if (
+      lease !== 0n &&
+      !this.#context.modelHistory.model.state.leases.has(lease) &&
+      rng.chance(0.9)
+    )
+      await this.leases.grant(client, lease, rng.pick([2, 600, 600]));
+    const lockRequest = { name: rng.pick(lockNames), lease, value: rng.pick(['one', 'other']) };
+    if (!this.#context.world.isWorkloadOver)
+      await this.locks[kind](client, lockRequest, rng, elsewhere);
   }
 
   /** Sends a hash, alarm or lease request right after a write, which the member may not have applied yet. */
-  async #inspect({ dice, requests, root }: Means): Promise<unknown> {
+  async #inspect({ rng, requests, root }: StepContext): Promise<unknown> {
     const lease = requests.lease();
     await root.write(
-      dice.chance(0.3) ? operations.revocation(lease) : operations.put(requests.put()),
+      rng.chance(0.3) ? operations.revocation(lease) : operations.put(requests.put()),
     );
-    if (this.#scene.world.isCalm) return;
-    return dice.one([
+    if (this.#context.world.isWorkloadOver) return;
+    return rng.pick([
       () => askHash(root, 'Hash'),
       () => askHash(root, 'HashKV'),
       () => disarm(root),
@@ -270,61 +277,61 @@ export class Workload {
     if (token !== undefined) this.#tokens.set(user, token);
   }
 
-  #moveLeader({ dice, root }: Means): Promise<unknown> {
-    const targetID = dice.one(this.#cluster.machines).life?.offer?.member.id ?? 0n;
+  #moveLeader({ rng, root }: StepContext): Promise<unknown> {
+    const targetID = rng.pick(this.#cluster.machines).process?.offer?.member.id ?? 0n;
     const request = api.moveLeaderRequest.encode({ targetID });
     const call = root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
-    return call.finally(this.#cluster.troubles.begin(root.connection.life.name));
+    return call.finally(this.#cluster.activeFaults.begin(root.connection.process.name));
   }
 
-  async #addMember({ dice, root }: Means): Promise<void> {
+  async #addMember({ rng, root }: StepContext): Promise<void> {
     if (this.#isSpareAsked) return;
     this.#isSpareAsked = true;
     const { spare } = this.#cluster;
-    const isLearner = dice.chance(0.5) || !this.#cluster.mayLose(spare);
+    const isLearner = rng.chance(0.5) || !this.#cluster.mayLose(spare);
     spare.isVoter = !isLearner;
     const { answer } = await addMember(root, spare.peerUrl, isLearner);
     if (answer === undefined) return;
-    this.#scene.world.reach('a member is added');
+    this.#context.world.reach('a member is added');
     this.#cluster.startSpare();
   }
 }
 
 /** Puts one key after the other, so that commands interleave with the background work that is under way. */
-async function keepWriting({ dice, requests, root }: Means): Promise<void> {
-  for (let left = dice.between(5, 30); left > 0 && root.connection.isOpen; left--) {
+async function keepWriting({ rng, requests, root }: StepContext): Promise<void> {
+  for (let left = rng.between(5, 30); left > 0 && root.connection.isOpen; left--) {
     const { error } = await root.write(operations.put(requests.put()));
     // Without a majority, each call takes seconds, and the audit waits for the last.
-    if (error && root.scene.world.isCalm) return;
+    if (error && root.context.world.isWorkloadOver) return;
   }
 }
 
 /** Sends puts with a short timeout, faster than they can be applied. Those that are rejected must have no effect. */
-async function overload({ dice, requests, root }: Means): Promise<void> {
-  const { world } = root.scene;
-  const timeoutMs = dice.between(50, 300);
+async function overload({ rng, requests, root }: StepContext): Promise<void> {
+  const { world } = root.context;
+  const timeoutMs = rng.between(50, 300);
   for (let round = 0; round < 20 && root.connection.isOpen; round++) {
-    dice.some(50, () => root.write({ ...operations.put(requests.put()), timeoutMs }));
+    rng.some(50, () => root.write({ ...operations.put(requests.put()), timeoutMs }));
     await world.sleep(10);
   }
 }
 
 /** Puts values until a disk is full. Then it often deletes keys and compacts. */
-async function flood(means: Means, capacityBytes: number): Promise<void> {
-  const { dice, requests, root } = means;
-  const { world, plan, ledger } = root.scene;
-  const mostBytes = Math.floor(Math.min(0.8 * plan.maxRequestBytes, capacityBytes / 30));
-  const [drawnBytes, prefix] = [dice.between(30, mostBytes), `c/flood${dice.below(3)}/`];
-  const padding = dice.bytes(dice.chance(0.3) ? drawnBytes : 0).toString('latin1');
-  const lease = ledger.model.state.leases.size > 0 && dice.chance(0.2) ? requests.lease() : 0n;
-  const overwrites = dice.chance(0.3);
+async function flood(stepContext: StepContext, capacityBytes: number): Promise<void> {
+  const { rng, requests, root } = stepContext;
+  const { world, plan, modelHistory: ledger } = root.context;
+  const maxBytes = Math.floor(Math.min(0.8 * plan.maxRequestBytes, capacityBytes / 30));
+  const [drawnBytes, prefix] = [rng.between(30, maxBytes), `c/flood${rng.below(3)}/`];
+  const padding = rng.bytes(rng.chance(0.3) ? drawnBytes : 0).toString('latin1');
+  const lease = ledger.model.state.leases.size > 0 && rng.chance(0.2) ? requests.lease() : 0n;
+  const overwrites = rng.chance(0.3);
   let count = 0;
   const write = async (): Promise<void> => {
-    while (count < 4000 && root.connection.isOpen && !world.isCalm) {
+    while (count < 4000 && root.connection.isOpen && !world.isWorkloadOver) {
       // Small pairs alone would take long to fill a disk.
-      const pairBytes = count < 1000 ? drawnBytes : mostBytes;
-      const perWrite = Math.max(1, Math.min(100, Math.floor(mostBytes / (pairBytes + 40))));
-      const keys = dice.some(
+      const pairBytes = count < 1000 ? drawnBytes : maxBytes;
+      const perWrite = Math.max(1, Math.min(100, Math.floor(maxBytes / (pairBytes + 40))));
+      const keys = rng.some(
         perWrite,
         () => prefix + (overwrites ? count++ % 100 : count++) + padding,
       );
@@ -334,19 +341,19 @@ async function flood(means: Means, capacityBytes: number): Promise<void> {
       if (error) await world.sleep(100);
     }
   };
-  await Promise.all(dice.some(dice.one([1, 1, 4, 16]), write));
-  if (dice.chance(0.5) && !world.isCalm) await clearAndWrite(means);
+  await Promise.all(rng.some(rng.pick([1, 1, 4, 16]), write));
+  if (rng.chance(0.5) && !world.isWorkloadOver) await clearAndWrite(stepContext);
 }
 
 /** Frees most of the space while puts go on. */
-async function clearAndWrite(means: Means): Promise<unknown> {
-  const { dice, requests, root } = means;
+async function clearAndWrite(stepContext: StepContext): Promise<unknown> {
+  const { rng, requests, root } = stepContext;
   await root.write(
-    operations.deletion({ ...(dice.chance(0.7) ? allKeys : requests.keys()), prevKv: false }),
+    operations.deletion({ ...(rng.chance(0.7) ? allKeys : requests.keys()), prevKv: false }),
   );
   const { answer } = await root.write(operations.put(requests.put()));
   const compaction = operations.compaction(answer?.header?.revision ?? 1, false);
-  return await Promise.all([root.write(compaction), dice.chance(0.7) && keepWriting(means)]);
+  return await Promise.all([root.write(compaction), rng.chance(0.7) && keepWriting(stepContext)]);
 }
 
 async function setUpUsers(root: Client): Promise<void> {
@@ -368,18 +375,18 @@ async function setUpUsers(root: Client): Promise<void> {
   await change('AuthEnable', {});
 }
 
-function drawUsersChange({ dice, requests }: Means): operations.Write {
-  const { key, rangeEnd } = dice.chance(0.5) ? requests.keys() : { key: 'a/', rangeEnd: 'c' };
-  const method = dice.one([
+function drawUsersChange({ rng, requests }: StepContext): operations.Write {
+  const { key, rangeEnd } = rng.chance(0.5) ? requests.keys() : { key: 'a/', rangeEnd: 'c' };
+  const method = rng.pick([
     ...operations.usersMethods,
     'AuthEnable',
     'RoleGrantPermission',
     'UserGrantRole',
   ]);
-  const permission = { permType: dice.below(3), key, range_end: rangeEnd };
+  const permission = { permType: rng.below(3), key, range_end: rangeEnd };
   return operations.usersChange(method, {
-    user: dice.one(userNames),
-    role: dice.one(roleNames),
+    user: rng.pick(userNames),
+    role: rng.pick(roleNames),
     permission,
   });
 }

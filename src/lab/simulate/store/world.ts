@@ -6,7 +6,7 @@ import { VirtualClock } from '../../ground/time/virtual-clock.ts';
 import type { Exemption } from './exemptions.ts';
 
 /** Coverage points that the simulator observes from outside a member. They are also keys in the `--json` output. */
-const sights = [
+const observedModes = [
   'a member installs a snapshot',
   'a member is added',
   'a member replaces its previous incarnation',
@@ -51,9 +51,9 @@ const sights = [
   'members with timer flags pass the trial',
 ] as const;
 
-export type Reached = Mode | (typeof sights)[number];
+export type Reached = Mode | (typeof observedModes)[number];
 
-export const allModes: readonly Reached[] = [...modes, ...sights];
+export const allModes: readonly Reached[] = [...modes, ...observedModes];
 
 export interface Violation {
   readonly rule: string;
@@ -63,12 +63,12 @@ export interface Violation {
 export const dayMs: number = 24 * 3600_000;
 
 /** Longer lines are cut, because keys and values may be very long. */
-const longestLine = 1500;
+const maxLineLength = 1500;
 
 export class World {
   readonly clock: VirtualClock = new VirtualClock();
   /** The trace of the run, one line for each event. */
-  readonly story: string[] = [];
+  readonly trace: string[] = [];
   /** How often each mode (a coverage point for a rare code path) was reached. */
   readonly reached: Map<Reached, number> = new Map();
   /** How often each exemption was used. */
@@ -76,11 +76,11 @@ export class World {
   /** The first rule that was broken. */
   violation: Violation | null = null;
   /** Whether the workload and fault phase has ended. */
-  isCalm = false;
+  isWorkloadOver = false;
 
   #firstDayMs = Date.UTC(2026, 0);
   /** The action to run when each mode is next reached. */
-  readonly #lurking = new Map<Reached, () => void>();
+  readonly #onReach = new Map<Reached, () => void>();
 
   /** The wall-clock time, in milliseconds since the Unix epoch. */
   get timeOfDayMs(): number {
@@ -89,34 +89,34 @@ export class World {
 
   /** Advances the time of day by a day. The monotonic clock does not change. */
   skipDay(): void {
-    this.tell('a day passes');
+    this.log('a day passes');
     this.#firstDayMs += dayMs;
   }
 
   /** Calls `action` right after a mode is next reached. Replaces an earlier action for that mode. */
-  lurk(mode: Reached, action: () => void): void {
-    this.#lurking.set(mode, action);
+  onNextReach(mode: Reached, action: () => void): void {
+    this.#onReach.set(mode, action);
   }
 
   /** Ends the workload and fault phase. */
-  calmDown(): void {
-    this.isCalm = true;
-    this.#lurking.clear();
+  endWorkload(): void {
+    this.isWorkloadOver = true;
+    this.#onReach.clear();
   }
 
-  tell(line: string): void {
+  log(line: string): void {
     if (this.violation !== null) return;
     // Remove stack traces: they depend on the install path and the build, and a run's trace must depend only on its
     // seed.
     const text = line.replaceAll(/\n {4}at .*/g, '');
-    this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(text)}`);
+    this.trace.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(text)}`);
   }
 
   reach(mode: Reached): void {
     this.reached.set(mode, (this.reached.get(mode) ?? 0) + 1);
-    const action = this.#lurking.get(mode);
+    const action = this.#onReach.get(mode);
     if (action === undefined) return;
-    this.#lurking.delete(mode);
+    this.#onReach.delete(mode);
     this.clock.after(0, action);
   }
 
@@ -126,8 +126,8 @@ export class World {
     return true;
   }
 
-  break(rule: string, detail: string): void {
-    this.tell(`broken: ${rule}`);
+  fail(rule: string, detail: string): void {
+    this.log(`broken: ${rule}`);
     this.violation ??= { rule, detail: shown(detail) };
   }
 
@@ -158,12 +158,12 @@ export class World {
   /** Reports a progress violation unless a task ends within `ms`. */
   within<Result>(what: string, ms: number, task: Promise<Result>): Promise<Result> {
     const detail = `${what} takes more than ${Math.round(ms)} ms`;
-    const cancel = this.clock.after(ms, () => this.break('the cluster makes progress', detail));
+    const cancel = this.clock.after(ms, () => this.fail('the cluster makes progress', detail));
     return task.finally(cancel);
   }
 
   noteThrown(error: unknown): void {
-    this.break('nothing throws', error instanceof Error ? `${error.stack}` : String(error));
+    this.fail('nothing throws', error instanceof Error ? `${error.stack}` : String(error));
   }
 }
 
@@ -174,7 +174,7 @@ export class World {
 const reactions = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
 const shown = (line: string): string =>
-  escapeControls(line.length > longestLine ? `${line.slice(0, longestLine)}…` : line);
+  escapeControls(line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line);
 
 /** Formats a request or response, omitting empty fields and truncating long strings. */
 export function show(value: unknown): string {

@@ -4,7 +4,7 @@
  */
 
 import type { Entry, Membership, MessageKind } from '../../../raft/index.ts';
-import { demand } from '../../simulate/scenario/fault.ts';
+import { ensure } from '../../simulate/scenario/fault.ts';
 import { formatMessageFields } from '../../simulate/scenario/messages.ts';
 import type { ScenarioNode } from '../../simulate/scenario/node.ts';
 import { type Command, formatMembership } from '../../simulate/scenario/notation.ts';
@@ -128,7 +128,7 @@ export const emptyPicture: Picture = {
 /** @param numberOf returns the number of a message */
 export function pictureOf(world: World, numberOf: (message: object) => number): Picture {
   const nodes = world.nodes;
-  demand(nodes.length <= nodesMax, `the theatre has room for ${nodesMax} nodes, not more`);
+  ensure(nodes.length <= nodesMax, `the theatre has room for ${nodesMax} nodes, not more`);
   const free = new Set(world.network.findFree());
   return {
     nodes: nodes.map(nodePicture),
@@ -143,7 +143,7 @@ export function pictureOf(world: World, numberOf: (message: object) => number): 
     })),
     cuts: world.network.cutLinks,
     requests: world.requests.all.map(({ name, outcome }) => ({ name, outcome })),
-    isJudged: !world.judge.isOff,
+    isJudged: !world.checker.isOff,
   };
 }
 

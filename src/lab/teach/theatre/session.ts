@@ -9,8 +9,8 @@
 
 import { asLogIndex } from '../../../raft/index.ts';
 import type { Event } from '../../simulate/scenario/events.ts';
-import { demand, ScriptFault } from '../../simulate/scenario/fault.ts';
-import type { Breach } from '../../simulate/scenario/judge.ts';
+import { ensure, ScriptError } from '../../simulate/scenario/fault.ts';
+import type { ScenarioViolation } from '../../simulate/scenario/judge.ts';
 import { ScenarioRun } from '../../simulate/scenario/run.ts';
 import { parseLine, parseScript, type ScriptLine } from '../../simulate/scenario/script.ts';
 import { emptyPicture, type Picture, pictureOf } from './picture.ts';
@@ -47,7 +47,7 @@ export interface Frame {
   readonly numberOf: (message: object) => number;
   /** By the index of the line. */
   readonly results: ReadonlyMap<number, LineResult>;
-  readonly breach: Breach | null;
+  readonly breach: ScenarioViolation | null;
 }
 
 /** A command that failed. */
@@ -79,7 +79,7 @@ export class Session {
 
   /** @throws ScriptFault when the script is too long. */
   constructor(text: string) {
-    demand(
+    ensure(
       text.length <= charactersMax,
       `the script has ${text.length} characters, and ${charactersMax} at most`,
     );
@@ -235,11 +235,11 @@ export class Session {
     if (step === undefined) return false;
     let at = step.lines[0] ?? 0;
     try {
-      demand(this.#frames.at(-1)?.breach === null, 'nothing can follow where a rule is broken');
+      ensure(this.#frames.at(-1)?.breach === null, 'nothing can follow where a rule is broken');
       const run = this.#runAfter(played);
       const results = new Map<number, LineResult>();
       const events: Event[] = [];
-      let breach: Breach | null = null;
+      let breach: ScenarioViolation | null = null;
       for (at of step.lines) {
         const command = this.#lines[at]?.step ?? null;
         if (command === null || (breach !== null && command.command !== 'expect')) continue;
@@ -278,12 +278,12 @@ export class Session {
 
   #demandRoom(): void {
     const count = this.#steps.length;
-    demand(count <= stepsMax, `the script has ${count} steps, and ${stepsMax} at most`);
+    ensure(count <= stepsMax, `the script has ${count} steps, and ${stepsMax} at most`);
   }
 }
 
 function reasonOf(error: unknown): string {
-  if (error instanceof ScriptFault) return error.message;
+  if (error instanceof ScriptError) return error.message;
   return error instanceof Error ? error.message : String(error);
 }
 

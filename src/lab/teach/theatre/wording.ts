@@ -100,7 +100,9 @@ export function describe(message: Pick<MessagePicture, 'kind' | 'fields' | 'from
 /** The description of a command; empty if there is no such command. */
 export function explainCommand(text: string): string {
   const command = entryOf(commands, parseLine(text, 1).step?.command ?? '');
-  return command === undefined ? '' : `${command.usage}\n${command.does.replaceAll('`', '')}`;
+  return command === undefined
+    ? ''
+    : `${command.usage}\n${command.description.replaceAll('`', '')}`;
 }
 
 /** A node in one sentence, for screen readers. */

@@ -77,28 +77,28 @@ export function authService(options: LoginOptions): Methods {
     }),
     [`${service}Authenticate`]: unary((bytes, call) => logIn(options, bytes, call)),
     [`${service}AuthStatus`]: read((_, call) => {
-      member.rightsOf(call)?.demandRoot();
+      member.rightsOf(call)?.requireRoot();
       const { isEnabled: enabled, revision } = machine.access;
       return authStatusResponse.encode({ enabled, authRevision: BigInt(revision) });
     }),
     [`${service}UserList`]: read((_, call) => {
-      member.rightsOf(call)?.demandRoot();
+      member.rightsOf(call)?.requireRoot();
       return userListResponse.encode({ users: machine.access.users.map(({ name }) => name) });
     }),
     [`${service}RoleList`]: read((_, call) => {
-      member.rightsOf(call)?.demandRoot();
+      member.rightsOf(call)?.requireRoot();
       return rolesResponse.encode({ roles: machine.access.roles.map(({ name }) => name) });
     }),
     [`${service}UserGet`]: read((bytes, call) => {
       const { name } = nameRequest.decode(bytes);
-      if (name !== call.identity?.user) member.rightsOf(call)?.demandRoot();
+      if (name !== call.identity?.user) member.rightsOf(call)?.requireRoot();
       return rolesResponse.encode({ roles: machine.access.user(name).roles });
     }),
     [`${service}RoleGet`]: read((bytes, call) => {
       const { role } = roleRequest.decode(bytes);
       const { access } = machine;
       const hasRole = access.find(call.identity?.user ?? '')?.roles.includes(role) === true;
-      if (!hasRole) member.rightsOf(call)?.demandRoot();
+      if (!hasRole) member.rightsOf(call)?.requireRoot();
       const { permissions } = access.role(role);
       return roleGetResponse.encode({
         perm: (role === root ? [everything] : permissions).map(toMessage),

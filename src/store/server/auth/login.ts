@@ -50,18 +50,18 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
   };
   const withoutMajority = (): void => {
     const onError = options.member.outage === null ? fail : rejectInOutage;
-    logInAlone(options, login, call).then(rejectInOutage, onError);
+    logInLocally(options, login, call).then(rejectInOutage, onError);
   };
   const redirect = (): void => call.fail(retriedByGo);
   const isOut = options.member.outage !== null;
   const isAlone = isOut || options.isolation.isIsolated;
-  if (isAlone && mayUseOthers(call)) return redirect();
+  if (isAlone && shouldRedirect(call)) return redirect();
   if (isOut) return withoutMajority();
   // The quorum login and the local login race. The first response wins.
   const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
   options.isolation.during(call, () =>
-    !isAlone && mayUseOthers(call) ? redirect() : withoutMajority(),
+    !isAlone && shouldRedirect(call) ? redirect() : withoutMajority(),
   );
 }
 
@@ -73,7 +73,7 @@ const attemptsPerLocalLogin = 10;
  * Whether to redirect a login to another member. etcd's Go client uses one token for all members, so a local token
  * would break its other calls. It gets one only on every tenth attempt, which a single-endpoint client reaches quickly.
  */
-function mayUseOthers(call: UnaryCall): boolean {
+function shouldRedirect(call: UnaryCall): boolean {
   if (!isFromGoClient(call)) return false;
   const count = (attempts.get(call.account) ?? 0) + 1;
   attempts.set(call.account, count);
@@ -113,7 +113,7 @@ async function logInWithMajority(
  * Authenticates root against this member's local state, so that root can take a backup without a quorum. The cluster
  * may have a newer password, so a mismatch is not rejected here, and members that know the newer one reject the token.
  */
-async function logInAlone(
+async function logInLocally(
   { member, host, tokens, signedTokens }: LoginOptions,
   { user, hasPassword }: Login,
   call: UnaryCall,

@@ -48,7 +48,7 @@ export class PasswordQueue {
   readonly #jobs = new Map<string | symbol, Job>();
   #isWorking = false;
   /** When a caller last gave up, and how long it had waited. */
-  #left = { atMs: Number.NEGATIVE_INFINITY, afterMs: 0 };
+  #lastAbandoned = { atMs: Number.NEGATIVE_INFINITY, afterMs: 0 };
 
   constructor(options: PasswordQueueOptions) {
     this.#options = options;
@@ -98,7 +98,7 @@ export class PasswordQueue {
     const result = new Promise((resolve, reject) => {
       job.waiters.push({ ...caller, resolve, reject });
     });
-    if (!this.#isWorking) void this.#workOff();
+    if (!this.#isWorking) void this.#drain();
     try {
       return (await result) as Result;
     } finally {
@@ -106,7 +106,7 @@ export class PasswordQueue {
     }
   }
 
-  async #workOff(): Promise<void> {
+  async #drain(): Promise<void> {
     this.#isWorking = true;
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       const [key, job] = next;
@@ -130,9 +130,9 @@ export class PasswordQueue {
   #next(): [string | symbol, Job] | undefined {
     this.#dropAbandoned();
     const nowMs = this.#options.clock.now();
-    const { atMs, afterMs } = this.#left;
-    const patienceMs = nowMs - atMs < rememberedMs ? afterMs : Number.POSITIVE_INFINITY;
-    const hasTime = ({ sinceMs }: Caller): boolean => nowMs - sinceMs < patienceMs / 2;
+    const { atMs, afterMs } = this.#lastAbandoned;
+    const assumedTimeoutMs = nowMs - atMs < rememberedMs ? afterMs : Number.POSITIVE_INFINITY;
+    const hasTime = ({ sinceMs }: Caller): boolean => nowMs - sinceMs < assumedTimeoutMs / 2;
     const jobs = [...this.#jobs];
     return jobs.find(([, { waiters }]) => waiters.some(hasTime)) ?? jobs.at(-1);
   }
@@ -147,7 +147,7 @@ export class PasswordQueue {
     job.waiters = job.waiters.filter(({ call, sinceMs, reject }) => {
       const afterMs = nowMs - sinceMs;
       if (!call.isOver && afterMs < call.timeoutMs) return true;
-      this.#left = { atMs: nowMs, afterMs };
+      this.#lastAbandoned = { atMs: nowMs, afterMs };
       reject(apiError('timedOut'));
       return false;
     });

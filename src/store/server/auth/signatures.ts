@@ -86,19 +86,20 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
       phrase`${setting('auth-token')} needs priv-key and no pub-key for ${name}, which has one secret`,
     );
   }
-  const parseOwn = isSecret ? createSecretKey : createPrivateKey;
-  const own = privateKeyFile === null ? null : read('priv-key', privateKeyFile, parseOwn);
-  if (own !== null && isSecret) return withSecret(method, own);
+  const parsePrivate = isSecret ? createSecretKey : createPrivateKey;
+  const privateKey =
+    privateKeyFile === null ? null : read('priv-key', privateKeyFile, parsePrivate);
+  if (privateKey !== null && isSecret) return withSecret(method, privateKey);
   const given = publicKeyFile === null ? null : read('pub-key', publicKeyFile, createPublicKey);
-  const shared = own === null ? given : createPublicKey(own);
-  if (shared === null)
+  const publicKey = privateKey === null ? given : createPublicKey(privateKey);
+  if (publicKey === null)
     throw new PhrasedError(phrase`${setting('auth-token')} needs pub-key or priv-key for ${name}`);
-  if (given?.equals(shared) === false) {
+  if (given?.equals(publicKey) === false) {
     throw new PhrasedError(
       phrase`${setting('auth-token')} has a pub-key and a priv-key that do not match`,
     );
   }
-  return withKeys(method, own, shared);
+  return withKeys(method, privateKey, publicKey);
 }
 
 /** @throws Error when the key is not right for the method */
@@ -124,12 +125,12 @@ function withSecret({ hash }: Method, secret: KeyObject): Signer {
   };
 }
 
-function withKeys(method: Method, own: KeyObject | null, shared: KeyObject): Signer {
+function withKeys(method: Method, privateKey: KeyObject | null, publicKey: KeyObject): Signer {
   const { hash } = method;
   const options = { ...method.options, dsaEncoding: 'ieee-p1363' } as const;
   return {
-    sign: own && ((data) => sign(hash, Buffer.from(data), { key: own, ...options })),
+    sign: privateKey && ((data) => sign(hash, Buffer.from(data), { key: privateKey, ...options })),
     verify: (data, signature) =>
-      verify(hash, Buffer.from(data), { key: shared, ...options }, signature),
+      verify(hash, Buffer.from(data), { key: publicKey, ...options }, signature),
   };
 }

@@ -41,7 +41,7 @@ const forOperators: ReadonlySet<string> = new Set([
 /** On this stream, each watch is refused individually. */
 const watchPath = '/etcdserverpb.Watch/Watch';
 
-export interface UsersOptions {
+export interface AuthenticationOptions {
   readonly member: Member;
   readonly tokens: Tokens;
   /** Null unless JWT tokens are configured. */
@@ -49,13 +49,16 @@ export interface UsersOptions {
 }
 
 /** Wraps each method with authentication. */
-export function withUsers(methods: Methods, options: UsersOptions): ReadonlyMap<string, Method> {
+export function withAuthentication(
+  methods: Methods,
+  options: AuthenticationOptions,
+): ReadonlyMap<string, Method> {
   return new Map(
-    Object.entries(methods).map(([path, method]) => [path, withUser(path, method, options)]),
+    Object.entries(methods).map(([path, method]) => [path, authenticated(path, method, options)]),
   );
 }
 
-function withUser(path: string, method: Method, options: UsersOptions): Method {
+function authenticated(path: string, method: Method, options: AuthenticationOptions): Method {
   if (withoutUser.has(path)) return method;
   const { member } = options;
   const { machine } = member;
@@ -65,21 +68,21 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
       throw apiError('corrupt');
   };
   /** Diagnostic calls and backups must also work without a leader. */
-  const isOfOperator = forOperators.has(path) || path === snapshotMethod;
+  const isOperatorCall = forOperators.has(path) || path === snapshotMethod;
   /** Whether log entries that are still to be applied after a restart might enable authentication. */
-  const mayCheckUsers = (): boolean =>
+  const mayEnableAuth = (): boolean =>
     !member.hasCaughtUp && !machine.access.isEnabled && !forOperators.has(path);
   const mustWait = (): boolean =>
-    (machine.isRestorePending || !member.takesPart || mayCheckUsers()) &&
-    !(isOfOperator && member.replica.leader === null);
+    (machine.isRestorePending || !member.takesPart || mayEnableAuth()) &&
+    !(isOperatorCall && member.replica.leader === null);
   const check = (call: UnaryCall): void => {
     if (method.kind === 'stream') checkLocalToken(call);
     if (path === watchPath) return;
     const rights = member.rightsOf(call);
-    if (onlyRoot.has(path)) rights?.demandRoot();
+    if (onlyRoot.has(path)) rights?.requireRoot();
   };
   /** Whether authentication is disabled. A stream may continue after it is enabled. */
-  const isFree = (call: UnaryCall): boolean => {
+  const isAuthDisabled = (call: UnaryCall): boolean => {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
     return !machine.access.isEnabled;
   };
@@ -101,10 +104,10 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
       handle(call) {
         checkKeys();
         if (!mustWait()) {
-          if (isFree(call)) return method.handle(call);
+          if (isAuthDisabled(call)) return method.handle(call);
           if (isKnown(call)) return begin(call);
         }
-        return later(call, options, () => begin(call));
+        return bufferUntilReady(call, options, () => begin(call));
       },
     };
   }
@@ -113,7 +116,7 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     handle(request, call) {
       checkKeys();
       const waits = mustWait();
-      if (!waits && isFree(call)) return method.handle(request, call);
+      if (!waits && isAuthDisabled(call)) return method.handle(request, call);
       const begin = (bytes: Buffer): void => {
         check(call);
         method.handle(bytes, call);
@@ -129,7 +132,10 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
  * Sets the identity of a call, if it has a valid token, or a certificate instead. False if this member may be behind:
  * it may not know the token yet, or that calls no longer need one.
  */
-function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOptions): boolean {
+function identify(
+  call: UnaryCall,
+  { member, tokens, signedTokens }: AuthenticationOptions,
+): boolean {
   const token = tokenOf(call);
   if (token === undefined) {
     const { certificateName: user } = call;
@@ -166,26 +172,26 @@ function checkLocalToken(call: UnaryCall): void {
 }
 
 /** Continues when this member has applied all earlier acknowledged writes. */
-function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void {
+function catchUp(call: UnaryCall, options: AuthenticationOptions, next: () => void): void {
   const { outage } = options.member;
   // A member with corrupt keys still applies the log.
   if (outage && outage !== 'corrupt') return call.fail(rejectionOf(call, outage));
-  const go = (): void => {
+  const proceed = (): void => {
     // The method would never learn that its client has disconnected meanwhile.
     if (call.isOver) return;
     identify(call, options);
     next();
   };
-  queryAfterRestore(options.member, go, call);
+  queryAfterRestore(options.member, proceed, call);
 }
 
 /** The maximum number of messages that are buffered until a stream's user is identified. */
 const maxWaiting = 1000;
 
 /** Keeps the messages of a stream until it can begin. */
-function later(
+function bufferUntilReady(
   call: StreamCall,
-  options: UsersOptions,
+  options: AuthenticationOptions,
   begin: () => MessageReceiver,
 ): MessageReceiver {
   let receiver: MessageReceiver | null = null;

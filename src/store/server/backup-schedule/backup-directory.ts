@@ -7,16 +7,16 @@ import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { SideVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
-import { syncFlags, unlessDeclined } from '../../../persistence/windows-files.ts';
+import { ignoreUnsupportedSync, syncFlags } from '../../../persistence/windows-files.ts';
 import type { Clock } from '../../../replica/index.ts';
 
 /** The timeout of each file system call, in milliseconds. */
-export const hangingMs = 30_000;
+export const callTimeoutMs = 30_000;
 
 const hashBytes = 32;
-const partBytes = 2 ** 20;
+const chunkBytes = 2 ** 20;
 
 /** O_DIRECT reads need a buffer aligned to the disk's block size, and Node.js has no aligned allocation. */
 const alignment = { step: 8, most: 4096 } as const;
@@ -27,9 +27,9 @@ export function nullIfGone(error: unknown): null {
   throw error;
 }
 
-export class BackupDirectory extends SideVolume {
+export class BackupDirectory extends AuxiliaryVolume {
   constructor(path: string, clock: Clock) {
-    super(path, { clock, limitMs: hangingMs });
+    super(path, { clock, limitMs: callTimeoutMs });
   }
 
   /** Lists the plain files. Creates the directory if it is missing. */
@@ -61,7 +61,7 @@ export class BackupDirectory extends SideVolume {
     await this.call(() => unlink(join(this.path, name))).catch(nullIfGone);
   }
 
-  syncNames(): Promise<void> {
+  syncDirectory(): Promise<void> {
     return this.#sync(this.path);
   }
 
@@ -69,7 +69,7 @@ export class BackupDirectory extends SideVolume {
     await this.withFile(directory, syncFlags(), (file) => this.call(() => file.sync())).catch(
       (error: unknown) => {
         // Some network file systems cannot sync a directory.
-        if (systemCodeOf(error) !== 'EINVAL') unlessDeclined(error);
+        if (systemCodeOf(error) !== 'EINVAL') ignoreUnsupportedSync(error);
       },
     );
   }
@@ -93,7 +93,7 @@ export class BackupDirectory extends SideVolume {
       // Close the file even if it opens after the deadline. Errors are ignored, because important data is already
       // synced.
       const closing = Promise.allSettled([opening?.then((file) => this.run(() => file.close()))]);
-      await this.inTime(() => closing);
+      await this.withDeadline(() => closing);
     }
   }
 
@@ -115,11 +115,11 @@ export class BackupDirectory extends SideVolume {
 
   async #matches(file: FileHandle, pause: () => Promise<void> | null): Promise<boolean> {
     const { size } = await this.call(() => file.stat());
-    const memory = await this.#memoryFor(file);
+    const memory = await this.#alignedBufferFor(file);
     const hash = createHash('sha256');
     const end: Buffer[] = [];
     for (let at = 0; at < size; ) {
-      const { bytesRead } = await this.call(() => file.read(memory, 0, partBytes, at));
+      const { bytesRead } = await this.call(() => file.read(memory, 0, chunkBytes, at));
       if (bytesRead === 0) return false;
       const part = memory.subarray(0, bytesRead);
       const hashed = Math.max(0, size - hashBytes - at);
@@ -132,12 +132,12 @@ export class BackupDirectory extends SideVolume {
   }
 
   /** Finds an aligned buffer for O_DIRECT by trying offsets until the kernel accepts one. */
-  async #memoryFor(file: FileHandle): Promise<Buffer> {
-    const memory = Buffer.allocUnsafeSlow(partBytes + alignment.most);
+  async #alignedBufferFor(file: FileHandle): Promise<Buffer> {
+    const memory = Buffer.allocUnsafeSlow(chunkBytes + alignment.most);
     for (let at = 0; ; at += alignment.step) {
       try {
         await this.call(() => file.read(memory, at, 2 * alignment.most, 0));
-        return memory.subarray(at, at + partBytes);
+        return memory.subarray(at, at + chunkBytes);
       } catch (error) {
         if (systemCodeOf(error) !== 'EINVAL' || at >= alignment.most) throw error;
       }

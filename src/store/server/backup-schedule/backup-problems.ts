@@ -40,12 +40,12 @@ function remedyOf(error: unknown, directory: string): Text {
 }
 
 /** @param ageMs null if there is no good backup */
-export function overdue(ageMs: number | null, intervalMs: number, hindrance: string): Problem {
+export function overdue(ageMs: number | null, intervalMs: number, delayReason: string): Problem {
   const last =
     ageMs === null ? 'there is no good backup' : `the last good one is ${durationText(ageMs)} old`;
   return {
     what: 'a backup is overdue',
-    cause: `${last}, and the interval is ${durationText(intervalMs)}: ${hindrance}`,
+    cause: `${last}, and the interval is ${durationText(intervalMs)}: ${delayReason}`,
     remedy: phrase`follow the other warnings of this member. If backups take longer than ${setting('backup-interval')}, raise it`,
   };
 }

@@ -9,10 +9,10 @@ import type { NamedBackup } from '../backup/names.ts';
 import { type BackupDirectory, nullIfGone } from './backup-directory.ts';
 
 /** An unchanged backup is verified again after this time, in milliseconds. */
-const trustedMs = 24 * 3_600_000;
+const reverifyAfterMs = 24 * 3_600_000;
 
 /** The tolerated clock skew, in milliseconds. A backup whose timestamp is further in the future has an unknown age. */
-const aheadMs = 1000;
+const maxClockSkewMs = 1000;
 
 interface Entry extends NamedBackup {
   /** When the backup was taken, on the member's monotonic clock. Minus infinity if unknown. */
@@ -39,7 +39,7 @@ export class Catalog {
   /** Sorted from newest to oldest. */
   #entries: Entry[] = [];
   /** When the directory was last seen without a draft. A backup that appears afterwards was started after this time. */
-  #quietMs: number | null = null;
+  #lastWithoutDraftMs: number | null = null;
 
   constructor(options: CatalogOptions) {
     this.#options = options;
@@ -74,7 +74,7 @@ export class Catalog {
       (backup) =>
         known.get(backup.name) ?? { ...backup, takenMs: this.#takenMs(backup), check: null },
     );
-    if (isQuiet) this.#quietMs = this.#options.clock.now();
+    if (isQuiet) this.#lastWithoutDraftMs = this.#options.clock.now();
   }
 
   /** Converts the file name's timestamp to the monotonic clock once, so that later clock jumps have no effect. */
@@ -84,9 +84,9 @@ export class Catalog {
     const ageMs = timeOfDayMs() - timeMs;
     const namedMs = nowMs - Math.max(0, ageMs);
     // This member has seen the backup appear, so it is recent, whatever its author's clock says.
-    if (this.#quietMs !== null && number > (this.newest?.number ?? 0))
-      return Math.max(namedMs, this.#quietMs);
-    return ageMs < -aheadMs ? Number.NEGATIVE_INFINITY : namedMs;
+    if (this.#lastWithoutDraftMs !== null && number > (this.newest?.number ?? 0))
+      return Math.max(namedMs, this.#lastWithoutDraftMs);
+    return ageMs < -maxClockSkewMs ? Number.NEGATIVE_INFINITY : namedMs;
   }
 
   /** Notes a backup that this member has just taken and verified. */
@@ -118,7 +118,7 @@ export class Catalog {
       else if (await this.#isGood(entry)) kept.push(entry);
     }
     // Another member may have renamed its new backup without having fsynced the directory yet.
-    if (old.length > 0) await directory.syncNames();
+    if (old.length > 0) await directory.syncDirectory();
     for (const { name } of old) await directory.remove(name);
     this.#entries = this.#entries.filter((entry) => !old.includes(entry));
     return old.map(({ name }) => name);
@@ -129,7 +129,11 @@ export class Catalog {
     const { name, check } = entry;
     const stamp = await directory.stamp(name);
     if (stamp === null) return false;
-    if (check?.stamp === stamp && check.isGood !== null && clock.now() - check.atMs < trustedMs)
+    if (
+      check?.stamp === stamp &&
+      check.isGood !== null &&
+      clock.now() - check.atMs < reverifyAfterMs
+    )
       return check.isGood;
     const isGood = await directory
       .isIntact(name, pause)

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { type Draft, newDraftName } from '../backup/names.ts';
-import { checkedBytes, checkFits, type Spare } from '../backup/room.ts';
+import { type AvailableSpace, checkFits, spaceCheckIntervalBytes } from '../backup/room.ts';
 import type { SendBlob } from '../backup/send-file.ts';
 import type { BackupDirectory } from './backup-directory.ts';
 import type { Source } from './source.ts';
@@ -21,13 +21,13 @@ const touchMs = 500;
  * A draft is abandoned when it has not changed for this long, in milliseconds. The time depends on whether its author
  * is connected.
  */
-const patienceMs = { connected: 120_000, away: 3000 } as const;
+const abandonedAfterMs = { connected: 120_000, away: 3000 } as const;
 
 export interface DraftsOptions {
   readonly directory: BackupDirectory;
   readonly source: Pick<Source, 'author' | 'isConnectedTo'>;
   readonly clock: Clock;
-  readonly spare: Spare;
+  readonly spare: AvailableSpace;
 }
 
 export class Drafts {
@@ -49,7 +49,9 @@ export class Drafts {
       if (stamp === null) continue;
       const known = before.get(name);
       const sinceMs = known?.stamp === stamp ? known.sinceMs : clock.now();
-      const limitMs = source.isConnectedTo(author) ? patienceMs.connected : patienceMs.away;
+      const limitMs = source.isConnectedTo(author)
+        ? abandonedAfterMs.connected
+        : abandonedAfterMs.away;
       if (author === source.author || clock.now() - sinceMs >= limitMs)
         await directory.remove(name);
       else this.#watched.set(name, { stamp, sinceMs });
@@ -93,7 +95,7 @@ export class Drafts {
         await directory.call(() => file.datasync());
         const spareBytes = await directory.call(() => spare(directory.path));
         checkFits(directory.path, blob.length + remainingBytes, spareBytes);
-        checkedUntil = writtenBytes + checkedBytes;
+        checkedUntil = writtenBytes + spaceCheckIntervalBytes;
       }
       await directory.call(() => file.writeFile(blob));
       writtenBytes += blob.length;

@@ -19,7 +19,7 @@ import {
   parseBackupName,
   parseDraftName,
 } from '../backup/names.ts';
-import type { Spare } from '../backup/room.ts';
+import type { AvailableSpace } from '../backup/room.ts';
 import type { SendBlob } from '../backup/send-file.ts';
 import type { BackupFlags } from '../config/backup-flags.ts';
 import type { Log } from '../log/logger.ts';
@@ -34,7 +34,7 @@ import type { Source } from './source.ts';
 export interface ScheduleOptions {
   readonly flags: BackupFlags;
   readonly source: Source;
-  readonly spare: Spare;
+  readonly spare: AvailableSpace;
   readonly clock: Clock;
   readonly loop: EventLoop;
   readonly timeOfDayMs: () => number;
@@ -43,10 +43,10 @@ export interface ScheduleOptions {
 }
 
 /** The longest interval between two listings of the directory, when idle and when a backup is due. In milliseconds. */
-const lookMs = { idle: 10_000, due: 250 } as const;
+const pollMs = { idle: 10_000, due: 250 } as const;
 
 /** After a failure, the schedule waits this many times as long as the attempt took. */
-const restFactor = 10;
+const backoffFactor = 10;
 
 /**
  * A backup is overdue after two intervals plus this grace period, which also applies after startup. In milliseconds.
@@ -68,11 +68,11 @@ export class BackupSchedule {
   readonly #drafts: Drafts;
   readonly #pause: () => Promise<void> | null;
   readonly #cancelWatch: Cancel;
-  #cancelLook: Cancel = () => {};
-  #looking: Promise<void>;
+  #cancelPoll: Cancel = () => {};
+  #polling: Promise<void>;
   #isStopped = false;
   /** Why the due backup has not been taken yet. */
-  #hindrance = 'the directory has not been listed yet';
+  #delayReason = 'the directory has not been listed yet';
 
   constructor(options: ScheduleOptions) {
     const { flags, clock, loop } = options;
@@ -88,7 +88,7 @@ export class BackupSchedule {
     this.#drafts = new Drafts({ ...options, directory });
     const startMs = clock.now();
     this.#cancelWatch = clock.every(1000, () => this.#report(clock.now() - startMs));
-    this.#looking = this.#lookAndPlan();
+    this.#polling = this.#pollAndReschedule();
   }
 
   get intervalMs(): number {
@@ -105,9 +105,9 @@ export class BackupSchedule {
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancelWatch();
-    this.#cancelLook();
+    this.#cancelPoll();
     return new Promise((resolve) => {
-      void this.#looking.then(this.#options.clock.after(stopMs, resolve)).then(resolve);
+      void this.#polling.then(this.#options.clock.after(stopMs, resolve)).then(resolve);
     });
   }
 
@@ -119,37 +119,40 @@ export class BackupSchedule {
     const { ageMs, intervalMs } = this;
     const isOverdue = runningMs > graceMs && (ageMs ?? runningMs) > 2 * intervalMs + graceMs;
     const { problems } = this.#options;
-    problems.set('backup-overdue', isOverdue ? overdue(ageMs, intervalMs, this.#hindrance) : null);
+    problems.set(
+      'backup-overdue',
+      isOverdue ? overdue(ageMs, intervalMs, this.#delayReason) : null,
+    );
     const { damaged } = this.#catalog;
     problems.set('backup-damaged', damaged.length > 0 ? damage(damaged) : null);
   }
 
-  async #lookAndPlan(): Promise<void> {
+  async #pollAndReschedule(): Promise<void> {
     const { clock, problems } = this.#options;
     const startMs = clock.now();
     const { newest } = this.#catalog;
     let waitMs: number;
     try {
-      await this.#look();
+      await this.#poll();
       if (this.#dueInMs > 0 || this.#catalog.newest !== newest) problems.set('backup-failed', null);
-      waitMs = this.#dueInMs > 0 ? Math.min(this.#dueInMs, lookMs.idle) : lookMs.due;
+      waitMs = this.#dueInMs > 0 ? Math.min(this.#dueInMs, pollMs.idle) : pollMs.due;
     } catch (error) {
       if (this.#isStopped) return;
       this.failures++;
-      this.#hindrance = 'the last attempt has failed';
+      this.#delayReason = 'the last attempt has failed';
       problems.set('backup-failed', failure(error, this.#directory.path));
-      const restMs = Math.max(lookMs.idle, restFactor * (clock.now() - startMs));
+      const restMs = Math.max(pollMs.idle, backoffFactor * (clock.now() - startMs));
       waitMs = Math.min(this.intervalMs, restMs);
     }
     if (this.#isStopped) return;
     // Add jitter, so that members whose drafts have collided do not collide again.
-    const spreadMs = randomInt(Math.ceil(Math.min(lookMs.due, this.intervalMs / 10)));
-    this.#cancelLook = clock.after(waitMs + spreadMs, () => {
-      this.#looking = this.#lookAndPlan();
+    const jitterMs = randomInt(Math.ceil(Math.min(pollMs.due, this.intervalMs / 10)));
+    this.#cancelPoll = clock.after(waitMs + jitterMs, () => {
+      this.#polling = this.#pollAndReschedule();
     });
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { source } = this.#options;
     const cluster = source.cluster();
     if (cluster === null) return this.#waitBecause('this member has no cluster yet');
@@ -168,8 +171,8 @@ export class BackupSchedule {
     }
   }
 
-  #waitBecause(hindrance: string): void {
-    this.#hindrance = hindrance;
+  #waitBecause(reason: string): void {
+    this.#delayReason = reason;
   }
 
   /** Updates the catalog, and resolves to the drafts of this cluster, apart from `ownDraft`. */
@@ -211,7 +214,7 @@ export class BackupSchedule {
     const name = backupName(backup);
     const file = join(directory.path, name);
     await directory.call(() => rename(join(directory.path, draft), file));
-    await directory.syncNames();
+    await directory.syncDirectory();
     await this.#catalog.add({ ...backup, name }, takenMs);
     const took = `${Math.round(clock.now() - takenMs)}ms`;
     log('info', 'saved a backup', { file, revision, took });

@@ -3,7 +3,7 @@
 import type { Guard } from '../../../identity/index.ts';
 import { authorTag, clusterTag } from '../backup/names.ts';
 import type { SendBlob } from '../backup/send-file.ts';
-import { type Taken, type TakingOptions, takeBackup } from '../backup/take-backup.ts';
+import { type BackupPosition, type TakeBackupOptions, takeBackup } from '../backup/take-backup.ts';
 import { isRestored } from '../cluster/cluster-name.ts';
 import { nodesOf } from '../cluster/cluster-service.ts';
 import { idOf, type Member } from '../member/member.ts';
@@ -19,10 +19,10 @@ export interface Source {
   /** Waits until the member has every acknowledged write. Resolves to false if no majority confirms that. */
   catchUp(): Promise<boolean>;
   /** See `takeBackup`. */
-  take(send: SendBlob, pause: () => Promise<void> | null): Promise<Taken>;
+  take(send: SendBlob, pause: () => Promise<void> | null): Promise<BackupPosition>;
 }
 
-export interface SourceOptions extends TakingOptions {
+export interface SourceOptions extends TakeBackupOptions {
   readonly member: Member;
   /** The cluster name used in the peer handshake: see cluster/cluster-name.ts. */
   readonly clusterName: string;

@@ -5,11 +5,11 @@ import type { Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import type { HistoryState } from '../../mvcc/history.ts';
 import type { Lease, LeaseReader } from '../../mvcc/leases.ts';
-import type { Held } from '../../mvcc/ordered-map.ts';
+import type { Releasable } from '../../mvcc/ordered-map.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { KeyReader } from '../machine/readers.ts';
 import type { ExternalSort } from './external-sort.ts';
-import { known, sortPairs, type TakeEntry, visitKeyBucket } from './key-bucket.ts';
+import { type EntryVisitor, inMemoryValue, sortPairs, visitKeyBucket } from './key-bucket.ts';
 import {
   type BucketName,
   metaKeys,
@@ -39,7 +39,7 @@ const stepLeases = 200;
 /** A point-in-time view of the store, taken at construction. Later writes do not change it. */
 export class BackupContents {
   readonly #options: Omit<BackupOptions, 'keys' | 'leases'>;
-  readonly #state: HistoryState & Held;
+  readonly #state: HistoryState & Releasable;
   readonly #leases: Lease[];
   readonly #users: ReturnType<typeof userEntries>;
   readonly #sortedPairs: ExternalSort;
@@ -67,24 +67,25 @@ export class BackupContents {
   }
 
   /** Visits the entries of a bucket. Each call visits the same entries. */
-  *visit(bucket: BucketName, take: TakeEntry): Steps<void> {
+  *visit(bucket: BucketName, take: EntryVisitor): Steps<void> {
     if (bucket === 'key') return yield* visitKeyBucket(this.#state, this.#sortedPairs, take);
     if (bucket === 'lease') return yield* this.#visitLeases(take);
-    for (const { key, value } of this.#small(bucket)) yield* take(key, known(value));
+    for (const { key, value } of this.#smallBucketEntries(bucket))
+      yield* take(key, inMemoryValue(value));
   }
 
-  *#visitLeases(take: TakeEntry): Steps<void> {
+  *#visitLeases(take: EntryVisitor): Steps<void> {
     const read = this.#sortedLeases.reader();
-    for (let texts = yield* read(); texts.length > 0; texts = yield* read()) {
-      for (const text of texts) {
+    for (let records = yield* read(); records.length > 0; records = yield* read()) {
+      for (const text of records) {
         const lease = { ID: parse64(text, 0), TTL: Number(parse64(text, 8)) };
-        yield* take(text.slice(0, 8), known(storedLease.encode(lease)));
+        yield* take(text.slice(0, 8), inMemoryValue(storedLease.encode(lease)));
       }
     }
   }
 
   /** The entries of the buckets that are small. */
-  #small(bucket: BucketName): readonly Entry[] {
+  #smallBucketEntries(bucket: BucketName): readonly Entry[] {
     if (bucket === 'cluster') return [entry('clusterVersion', storageVersion)];
     if (bucket === 'meta') return this.#meta();
     if (bucket !== 'members') return sorted(this.#users[bucket] ?? []);

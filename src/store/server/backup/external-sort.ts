@@ -32,7 +32,7 @@ export class ExternalSort {
   readonly #scratch: Scratch;
   readonly #runBytes: number;
   readonly #runs: Run[] = [];
-  #texts: string[] = [];
+  #strings: string[] = [];
   #bytes = 0;
   #fileBytes = 0;
 
@@ -46,7 +46,7 @@ export class ExternalSort {
   *add(...parts: readonly string[]): Steps<void> {
     // `+` would keep the parts in memory, and also the strings that they are slices of.
     const text = parts.join('');
-    this.#texts.push(text);
+    this.#strings.push(text);
     this.#bytes += overheadBytes + text.length;
     if (this.#bytes >= this.#runBytes) yield* this.#writeRun();
   }
@@ -54,22 +54,22 @@ export class ExternalSort {
   /** Call it after the last `add`. */
   *finish(): Steps<void> {
     if (this.#runs.length > 0) yield* this.#writeRun();
-    else this.#texts = [...(yield* sortSteps(this.#texts, defaultThresholds.stepPairs))];
+    else this.#strings = [...(yield* sortSteps(this.#strings, defaultThresholds.stepPairs))];
   }
 
   *#writeRun(): Steps<void> {
-    const texts = yield* sortSteps(this.#texts, defaultThresholds.stepPairs);
-    this.#texts = [];
+    const strings = yield* sortSteps(this.#strings, defaultThresholds.stepPairs);
+    this.#strings = [];
     this.#bytes = 0;
     const blockLengths: number[] = [];
     this.#runs.push({ offset: this.#fileBytes, blockLengths });
     let parts: string[] = [];
     let bytes = 0;
-    for (const [at, text] of texts.entries()) {
+    for (const [at, text] of strings.entries()) {
       const { length } = text;
       parts.push(String.fromCharCode(length >>> 24, length >>> 16, length >>> 8, length), text);
       bytes += overheadBytes + length;
-      if (bytes < this.#runBytes / blocksInRun && at < texts.length - 1) continue;
+      if (bytes < this.#runBytes / blocksInRun && at < strings.length - 1) continue;
       // latin1 takes the low byte of each character.
       const block = Buffer.from(parts.join(''), 'latin1');
       yield this.#scratch.write(block, this.#fileBytes);
@@ -82,26 +82,26 @@ export class ExternalSort {
   /** Returns a function that yields the next batch of strings in sorted order, and an empty batch at the end. */
   reader(): () => Steps<readonly string[]> {
     let open = this.#runs.map((run) => new RunReader(this.#scratch, run));
-    let inMemory = this.#texts;
+    let inMemory = this.#strings;
     return function* () {
       for (const run of open) if (run.isEmpty) yield* run.readBlock();
       open = open.filter(({ isEmpty }) => !isEmpty);
       if (open.length === 0) {
-        const texts = inMemory;
+        const strings = inMemory;
         inMemory = [];
-        return texts;
+        return strings;
       }
       // Strings up to the smallest last string of the current blocks are safe to emit: no unread block has a smaller
       // one.
       const bound = open.map(({ last }) => last).reduce((a, b) => (a < b ? a : b));
-      const texts: string[] = [];
-      for (const run of open) run.takeUpTo(bound, texts);
-      return yield* sortSteps(texts, defaultThresholds.stepPairs);
+      const strings: string[] = [];
+      for (const run of open) run.takeUpTo(bound, strings);
+      return yield* sortSteps(strings, defaultThresholds.stepPairs);
     };
   }
 
   async close(): Promise<void> {
-    this.#texts = [];
+    this.#strings = [];
     await this.#scratch.close();
   }
 }
@@ -111,7 +111,7 @@ class RunReader {
   readonly #lengths: Iterator<number>;
   #offset: number;
   /** The unread strings of the current block, in reverse order. */
-  readonly #texts: string[] = [];
+  readonly #strings: string[] = [];
 
   constructor(scratch: Scratch, { offset, blockLengths }: Run) {
     this.#scratch = scratch;
@@ -120,11 +120,11 @@ class RunReader {
   }
 
   get isEmpty(): boolean {
-    return this.#texts.length === 0;
+    return this.#strings.length === 0;
   }
 
   get last(): string {
-    return this.#texts[0] ?? '';
+    return this.#strings[0] ?? '';
   }
 
   *readBlock(): Steps<void> {
@@ -134,16 +134,16 @@ class RunReader {
     this.#offset += length;
     for (let at = 0; at < length; ) {
       const end = at + 4 + block.readUInt32BE(at);
-      this.#texts.push(block.toString('latin1', at + 4, end));
+      this.#strings.push(block.toString('latin1', at + 4, end));
       at = end;
     }
-    this.#texts.reverse();
+    this.#strings.reverse();
   }
 
   takeUpTo(bound: string, taken: string[]): void {
-    const texts = this.#texts;
-    while (texts.length > 0 && (texts[texts.length - 1] as string) <= bound) {
-      taken.push(texts.pop() as string);
+    const strings = this.#strings;
+    while (strings.length > 0 && (strings[strings.length - 1] as string) <= bound) {
+      taken.push(strings.pop() as string);
     }
   }
 }

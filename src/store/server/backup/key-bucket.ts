@@ -23,10 +23,10 @@ export interface LazyValue {
 }
 
 /** Called for each entry of a bucket, in key order. */
-export type TakeEntry = (key: string, value: LazyValue) => Steps<void>;
+export type EntryVisitor = (key: string, value: LazyValue) => Steps<void>;
 
 /** A value that is in memory already. */
-export const known = (bytes: Uint8Array): LazyValue => ({
+export const inMemoryValue = (bytes: Uint8Array): LazyValue => ({
   length: bytes.length,
   // biome-ignore lint/correctness/useYield: there is nothing to wait for
   *read() {
@@ -38,7 +38,7 @@ export const known = (bytes: Uint8Array): LazyValue => ({
  * A sort record consists of the revision, the key, one of these tags, and either the encoded pair or its size. If the
  * value is stored separately from its key, the size is followed by the pair without its value.
  */
-const marks = { copied: 'c', large: 'l' } as const;
+const tags = { copied: 'c', large: 'l' } as const;
 
 function encoded(kv: KeyValue): string {
   const { buffer, byteOffset, length } = keyValue.encode(kv);
@@ -54,9 +54,9 @@ export function* sortPairs(
   yield* visitVersions(state, (kv) => {
     const [revision, key, { length }] = [sortable(kv.modRevision), delimited(kv.key), sizeOf(kv)];
     if (isPair(kv) && length <= copiedBytes)
-      return sort.add(revision, key, marks.copied, encoded(kv));
+      return sort.add(revision, key, tags.copied, encoded(kv));
     const rest = isPair(kv) || copiedBytes === 0 ? '' : encoded(withValue(kv, ''));
-    return sort.add(revision, key, marks.large, sortable(length), rest);
+    return sort.add(revision, key, tags.large, sortable(length), rest);
   });
   yield* sort.finish();
 }
@@ -65,7 +65,7 @@ export function* sortPairs(
 export function* visitKeyBucket(
   state: HistoryState,
   sort: ExternalSort,
-  take: TakeEntry,
+  take: EntryVisitor,
 ): Steps<void> {
   const pairs = new SortedPairs(state, sort);
   let [main, sub] = [0, 0];
@@ -94,8 +94,8 @@ export function* visitKeyBucket(
         if (pair.revision === revision) puts.set(pair.key, pair);
       }
       const value = isDeletion
-        ? known(keyValue.encode({ key }))
-        : (puts.get(key) ?? (yield* hiddenPair(state, at, key)));
+        ? inMemoryValue(keyValue.encode({ key }))
+        : (puts.get(key) ?? (yield* overwrittenPair(state, at, key)));
       if (value !== null) yield* takeEvent(revision, isDeletion, value);
     }
   }
@@ -104,11 +104,11 @@ export function* visitKeyBucket(
 /**
  * Finds the pair of a put that was overwritten within the same revision. It is stored only in the overwriting change.
  */
-function* hiddenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
+function* overwrittenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
   const range = { from: at, to: sortable(revisionOf(at) + 1) };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
     for (const [, { hidden }] of yield* scan.next()) {
-      if (hidden?.key === key) return known(keyValue.encode(hidden));
+      if (hidden?.key === key) return inMemoryValue(keyValue.encode(hidden));
     }
   }
   return null;
@@ -128,7 +128,7 @@ class SortedPair implements LazyValue {
     this.revision = revisionOf(text);
     this.key = key;
     this.#state = state;
-    this.#copy = text[end] === marks.copied ? rest : null;
+    this.#copy = text[end] === tags.copied ? rest : null;
     this.#withoutValue = this.#copy === null ? rest.slice(8) : '';
     this.length = this.#copy?.length ?? revisionOf(rest);
   }
@@ -148,7 +148,7 @@ class SortedPair implements LazyValue {
 class SortedPairs {
   readonly #state: HistoryState;
   readonly #read: () => Steps<readonly string[]>;
-  #texts: readonly string[] = [];
+  #records: readonly string[] = [];
   #at = 0;
 
   constructor(state: HistoryState, sort: ExternalSort) {
@@ -158,8 +158,8 @@ class SortedPairs {
 
   /** The next pair, unless there is none or it is later than this revision. */
   *nextUpTo(revision: number): Steps<SortedPair | null> {
-    if (this.#at === this.#texts.length) [this.#texts, this.#at] = [yield* this.#read(), 0];
-    const text = this.#texts[this.#at];
+    if (this.#at === this.#records.length) [this.#records, this.#at] = [yield* this.#read(), 0];
+    const text = this.#records[this.#at];
     if (text === undefined || revisionOf(text) > revision) return null;
     this.#at++;
     return new SortedPair(this.#state, text);

@@ -2,16 +2,16 @@
 
 const mebibyte = 2 ** 20;
 
-const within = (value: number, least: number, most: number): number =>
-  Math.max(least, Math.min(most, Math.floor(value)));
+const clamp = (value: number, min: number, max: number): number =>
+  Math.max(min, Math.min(max, Math.floor(value)));
 
 /** The memory of one sort: see `ExternalSort`. */
 export const sortBytesOf = (budgetBytes: number): number =>
-  within(budgetBytes / 32, mebibyte, 32 * mebibyte);
+  clamp(budgetBytes / 32, mebibyte, 32 * mebibyte);
 
 /** Key-value pairs up to this size are copied into the sort. Larger ones are read again from their source. */
 export const copiedBytes = 1024;
 
 /** How many backups a member sends at once. */
-export const backupsAtOnce = (budgetBytes: number): number =>
-  within(budgetBytes / (256 * mebibyte), 1, 4);
+export const maxConcurrentBackups = (budgetBytes: number): number =>
+  clamp(budgetBytes / (256 * mebibyte), 1, 4);

@@ -12,7 +12,7 @@ import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts'
 import { deleted } from '../../mvcc/history.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { atOnce } from '../../mvcc/steps.ts';
+import { runSync } from '../../mvcc/steps.ts';
 import { withValue } from '../../mvcc/values.ts';
 import {
   changeKey,
@@ -34,11 +34,11 @@ import { ExternalSort } from './external-sort.ts';
 import { copiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
-import { checkRoom } from './room.ts';
+import { checkFreeSpace } from './room.ts';
 import { number64 } from './schema.ts';
 import { blockingScratch } from './scratch.ts';
 
-export interface Loading {
+export interface LoadOptions {
   /** The directory of the new engine. */
   readonly directory: string;
   /** Whether only the newest state is wanted, without its history. */
@@ -49,11 +49,11 @@ export interface Loading {
 }
 
 /** @throws BoltFault or ProtobufFault when the backup is damaged, EngineFault, or the file system's error */
-export async function loadBackup(backup: Backup, loading: Loading): Promise<RestoredState> {
-  const files = new MachineEngine(nodeDisk(loading.directory), engineOptions);
+export async function loadBackup(backup: Backup, options: LoadOptions): Promise<RestoredState> {
+  const files = new MachineEngine(nodeDisk(options.directory), engineOptions);
   try {
     (await files.open(null)).release();
-    const loader = new Loader(backup, files, loading);
+    const loader = new Loader(backup, files, options);
     await loader.load();
     await files.engine.compacted();
     const { keyspace, keyCount } = loader;
@@ -78,7 +78,7 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
  * A sort record consists of the event's key, its key in `changes`, and one of these tags. A small pair follows in
  * encoded form. A large pair is represented by its offset and length in the backup, and its version record.
  */
-const marks = { deletion: 'd', copied: 'c', large: 'l' } as const;
+const tags = { deletion: 'd', copied: 'c', large: 'l' } as const;
 
 interface SortedEvent extends BackupEvent {
   /** The event's key in `changes`. */
@@ -90,16 +90,16 @@ interface SortedEvent extends BackupEvent {
 /** A key of a map, and its encoded value. */
 type Stored = readonly [key: string, value: Uint8Array];
 
-const nothing = new Uint8Array(0);
+const emptyValue = new Uint8Array(0);
 
 /** The target size of a table, in bytes. */
 const tableBytes = 8 * 2 ** 20;
 
 /** The free space is checked again after this many bytes of a table. */
-const roomBytes = 64 * 1024;
+const spaceCheckBytes = 64 * 1024;
 
 /** The length of a large pair's location: tag, offset and size. */
-const placeLength = 17;
+const locationLength = 17;
 
 /**
  * Returns the version record of an encoded pair whose value is stored separately, and otherwise an empty string. The
@@ -117,7 +117,7 @@ class Loader {
   readonly #backup: Backup;
   readonly #engine: Engine;
   readonly #versions: EngineVersions;
-  readonly #loading: Loading;
+  readonly #options: LoadOptions;
   readonly #events: ExternalSort;
   /** Sorts for the maps that are not ordered by user key. */
   readonly #changes: ExternalSort;
@@ -125,15 +125,15 @@ class Loader {
   readonly #values: ExternalSort;
   readonly #counts = { events: 0, changes: 0, leased: 0, values: 0 };
 
-  constructor(backup: Backup, { engine }: MachineEngine, loading: Loading) {
+  constructor(backup: Backup, { engine }: MachineEngine, options: LoadOptions) {
     const versions = new EngineVersions({ engine });
     this.#engine = engine;
-    const { directory, sortBytes } = loading;
+    const { directory, sortBytes } = options;
     const createSort = (): ExternalSort => new ExternalSort(blockingScratch(directory), sortBytes);
     this.keyspace = new Keyspace(versions);
     this.#backup = backup;
     this.#versions = versions;
-    this.#loading = loading;
+    this.#options = options;
     this.#events = createSort();
     this.#changes = createSort();
     this.#leased = createSort();
@@ -146,7 +146,7 @@ class Loader {
       await this.#sortEvents();
       await this.#write(keys, this.#keys());
       await this.#write(live, this.#live());
-      if (!this.#loading.newestOnly) await this.#write(old, this.#old());
+      if (!this.#options.newestOnly) await this.#write(old, this.#old());
       await this.#events.close();
       await this.#write(changes, this.#changeRecords());
       await this.#write(leased, this.#leasedKeys());
@@ -166,34 +166,34 @@ class Loader {
       position = revision === last ? position + 1 : 0;
       last = revision;
       const rest = isDeletion
-        ? marks.deletion
+        ? tags.deletion
         : value.length > copiedBytes
-          ? marks.large + sortable(offset) + sortable(value.length) + encodedVersionOf(value)
-          : marks.copied + value.toString('latin1');
-      atOnce(this.#events.add(delimited(key), changeKey(revision, position), rest));
+          ? tags.large + sortable(offset) + sortable(value.length) + encodedVersionOf(value)
+          : tags.copied + value.toString('latin1');
+      runSync(this.#events.add(delimited(key), changeKey(revision, position), rest));
       this.#counts.events++;
-      this.#loading.onProgress('sorting the keys', readBytes, this.#backup.file.bytes);
+      this.#options.onProgress('sorting the keys', readBytes, this.#backup.file.bytes);
       const waiting = pause();
       if (waiting !== null) await waiting;
     }
-    atOnce(this.#events.finish());
+    runSync(this.#events.finish());
   }
 
   *#keys(): Iterable<Stored> {
     const { compactRevision } = this.#backup;
     for (const [previous, event, next] of this.#sortedEvents('indexing the keys')) {
-      if (!this.#loading.newestOnly && event.revision >= compactRevision) {
+      if (!this.#options.newestOnly && event.revision >= compactRevision) {
         const change = changeOf(event, previous, (put) => this.#pairOf(put));
         if (change.hidden !== undefined) this.keyspace.sizes.add(change.hidden);
         const encoded = Buffer.from(this.#versions.changes.format.encode(change)).toString(
           'latin1',
         );
-        atOnce(this.#changes.add(event.at, encoded));
+        runSync(this.#changes.add(event.at, encoded));
         this.#counts.changes++;
       }
-      if (isLive(event, next)) yield [event.key, nothing];
+      if (isLive(event, next)) yield [event.key, emptyValue];
     }
-    atOnce(this.#changes.finish());
+    runSync(this.#changes.finish());
   }
 
   *#live(): Iterable<Stored> {
@@ -203,12 +203,12 @@ class Loader {
       this.keyCount++;
       this.keyspace.sizes.add(kv);
       if (kv.lease !== 0n) {
-        atOnce(this.#leased.add(number64(kv.lease), kv.key));
+        runSync(this.#leased.add(number64(kv.lease), kv.key));
         this.#counts.leased++;
       }
       yield [kv.key, Buffer.from(this.#versions.live.format.encode(kv))];
     }
-    atOnce(this.#leased.finish());
+    runSync(this.#leased.finish());
   }
 
   *#old(): Iterable<Stored> {
@@ -223,15 +223,15 @@ class Loader {
   /** Returns an event's version record. A large value is queued for `#largeValues` to write. */
   #versionOf(event: SortedEvent): Version {
     const { key, revision, rest } = event;
-    const [place, version] = [rest.slice(0, placeLength), rest.slice(placeLength)];
-    if (rest[0] !== marks.large || version === '') return this.#pairOf(event);
-    atOnce(this.#values.add(sortable(revision), delimited(key), place));
+    const [location, version] = [rest.slice(0, locationLength), rest.slice(locationLength)];
+    if (rest[0] !== tags.large || version === '') return this.#pairOf(event);
+    runSync(this.#values.add(sortable(revision), delimited(key), location));
     this.#counts.values++;
     return newestFormat.decode(key, Buffer.from(version, 'latin1'));
   }
 
   *#largeValues(): Iterable<Stored> {
-    atOnce(this.#values.finish());
+    runSync(this.#values.finish());
     for (const text of this.#read(this.#values, 'writing the large values', this.#counts.values)) {
       const kv = this.#pairAt(text.slice(delimitedKeyIn(text, 8)[1]));
       yield [valueKey(kv), Buffer.from(this.#versions.values.format.encode(kv.value))];
@@ -246,7 +246,7 @@ class Loader {
 
   *#leasedKeys(): Iterable<Stored> {
     for (const text of this.#read(this.#leased, 'indexing the leases', this.#counts.leased)) {
-      yield [text, nothing];
+      yield [text, emptyValue];
     }
   }
 
@@ -259,7 +259,7 @@ class Loader {
     for (const text of this.#read(this.#events, step, this.#counts.events)) {
       const [key, end] = delimitedKeyIn(text, 0);
       const [at, rest] = [text.slice(end, end + 16), text.slice(end + 16)];
-      const next = { key, revision: revisionOf(at), isDeletion: rest === marks.deletion, at, rest };
+      const next = { key, revision: revisionOf(at), isDeletion: rest === tags.deletion, at, rest };
       const isSameKey = event?.key === key;
       if (event !== undefined) yield [previous, event, isSameKey ? next : undefined];
       previous = isSameKey ? event : undefined;
@@ -271,9 +271,9 @@ class Loader {
   *#read(sort: ExternalSort, step: string, total: number): Iterable<string> {
     const read = sort.reader();
     let done = 0;
-    for (let texts = atOnce(read()); texts.length > 0; texts = atOnce(read())) {
-      for (const text of texts) {
-        this.#loading.onProgress(step, done++, total);
+    for (let records = runSync(read()); records.length > 0; records = runSync(read())) {
+      for (const text of records) {
+        this.#options.onProgress(step, done++, total);
         yield text;
       }
     }
@@ -285,7 +285,7 @@ class Loader {
 
   /** @param rest a tag and its payload */
   #pairAt(rest: string): KeyValue {
-    if (rest[0] === marks.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
+    if (rest[0] === tags.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
     const [offset, length] = [revisionOf(rest.slice(1)), revisionOf(rest.slice(9))];
     return keyValue.decode(this.#backup.file.read(offset, length));
   }
@@ -295,7 +295,7 @@ class Loader {
     const iterator = entries[Symbol.iterator]();
     let step = iterator.next();
     let failure: unknown;
-    const { directory } = this.#loading;
+    const { directory } = this.#options;
     function* table(): Iterable<Change> {
       let checkedUntil = 0;
       try {
@@ -303,9 +303,9 @@ class Loader {
           const [key, value] = step.value;
           bytes += key.length + value.length;
           if (bytes > checkedUntil) {
-            checkedUntil = bytes + roomBytes;
+            checkedUntil = bytes + spaceCheckBytes;
             // The engine may not have written any of this table yet.
-            checkRoom(directory, checkedUntil);
+            checkFreeSpace(directory, checkedUntil);
           }
           yield [map.keyOf(key), value];
         }

@@ -27,7 +27,7 @@ import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } fr
 import { openUnpacked } from './unpack.ts';
 import { readUsers, type StoredUsers } from './users.ts';
 
-export interface BackupReading {
+export interface ReadBackupOptions {
   /** Read a file without a SHA-256, such as a copy of etcd's database. */
   readonly skipHashCheck?: boolean;
   readonly onProgress?: OnProgress;
@@ -45,7 +45,7 @@ export interface ReadEvent extends BackupEvent {
 }
 
 const hashBytes = 32;
-const partBytes = 1024 * 1024;
+const chunkBytes = 1024 * 1024;
 
 /**
  * Checks a backup, and keeps it open while `use` runs.
@@ -54,10 +54,10 @@ const partBytes = 1024 * 1024;
  */
 export function readBackup<Result>(
   path: string,
-  reading: BackupReading,
+  options: ReadBackupOptions,
   use: (backup: Backup) => Result | Promise<Result>,
 ): Promise<Result> {
-  return withOpen(path, reading, async (file) => use(await checked(path, file, reading)));
+  return withOpen(path, options, async (file) => use(await verifyBackup(path, file, options)));
 }
 
 /**
@@ -87,9 +87,9 @@ export function readChangingDatabase<Result>(
  */
 export function peekAtBackup(
   path: string,
-  reading: BackupReading,
+  options: ReadBackupOptions,
 ): Promise<{ readonly revision: number; readonly members: readonly string[] }> {
-  return withOpen(path, reading, async (file) => {
+  return withOpen(path, options, async (file) => {
     const reader = new BoltReader(file);
     const last = parseRevisionKey(reader.lastKey('key') ?? '')?.main ?? 1;
     const members = Array.from(reader.entries('members'), ([id]) => id);
@@ -102,10 +102,10 @@ export function peekAtBackup(
 
 async function withOpen<Result>(
   path: string,
-  reading: BackupReading,
+  options: ReadBackupOptions,
   use: (file: OpenFile) => Promise<Result>,
 ): Promise<Result> {
-  const { scratchDirectory = tmpdir(), onProgress = () => {} } = reading;
+  const { scratchDirectory = tmpdir(), onProgress = () => {} } = options;
   const file = await openUnpacked(path, scratchDirectory, onProgress);
   try {
     return await use(new OpenFile(file));
@@ -153,19 +153,19 @@ class OpenFile implements BoltSource {
   }
 }
 
-async function checked(
+async function verifyBackup(
   path: string,
   file: OpenFile,
-  { skipHashCheck = false, onProgress }: BackupReading,
+  { skipHashCheck = false, onProgress }: ReadBackupOptions,
 ): Promise<Backup> {
   // The page size is a multiple of 512 bytes, so the remainder reveals a trailing hash.
   const hasHash = file.bytes % 512 === hashBytes;
   const bytes = hasHash ? file.bytes - hashBytes : file.bytes;
   const hash = createHash('sha256');
-  const [memory, pause] = [Buffer.alloc(partBytes), pauses(realLoop)];
-  for (let at = 0; at < bytes; at += partBytes) {
+  const [memory, pause] = [Buffer.alloc(chunkBytes), pauses(realLoop)];
+  for (let at = 0; at < bytes; at += chunkBytes) {
     onProgress?.('checking the backup', at, bytes);
-    hash.update(file.read(at, Math.min(partBytes, bytes - at), memory));
+    hash.update(file.read(at, Math.min(chunkBytes, bytes - at), memory));
     await pause();
   }
   const sha256 = hash.digest();

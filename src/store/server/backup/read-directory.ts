@@ -27,7 +27,7 @@ import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
-import { checkRoom } from './room.ts';
+import { checkFreeSpace } from './room.ts';
 
 /** @throws DataFault when this is not a data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
@@ -84,7 +84,7 @@ export async function restoredFrom(
   access: AccessState,
   source: string,
 ): Promise<RestoredState> {
-  while (await stepByStep(keyspace.deferred.carryOut(), () => files.pause()));
+  while (await stepByStep(keyspace.deferred.execute(), () => files.pause()));
   // The new machine has the same versions, and no members.
   const machine = new StoreMachine(
     () => new Keyspace(keyspace.versions, keyspace.thresholds),
@@ -120,7 +120,7 @@ class CopiedState extends MemberState {
       const fault = await faultOf(nodeDisk(this.#from), table);
       if (fault !== null) throw fault;
       const name = tableName(table.number);
-      checkRoom(this.#to, table.bytes);
+      checkFreeSpace(this.#to, table.bytes);
       await copyFile(join(this.#from, name), join(this.#to, name));
       const copy = await open(join(this.#to, name), syncFlags());
       await copy.sync().finally(() => copy.close());

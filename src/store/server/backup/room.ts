@@ -7,40 +7,41 @@ import { blockBytesOf } from '../directory/block-size.ts';
 import { DataFault } from '../directory/data-fault.ts';
 
 /** A file cannot be written, because its disk has too little free space. */
-class NoRoom extends DataFault {
+class InsufficientSpace extends DataFault {
   override readonly name: string = 'InsufficientSpace';
   /** This code makes a member that restores at startup wait for space, as it does for any full disk. */
   readonly code = 'ENOSPC';
 }
 
 /** Returns how many bytes may still be written to a directory. Negative if free space is already below the reserve. */
-export type Spare = (directory: string) => Promise<number>;
+export type AvailableSpace = (directory: string) => Promise<number>;
 
 /** The reserve that must stay free: this fraction of the file system, capped at this many bytes. */
-const left = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
+const reserve = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
 
 /** The free space is checked again after this many bytes, because other processes write too. */
-export const checkedBytes: number = 4 * 2 ** 20;
+export const spaceCheckIntervalBytes: number = 4 * 2 ** 20;
 
-function spareOf(directory: string, found: StatsFs): number {
+function availableBytesOf(directory: string, found: StatsFs): number {
   const { blocks, bavail } = found;
   // Some mounted object stores report no size.
   if (blocks === 0) return Number.POSITIVE_INFINITY;
   const bsize = blockBytesOf(directory, found);
-  return bavail * bsize - Math.min(left.bytes, left.share * blocks * bsize);
+  return bavail * bsize - Math.min(reserve.bytes, reserve.share * blocks * bsize);
 }
 
-export const spareOnDisk: Spare = async (directory) => spareOf(directory, await statfs(directory));
+export const availableOnDisk: AvailableSpace = async (directory) =>
+  availableBytesOf(directory, await statfs(directory));
 
 /** @throws InsufficientSpace */
 export function checkFits(directory: string, bytes: number, spareBytes: number): void {
   if (bytes <= spareBytes) return;
-  throw new NoRoom(
+  throw new InsufficientSpace(
     `the disk of ${directory} is too full: it needs at least ${sizeText(bytes - spareBytes)} more, because a reserve must stay free`,
   );
 }
 
 /** Blocks the event loop, so a serving member must not call it. @throws InsufficientSpace */
-export function checkRoom(directory: string, bytes: number): void {
-  checkFits(directory, bytes, spareOf(directory, statfsSync(directory)));
+export function checkFreeSpace(directory: string, bytes: number): void {
+  checkFits(directory, bytes, availableBytesOf(directory, statfsSync(directory)));
 }

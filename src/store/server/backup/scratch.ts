@@ -9,20 +9,20 @@ import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
 import type { Scratch } from './external-sort.ts';
-import { checkedBytes, checkFits, checkRoom, type Spare } from './room.ts';
+import { type AvailableSpace, checkFits, checkFreeSpace, spaceCheckIntervalBytes } from './room.ts';
 
 const newName = (directory: string): string =>
   join(directory, `sorting-${randomBytes(8).toString('hex')}`);
 
 /** Creates an unlinked temporary file, and returns its descriptor. */
-export function openNameless(directory: string): number {
+export function openUnlinked(directory: string): number {
   const path = newName(directory);
   const file = openSync(path, 'wx+', 0o600);
   unlinkSync(path);
   return file;
 }
 
-const cutOff = 'a temporary file is shorter than what was written to it';
+const truncatedMessage = 'a temporary file is shorter than what was written to it';
 
 /**
  * A scratch file with blocking I/O, for a process that has nothing else to do while it waits for the disk. Its writes
@@ -32,15 +32,15 @@ export function blockingScratch(directory: string): Scratch {
   let file = -1;
   return {
     write(bytes, offset) {
-      checkRoom(directory, bytes.length);
-      if (file < 0) file = openNameless(directory);
+      checkFreeSpace(directory, bytes.length);
+      if (file < 0) file = openUnlinked(directory);
       for (let at = 0; at < bytes.length; ) {
         at += writeSync(file, bytes, at, bytes.length - at, offset + at);
       }
     },
     read(offset, length) {
       const bytes = Buffer.allocUnsafe(length);
-      if (readSync(file, bytes, 0, length, offset) < length) throw new Error(cutOff);
+      if (readSync(file, bytes, 0, length, offset) < length) throw new Error(truncatedMessage);
       return bytes;
     },
     close() {
@@ -58,12 +58,12 @@ export class ScratchFault extends Error {
 /**
  * A scratch file for a running member, which never blocks and never fills the disk. Its writes throw `ScratchFault`.
  */
-export function memberScratch(directory: string, spare: Spare): Scratch {
+export function memberScratch(directory: string, spare: AvailableSpace): Scratch {
   let file: FileHandle | null = null;
   let checkedUntil = 0;
   const write = async (bytes: Buffer, offset: number): Promise<void> => {
     if (offset + bytes.length > checkedUntil) {
-      const stepBytes = Math.max(checkedBytes, bytes.length);
+      const stepBytes = Math.max(spaceCheckIntervalBytes, bytes.length);
       checkFits(directory, stepBytes, await spare(directory));
       checkedUntil = offset + stepBytes;
     }
@@ -87,7 +87,7 @@ export function memberScratch(directory: string, spare: Spare): Scratch {
     async read(offset, length) {
       const bytes = Buffer.allocUnsafe(length);
       if ((await file?.read(bytes, 0, length, offset))?.bytesRead !== length)
-        throw new Error(cutOff);
+        throw new Error(truncatedMessage);
       return bytes;
     },
     close: async () => file?.close(),

@@ -17,13 +17,13 @@ import type { Member } from '../member/member.ts';
 import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
 import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
-import { backupsAtOnce } from './limits.ts';
+import { maxConcurrentBackups } from './limits.ts';
 import { storageVersion } from './schema.ts';
 import { ScratchFault } from './scratch.ts';
 import type { SendBlob } from './send-file.ts';
-import { type TakingOptions, takeBackup } from './take-backup.ts';
+import { type TakeBackupOptions, takeBackup } from './take-backup.ts';
 
-export interface SnapshotOptions extends TakingOptions {
+export interface SnapshotOptions extends TakeBackupOptions {
   readonly clock: Clock;
   readonly problems: Pick<Problems, 'note'>;
 }
@@ -35,7 +35,7 @@ const maxWaiting = 8;
 const maxQueuedBytes = 256 * 1024;
 
 /** The timeout for a client that reads nothing, in milliseconds. It is shorter while another backup is waiting. */
-const patienceMs = { alone: 300_000, withOthers: 10_000 } as const;
+const idleTimeoutMs = { alone: 300_000, withOthers: 10_000 } as const;
 
 export function snapshotService(member: Member, options: SnapshotOptions): Methods {
   const backups = new Backups(member, options);
@@ -65,7 +65,7 @@ class Backups {
   constructor(member: Member, options: SnapshotOptions) {
     this.#member = member;
     this.#options = options;
-    this.#freeSlots = backupsAtOnce(options.budgetBytes);
+    this.#freeSlots = maxConcurrentBackups(options.budgetBytes);
   }
 
   /** The waiting calls that have not been cancelled. */
@@ -88,7 +88,7 @@ class Backups {
         await this.#send(call);
         call.end();
       } catch (error) {
-        call.fail(error instanceof ScratchFault ? this.#noRoom(error) : grpcErrorOf(error));
+        call.fail(error instanceof ScratchFault ? this.#reportNoSpace(error) : grpcErrorOf(error));
       }
     }
     this.#freeSlots++;
@@ -111,11 +111,11 @@ class Backups {
   /** @throws GrpcError when the client reads nothing for too long */
   async #untilRead(call: StreamCall): Promise<void> {
     const { clock, problems } = this.#options;
-    let [leastBytes, sinceMs] = [call.waitingBytes, clock.now()];
+    let [minBytes, sinceMs] = [call.waitingBytes, clock.now()];
     while (call.waitingBytes > maxQueuedBytes && !call.isOver) {
-      if (call.waitingBytes < leastBytes) [leastBytes, sinceMs] = [call.waitingBytes, clock.now()];
+      if (call.waitingBytes < minBytes) [minBytes, sinceMs] = [call.waitingBytes, clock.now()];
       const idleMs = clock.now() - sinceMs;
-      const limitMs = this.#queue.length > 0 ? patienceMs.withOthers : patienceMs.alone;
+      const limitMs = this.#queue.length > 0 ? idleTimeoutMs.withOthers : idleTimeoutMs.alone;
       if (idleMs > limitMs) {
         const cause = `the client has read nothing for ${Math.round(idleMs / 1000)} seconds`;
         problems.note('backup-unread', {
@@ -131,7 +131,7 @@ class Backups {
     }
   }
 
-  #noRoom({ message: cause }: ScratchFault): GrpcError {
+  #reportNoSpace({ message: cause }: ScratchFault): GrpcError {
     const what = 'a backup cannot be taken';
     const remedy = 'free up space on this disk, or take the backup from another member';
     this.#options.problems.note('backup-room', { what, cause, remedy });

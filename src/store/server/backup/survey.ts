@@ -6,7 +6,7 @@ import { pauses } from '../pauses.ts';
 import type { Backup } from './read-backup.ts';
 import type { OnProgress } from './restoring.ts';
 
-export interface Survey {
+export interface BackupSummary {
   readonly revision: number;
   readonly versions: number;
   readonly leases: number;
@@ -15,7 +15,10 @@ export interface Survey {
 }
 
 /** @throws BoltFault or ProtobufFault when the backup is damaged */
-export async function surveyOf(backup: Backup, onProgress: OnProgress): Promise<Survey> {
+export async function summarizeBackup(
+  backup: Backup,
+  onProgress: OnProgress,
+): Promise<BackupSummary> {
   const pause = pauses(realLoop);
   let [versions, leases, databaseBytes] = [0, 0, 0];
   for (const { kv, readBytes } of backup.events()) {

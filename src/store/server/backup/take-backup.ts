@@ -8,19 +8,19 @@ import type { Member } from '../member/member.ts';
 import { BackupContents } from './contents.ts';
 import { ExternalSort } from './external-sort.ts';
 import { copiedBytes, sortBytesOf } from './limits.ts';
-import type { Spare } from './room.ts';
+import type { AvailableSpace } from './room.ts';
 import { memberScratch } from './scratch.ts';
 import { type SendBlob, sendFile } from './send-file.ts';
 
-export interface TakingOptions {
+export interface TakeBackupOptions {
   readonly dataDir: string;
   /** The memory that the member may use. */
   readonly budgetBytes: number;
-  readonly spare: Spare;
+  readonly spare: AvailableSpace;
 }
 
 /** The point in time that a backup captures. */
-export interface Taken {
+export interface BackupPosition {
   readonly revision: number;
   readonly appliedIndex: number;
 }
@@ -33,10 +33,10 @@ export interface Taken {
  */
 export async function takeBackup(
   member: Member,
-  { dataDir, budgetBytes, spare }: TakingOptions,
+  { dataDir, budgetBytes, spare }: TakeBackupOptions,
   send: SendBlob,
   pause: () => Promise<void> | null,
-): Promise<Taken> {
+): Promise<BackupPosition> {
   const { keys, size, leases, access } = member.machine;
   const { revision } = keys;
   const { appliedIndex, currentTerm: term } = member.replica.status();
@@ -53,8 +53,8 @@ export async function takeBackup(
   try {
     // Copying pairs into the sort is only an optimization. Skip it when space is short: the backup may need the same
     // disk.
-    const hasRoom = (await spare(directory).catch(() => 0)) > 4 * size.bytes;
-    await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pause);
+    const hasSpace = (await spare(directory).catch(() => 0)) > 4 * size.bytes;
+    await stepByStep(contents.sort(hasSpace ? copiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);
     return { revision, appliedIndex };
   } finally {

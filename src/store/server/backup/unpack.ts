@@ -8,14 +8,14 @@ import { createGunzip, createInflateRaw } from 'node:zlib';
 import { DataFault } from '../directory/data-fault.ts';
 import { BadBackup } from './bad-backup.ts';
 import type { OnProgress } from './restoring.ts';
-import { checkRoom } from './room.ts';
-import { openNameless } from './scratch.ts';
+import { checkFreeSpace } from './room.ts';
+import { openUnlinked } from './scratch.ts';
 
 /**
  * Formats that Node.js 20 cannot read: the name, the offset and hex bytes of the magic number, and a command to unpack
  * it.
  */
-const others = [
+const unsupportedFormats = [
   ['zstd', 0, '28b52ffd', 'zstd -dc FILE'],
   ['xz', 0, 'fd377a585a00', 'xz -dc FILE'],
   ['bzip2', 0, '425a68', 'bzip2 -dc FILE'],
@@ -39,12 +39,12 @@ export async function openUnpacked(
   if (path === '-' && isatty(0)) throw new DataFault('- needs a backup on the standard input');
   // Also closes the file that `input` reads.
   const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
-    const copy = openNameless(directory);
+    const copy = openUnlinked(directory);
     try {
       await pipeline(input, decoder, async (parts: AsyncIterable<Buffer>) => {
         for await (const part of parts) {
           onProgress(step, 0, 0);
-          checkRoom(directory, part.length);
+          checkFreeSpace(directory, part.length);
           writeFileSync(copy, part);
         }
       });
@@ -62,13 +62,14 @@ export async function openUnpacked(
     const input = path === '-' ? process.stdin : createReadStream(path);
     file = await copyOf('receiving the backup', input, new PassThrough());
   }
-  const packing = packingOf(headOf(file));
-  if (packing !== null) {
-    const input = createReadStream('', { fd: file, start: packing.start });
-    file = await copyOf('unpacking the backup', input, packing.decoder);
+  const compression = compressionOf(headOf(file));
+  if (compression !== null) {
+    const input = createReadStream('', { fd: file, start: compression.start });
+    file = await copyOf('unpacking the backup', input, compression.decoder);
   }
   const head = headOf(file).toString('hex');
-  const [format, , , command] = others.find(([, at, mark]) => head.startsWith(mark, 2 * at)) ?? [];
+  const [format, , , command] =
+    unsupportedFormats.find(([, at, magic]) => head.startsWith(magic, 2 * at)) ?? [];
   if (format === undefined) return file;
   closeSync(file);
   throw new BadBackup(
@@ -84,7 +85,9 @@ function headOf(file: number): Buffer {
 }
 
 /** Recognizes gzip, and a zip archive whose first file is deflated, as k3s writes it. */
-function packingOf(head: Buffer): { readonly start: number; readonly decoder: Transform } | null {
+function compressionOf(
+  head: Buffer,
+): { readonly start: number; readonly decoder: Transform } | null {
   if (head.readUInt16BE() === 0x1f8b) return { start: 0, decoder: createGunzip() };
   const isEncrypted = (head.readUInt16LE(6) & 1) === 1;
   if (head.readUInt32BE() !== 0x504b0304 || isEncrypted || head.readUInt16LE(8) !== 8) return null;

@@ -111,8 +111,8 @@ export class WriteBatches {
   #maySend(lane: Lane<Write>): boolean {
     if (lane.queue.size === 0) return false;
     if (this.#busy.has(lane) && lane.queue.cost < this.#maxBytes(lane)) return false;
-    if (!lane.inFlight.hasRoom) this.#options.thresholds.onMode?.('a batch waits for the log');
-    return lane.inFlight.hasRoom;
+    if (!lane.inFlight.hasCapacity) this.#options.thresholds.onMode?.('a batch waits for the log');
+    return lane.inFlight.hasCapacity;
   }
 
   #maxBytes({ inFlight }: Lane<Write>): number {

@@ -14,24 +14,24 @@ import {
 } from '../../api/browsing.ts';
 import { apiError } from '../../api/errors.ts';
 import { checkKey } from '../../mvcc/checks.ts';
-import { everything, type Held, type KeyRange, releasing } from '../../mvcc/ordered-map.ts';
+import { everything, type KeyRange, type Releasable, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods, streaming, unary } from '../net/unary.ts';
 import { listKeys, listVersions } from './listing.ts';
-import { SpaceSurvey } from './space-survey.ts';
+import { UsageScanner } from './space-survey.ts';
 
 /** The maximum number of concurrent listings. */
-const mostLists = 16;
+const maxListings = 16;
 
 export function browseService(member: Member, clock: Clock): Methods {
-  const view = (): RangeState & Held => member.machine.keys.view();
-  const survey = new SpaceSurvey({ clock, view, header: (revision) => member.header(revision) });
+  const view = (): RangeState & Releasable => member.machine.keys.view();
+  const scanner = new UsageScanner({ clock, view, header: (revision) => member.header(revision) });
   const readable = (call: UnaryCall): readonly KeyRange[] =>
     member.rightsOf(call)?.readable() ?? [everything];
   let lists = 0;
   const answer = (call: UnaryCall, list: (state: RangeState) => Promise<Uint8Array>): void => {
-    if (lists >= mostLists) throw apiError('tooManyRequests');
+    if (lists >= maxListings) throw apiError('tooManyRequests');
     const state = view();
     lists++;
     releasing(state, list)
@@ -53,7 +53,7 @@ export function browseService(member: Member, clock: Clock): Methods {
       answer(call, async (state) => historyResponse.encode(await listVersions(state, key)));
     }),
     [spaceMethod]: streaming((bytes, call) =>
-      survey.answer(call, readable(call), spaceRequest.decode(bytes).fresh),
+      scanner.answer(call, readable(call), spaceRequest.decode(bytes).fresh),
     ),
   };
 }

@@ -20,7 +20,7 @@ import { copyOf, PairCursor } from './pair-cursor.ts';
 /** A page ends at this number of rows, or when their names or the values that were read have this many bytes. */
 const page = { rows: 100, nameBytes: 256 * 1024, valueBytes: 32 * 1024 * 1024 };
 
-const mostVersions = 50;
+const maxVersions = 50;
 
 /** How much of a value is sent, in bytes. */
 const excerptBytes = { list: 80, history: 2000 };
@@ -86,7 +86,7 @@ export async function listVersions(
     // Compacted versions stay in `old` until they are collected.
     const isOldest = kv.modRevision <= compactRevision;
     if (isOldest && kv.version === 0) break;
-    if (versions.length === mostVersions) return { versions, more: true };
+    if (versions.length === maxVersions) return { versions, more: true };
     versions.push(excerptOf(await findPair(values, kv), excerptBytes.history));
     if (isOldest) break;
   }

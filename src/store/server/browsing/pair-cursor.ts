@@ -5,7 +5,7 @@ import type { Version } from '../../mvcc/versions.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
 /** The maximum number of pairs per read. Reads start smaller, because a listing often needs only one. */
-const mostPairs = 256;
+const maxPairs = 256;
 
 export class PairCursor {
   readonly #view: View<Version>;
@@ -46,7 +46,7 @@ export class PairCursor {
     const rest = restOf(range, entries, this.#limit);
     const last = entries.at(-1)?.[0] ?? '';
     this.#rest = rest !== null && this.#isReverse ? { from: range.from, to: last } : rest;
-    this.#limit = Math.min(mostPairs, 2 * this.#limit);
+    this.#limit = Math.min(maxPairs, 2 * this.#limit);
     this.#entries = entries;
     this.#at = 1;
     return entries[0]?.[1];

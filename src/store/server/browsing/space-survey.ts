@@ -9,7 +9,7 @@ import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { spaceResponse } from '../../api/browsing.ts';
 import { apiError } from '../../api/errors.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
-import { type Held, releasing } from '../../mvcc/ordered-map.ts';
+import { type Releasable, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import { databaseBytesOf } from '../../mvcc/sizes.ts';
 import { oldRange } from '../../mvcc/versions.ts';
@@ -27,11 +27,11 @@ const progressMs = 500;
 const reuseFactor = 10;
 
 /** The maximum numbers of waiting calls and of cached results. */
-const most = { calls: 100, results: 16 };
+const limits = { calls: 100, results: 16 };
 
-export interface SurveyOptions {
+export interface UsageScannerOptions {
   readonly clock: Pick<Clock, 'now' | 'after'>;
-  readonly view: () => RangeState & Held;
+  readonly view: () => RangeState & Releasable;
   /** Encodes a response header. */
   readonly header: (revision: number) => Uint8Array;
 }
@@ -45,14 +45,14 @@ interface Waiting {
   readonly id: string;
 }
 
-export class SpaceSurvey {
-  readonly #options: SurveyOptions;
+export class UsageScanner {
+  readonly #options: UsageScannerOptions;
   /** The oldest first. */
   #waiting: Waiting[] = [];
   #isRunning = false;
   readonly #results = new Map<string, readonly Uint8Array[]>();
 
-  constructor(options: SurveyOptions) {
+  constructor(options: UsageScannerOptions) {
     this.#options = options;
   }
 
@@ -66,7 +66,7 @@ export class SpaceSurvey {
     const id = JSON.stringify(ranges);
     const known = isFresh ? undefined : this.#results.get(id);
     if (known !== undefined) return finish(call, known);
-    if (this.#open().length >= most.calls) throw apiError('tooManyRequests');
+    if (this.#open().length >= limits.calls) throw apiError('tooManyRequests');
     this.#waiting.push({ call, ranges, id });
     if (!this.#isRunning) void this.#run();
   }
@@ -98,11 +98,11 @@ export class SpaceSurvey {
     const state = view();
     const tally = new SpaceTally();
     const startMs = clock.now();
-    let toldMs = startMs;
+    let reportedMs = startMs;
     const rest = pauses(realLoop, () => pace);
     const pause = (): Promise<void> | null => {
-      if (clock.now() - toldMs < progressMs) return rest();
-      toldMs = clock.now();
+      if (clock.now() - reportedMs < progressMs) return rest();
+      reportedMs = clock.now();
       const calls = this.#callsFor(id);
       if (calls.length === 0) throw new Error('no call waits for the measurement');
       const progress = [header(state.revision), spaceResponse.encode({ readBytes: tally.bytes })];
@@ -120,7 +120,7 @@ export class SpaceSurvey {
   #keep(id: string, result: readonly Uint8Array[], forMs: number): void {
     // Do not cache the result of a quick scan.
     this.#results.delete(id);
-    if (forMs < reuseFactor * progressMs || this.#results.size >= most.results) return;
+    if (forMs < reuseFactor * progressMs || this.#results.size >= limits.results) return;
     this.#results.set(id, result);
     this.#options.clock.after(forMs, () => {
       if (this.#results.get(id) === result) this.#results.delete(id);

@@ -9,13 +9,13 @@ import type { Usage } from '../../api/browsing.ts';
 import { copyOf } from './pair-cursor.ts';
 
 /** The maximum number of prefixes and keys in a result. */
-const mostNames = 25;
+const maxNames = 25;
 
 /** Keys that are the same in this many bytes count as one prefix. */
 const nameBytes = 512;
 
 /** Below this share of the space, only folders appear in the result. */
-const leastShare = 0.01;
+const minShare = 0.01;
 
 /** The sums of the keys that begin with the first `length` bytes of the last key. */
 interface Group {
@@ -83,16 +83,16 @@ export class SpaceTally {
     const name = isKey ? key : nameOf(key.slice(0, length), outerLength);
     if (name === null || !this.#isLarge({ name, isKey, bytes })) return;
     this.#largest.push({ name: copyOf(name), isKey, keys, bytes, historyBytes });
-    if (this.#largest.length >= 2 * mostNames) this.#prune();
+    if (this.#largest.length >= 2 * maxNames) this.#prune();
   }
 
   #isLarge({ name, isKey, bytes }: Pick<Usage, 'name' | 'isKey' | 'bytes'>): boolean {
-    return bytes >= leastShare * this.bytes || (!isKey && name.endsWith('/'));
+    return bytes >= minShare * this.bytes || (!isKey && name.endsWith('/'));
   }
 
   #prune(): void {
     const large = this.#largest.filter((usage) => this.#isLarge(usage));
-    this.#largest = large.sort((a, b) => b.bytes - a.bytes).slice(0, mostNames);
+    this.#largest = large.sort((a, b) => b.bytes - a.bytes).slice(0, maxNames);
   }
 }
 

@@ -5,7 +5,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, hostOf, isSecure, urlOf } from '../config/urls.ts';
+import { dialAddressOf, hostOf, isSecure, urlOf } from '../config/urls.ts';
 import { clusterVersion } from '../config/version.ts';
 import { membersFile } from '../directory/files.ts';
 import type { TextFiles } from '../directory/text-files.ts';
@@ -18,7 +18,7 @@ import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
 
 /** How often a removed member checks whether the cluster still needs it, in milliseconds. */
-const lookMs = 100;
+const pollMs = 100;
 
 const isIn = ({ membership }: RaftStatus, node: string): boolean => {
   const { voters, outgoing, learners } = membership;
@@ -38,18 +38,18 @@ function effectiveUrl(
   { listenPeerUrls, initialCluster }: MemberFlags,
   level: number,
 ): string {
-  const stated = [...listenPeerUrls, ...[...initialCluster.values()].flat()].map(isSecure);
-  const [first = false] = stated;
-  const isUniform = level < mixedTlsLevel && stated.every((other) => other === first);
+  const configured = [...listenPeerUrls, ...[...initialCluster.values()].flat()].map(isSecure);
+  const [first = false] = configured;
+  const isUniform = level < mixedTlsLevel && configured.every((other) => other === first);
   return urlOf(hostOf(url), isUniform ? first : isSecure(url));
 }
 
 /** The URLs of all members at the start. */
 export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string, string> {
-  const stated = [...[...flags.initialCluster.values()].flat(), ...flags.listenPeerUrls];
+  const configured = [...[...flags.initialCluster.values()].flat(), ...flags.listenPeerUrls];
   return new Map(
     Object.entries(bootstrap.addresses).map(([node, host]) => {
-      const model = stated.find((url) => hostOf(url) === host) ?? stated.at(-1) ?? '';
+      const model = configured.find((url) => hostOf(url) === host) ?? configured.at(-1) ?? '';
       const url = urlOf(host, bootstrap.isSecure?.[node] ?? isSecure(model));
       return [node, effectiveUrl(url, flags, bootstrap.level ?? 0)];
     }),
@@ -120,7 +120,7 @@ export class AddressBook {
 
   /** Dials a member at this address, without storing the address. */
   dial(node: string, url: string): void {
-    this.#options.network.moveNode(node, dialled(url));
+    this.#options.network.moveNode(node, dialAddressOf(url));
   }
 
   /**
@@ -172,7 +172,7 @@ export class AddressBook {
     const { roster } = machine;
     let isNew = false;
     for (const { node, peerURLs } of roster.members) {
-      if (this.#locate(node, peerURLs)) isNew = true;
+      if (this.#updateAddress(node, peerURLs)) isNew = true;
     }
     // A restart replays old changes from the log. The file has their result already.
     if (isNew && hasCaughtUp()) this.#save();
@@ -187,14 +187,14 @@ export class AddressBook {
   }
 
   /** Records a member's address, and returns whether it changed. */
-  #locate(node: string, [stated]: readonly string[]): boolean {
+  #updateAddress(node: string, [configured]: readonly string[]): boolean {
     const { bootstrap, flags, network, log } = this.#options;
-    if (stated === undefined || node === bootstrap.node) return false;
-    const url = effectiveUrl(stated, flags, this.#level);
+    if (configured === undefined || node === bootstrap.node) return false;
+    const url = effectiveUrl(configured, flags, this.#level);
     if (this.#addresses.get(node) === url) return false;
     log('info', 'a member has a new address', { node, url });
-    if (this.#addresses.has(node)) network.moveNode(node, dialled(url));
-    else network.addNode(node, dialled(url));
+    if (this.#addresses.has(node)) network.moveNode(node, dialAddressOf(url));
+    else network.addNode(node, dialAddressOf(url));
     this.#addresses.set(node, url);
     return true;
   }
@@ -207,11 +207,11 @@ export class AddressBook {
    */
   learn({ members, isNewest, identity }: Introduction): void {
     const { removed } = this.#options.machine.roster;
-    const knowsBetter = isNewest && Boolean(identity) && this.#options.identity() === null;
+    const isAuthoritative = isNewest && Boolean(identity) && this.#options.identity() === null;
     let isNew = false;
     for (const { node, peerURLs } of members) {
-      const isWanted = !removed.has(node) && (knowsBetter || !this.#addresses.has(node));
-      if (isWanted && this.#locate(node, peerURLs)) isNew = true;
+      const isWanted = !removed.has(node) && (isAuthoritative || !this.#addresses.has(node));
+      if (isWanted && this.#updateAddress(node, peerURLs)) isNew = true;
     }
     if (isNew) this.#save();
   }
@@ -224,7 +224,8 @@ export class AddressBook {
   admit(node: string): boolean {
     const { status, identity } = this.#options;
     const now = status();
-    if (now !== null && this.#isOver(node, now)) throw new Error(removed(node, identity()));
+    if (now !== null && this.#isRemovalCommitted(node, now))
+      throw new Error(removed(node, identity()));
     return this.#addresses.has(node);
   }
 
@@ -249,7 +250,7 @@ export class AddressBook {
     this.#isLeaving = true;
     const { clock, log, end, status } = this.#options;
     log('warn', 'this member is removed from the cluster');
-    const cancel = clock.every(lookMs, () => {
+    const cancel = clock.every(pollMs, () => {
       // The member may still be starting.
       if (status() === null || (!this.#isOut() && !this.#isRefused)) return;
       cancel();
@@ -280,7 +281,7 @@ export class AddressBook {
       (node) => node !== bootstrap.node && !isIn(now, node),
     );
     for (const node of out) {
-      if (!this.#addresses.has(node) || !this.#isOver(node, now)) continue;
+      if (!this.#addresses.has(node) || !this.#isRemovalCommitted(node, now)) continue;
       network.removeNode(node);
       this.#addresses.delete(node);
       this.#isSaved = false;
@@ -291,7 +292,7 @@ export class AddressBook {
   }
 
   /** Whether the removal of a member from Raft's membership is committed. */
-  #isOver(node: string, now: RaftStatus): boolean {
+  #isRemovalCommitted(node: string, now: RaftStatus): boolean {
     const seenAt = this.#leaving.get(node);
     return seenAt !== undefined && !isIn(now, node) && now.commitIndex >= seenAt;
   }

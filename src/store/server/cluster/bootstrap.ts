@@ -14,7 +14,7 @@ import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
 import { membersFile } from '../directory/files.ts';
-import { sealed, unsealed } from '../directory/sealed-json.ts';
+import { parseWithChecksum, stringifyWithChecksum } from '../directory/sealed-json.ts';
 import { damagedFile, realFiles, type TextFiles } from '../directory/text-files.ts';
 import type { Host } from '../host.ts';
 import type { Log } from '../log/logger.ts';
@@ -25,10 +25,10 @@ import type { Certificates } from '../tls/certificates.ts';
 import {
   ask,
   type EtcdLogEnd,
+  findOwnCluster,
+  findSelf,
   type IntroducedMember,
   type Introduction,
-  ownAmong,
-  selfIn,
 } from './introduction.ts';
 import {
   lostData,
@@ -76,14 +76,14 @@ export interface Published {
 }
 
 /** The time between two attempts, in milliseconds. */
-const pauseMs = 250;
+const retryMs = 250;
 
 export function saveBootstrap(
   directory: string,
   bootstrap: Bootstrap,
   files: TextFiles = realFiles,
 ): void {
-  files.replace(join(directory, membersFile), sealed(bootstrap, 2));
+  files.replace(join(directory, membersFile), stringifyWithChecksum(bootstrap, 2));
 }
 
 /**
@@ -124,9 +124,9 @@ async function searchCluster(
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
   for (let asked = 1; ; asked++) {
     const answers = await ask([...others, ...callers], flags, tls, host, search.noteAsked);
-    const found = ownAmong(answers, flags);
+    const found = findOwnCluster(answers, flags);
     checkLevel(found?.level ?? 0);
-    const self = found === null ? undefined : selfIn(found, flags);
+    const self = found === null ? undefined : findSelf(found, flags);
     // An answer without a quorum is enough, unless this member is joining.
     const isSure = found?.isNewest === true || !isJoining;
     if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
@@ -134,8 +134,9 @@ async function searchCluster(
       throw lostData(cause, flags);
     }
     // Either no member knows the cluster yet, or the cluster is still bootstrapping.
-    const isFounding = found === null || (self?.node === name && !found.identity && !isJoining);
-    if (isSure && isFounding) return statedBootstrap(flags);
+    const isBootstrapping =
+      found === null || (self?.node === name && !found.identity && !isJoining);
+    if (isSure && isBootstrapping) return bootstrapFromFlags(flags);
     // Only a quorum-confirmed response can establish whether this member was added.
     if (
       found !== null &&
@@ -154,7 +155,7 @@ async function searchCluster(
     }
     if (asked === 1) log('info', 'waiting to join the cluster', { reason: obstacle.cause });
     search.noteObstacle(obstacle);
-    await wait(host.clock, pauseMs);
+    await wait(host.clock, retryMs);
   }
 }
 
@@ -165,7 +166,7 @@ async function storedBootstrap(
   log: Log,
 ): Promise<Bootstrap | null> {
   const { dataDir, initialCluster } = flags;
-  const stored = asRestored(readBootstrap(flags, host.files), statedAddresses(initialCluster));
+  const stored = asRestored(readBootstrap(flags, host.files), configuredAddresses(initialCluster));
   if (stored?.isRemoved) throw wasRemoved(flags);
   if (stored !== null) {
     checkLevel(stored.level ?? 0);
@@ -185,10 +186,10 @@ async function storedBootstrap(
     if (!isHarmless) throw damagedFile(damage.where, damage.what);
     logRepairedFile(log, damage);
   }
-  return stored ?? { ...statedBootstrap(flags), cluster: identity.cluster };
+  return stored ?? { ...bootstrapFromFlags(flags), cluster: identity.cluster };
 }
 
-interface SmallFacts {
+interface MetadataFiles {
   readonly stored: Bootstrap | null;
   readonly identity: Identity;
   readonly record: ClusterRecord | null;
@@ -197,7 +198,7 @@ interface SmallFacts {
 /** Finds damage that shows only when members.json, store.json and cluster.json are compared. */
 export function damageAmong(
   dataDir: string,
-  { stored, identity, record }: SmallFacts,
+  { stored, identity, record }: MetadataFiles,
 ): FileDamage | null {
   const damage = (file: string, what: string): FileDamage => ({ where: join(dataDir, file), what });
   if (stored === null) return record === null ? null : damage(membersFile, missingText);
@@ -209,7 +210,7 @@ export function damageAmong(
   return isLost ? damage(stateFile, missingText) : null;
 }
 
-function statedBootstrap({
+function bootstrapFromFlags({
   clusterToken: cluster,
   founder: node,
   initialCluster,
@@ -218,12 +219,12 @@ function statedBootstrap({
     cluster,
     node,
     first: [...initialCluster.keys()],
-    addresses: statedAddresses(initialCluster),
+    addresses: configuredAddresses(initialCluster),
   };
 }
 
 /** The members' addresses according to the flags. */
-export const statedAddresses = (
+export const configuredAddresses = (
   initialCluster: MemberFlags['initialCluster'],
 ): Bootstrap['addresses'] =>
   Object.fromEntries([...initialCluster].map(([member, [url = '']]) => [member, hostOf(url)]));
@@ -274,18 +275,18 @@ export function readBootstrap(
   const path = join(dataDir, membersFile);
   const text = files.read(path);
   if (text === null) return null;
-  const fields = unsealed(path, text);
+  const fields = parseWithChecksum(path, text);
   if (!isBootstrap(fields)) throw damagedFile(path, 'a field is missing, or has the wrong type');
   return fields;
 }
 
-const isText = (value: unknown): boolean => typeof value === 'string';
+const isString = (value: unknown): boolean => typeof value === 'string';
 
 /** Validates the fields, because files written by older versions have no checksum. */
 function isBootstrap(fields: object): fields is Bootstrap {
   const { cluster, node, first, addresses } = fields as Partial<Bootstrap>;
   if (!Array.isArray(first) || typeof addresses !== 'object' || addresses === null) return false;
-  return [cluster, node, ...first, ...Object.values(addresses)].every(isText);
+  return [cluster, node, ...first, ...Object.values(addresses)].every(isString);
 }
 
 function bootstrapOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Bootstrap {

@@ -8,7 +8,7 @@ import { wait } from '../pauses.ts';
 const leaderlessMs = 3000;
 
 /** The interval between checks for a leader, and between retries of the catch-up read. In milliseconds. */
-const lookMs = 100;
+const pollMs = 100;
 
 /** Resolves when the member has applied all previously acknowledged writes, or has stopped. There is no timeout. */
 export async function catchUp(member: Member, clock: Clock): Promise<void> {
@@ -18,7 +18,7 @@ export async function catchUp(member: Member, clock: Clock): Promise<void> {
   for (;;) {
     const outcome = await member.replica.submit({ kind: 'query', query }, Number.POSITIVE_INFINITY);
     if (outcome.kind === 'done' || outcome.reason === 'stopped') return;
-    await wait(clock, lookMs);
+    await wait(clock, pollMs);
   }
 }
 
@@ -34,7 +34,7 @@ export function caughtUp(member: Member, clock: Clock): Promise<void> {
       resolve();
     };
     let hadLeaderMs = clock.now();
-    const cancel = clock.every(lookMs, () => {
+    const cancel = clock.every(pollMs, () => {
       if (member.outage === 'diskFull') return end();
       if (replica.leader !== null) hadLeaderMs = clock.now();
       if (clock.now() - hadLeaderMs >= Math.max(leaderlessMs, 2 * replica.patienceMs())) end();

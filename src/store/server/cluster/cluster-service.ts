@@ -3,7 +3,7 @@
 import type { Guard } from '../../../identity/index.ts';
 import { type Membership, membersOf as raftMembersOf } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { endOfWait } from '../../../replica/requests.ts';
+import { effectiveDeadline } from '../../../replica/requests.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
@@ -14,17 +14,17 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
-import { isPeerUrl, tidy } from '../config/urls.ts';
+import { isPeerUrl, normalizeUrl } from '../config/urls.ts';
 import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
-import { type Answering, type Member, slowRequestMs } from '../member/member.ts';
+import { type Member, type RequestContext, slowRequestMs } from '../member/member.ts';
 import { type Methods, unary } from '../net/unary.ts';
 import type { Levels } from './levels.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 
 /** How often to check whether a change is complete, in milliseconds. */
-const lookMs = 20;
+const pollMs = 20;
 
 /**
  * All members, including those that were added and have not started, and removed ones that the quorum may still need.
@@ -102,8 +102,8 @@ export function clusterService(
     }));
   };
   /** @throws GrpcError unless these are addresses such as http://10.0.0.1:2380, which all members can read */
-  const checkedURLs = (stated: readonly string[]): string[] => {
-    const urls = stated.map(tidy);
+  const checkedURLs = (requested: readonly string[]): string[] => {
+    const urls = requested.map(normalizeUrl);
     if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
     // Versions before 0.5.0 fail at every start if any member's address has an IPv6 zone ID.
     const isEarlier = (node: string): boolean =>
@@ -120,7 +120,7 @@ export function clusterService(
   ): void => {
     const command = Buffer.from(JSON.stringify(wanted));
     // The change is committed by then, so no error may say that it was refused.
-    const later: Answering = {
+    const later: RequestContext = {
       timeoutMs: call.timeoutMs,
       fail: () => call.fail(apiError('timedOut')),
     };
@@ -129,14 +129,14 @@ export function clusterService(
     );
   };
   /** The learners that this member is adding, and that the roster may not have yet. */
-  const coming = new Map<string, UnaryCall>();
+  const pendingLearners = new Map<string, UnaryCall>();
   /** @throws GrpcError when the learner limit is reached */
   const reserveLearner = (node: string, call: UnaryCall): void => {
-    for (const [other, { isOver }] of coming) if (isOver) coming.delete(other);
+    for (const [other, { isOver }] of pendingLearners) if (isOver) pendingLearners.delete(other);
     const present = [...member.machine.roster.members].filter(({ isLearner }) => isLearner);
-    const learners = new Set([...present.map((record) => record.node), ...coming.keys()]);
+    const learners = new Set([...present.map((record) => record.node), ...pendingLearners.keys()]);
     if (learners.size >= maxLearners) throw apiError('tooManyLearners');
-    coming.set(node, call);
+    pendingLearners.set(node, call);
   };
   const replyList = (call: UnaryCall, notReady = false): void => {
     const members = listedMembers(member);
@@ -157,13 +157,14 @@ export function clusterService(
     const times = { deadlineMs: afterMs(member.timeoutMs), latestMs: afterMs(slowRequestMs) };
     const isThere = (membership: Membership): boolean =>
       membership.outgoing.length === 0 && isWanted(membership);
-    const look = (): void => {
+    const poll = (): void => {
       const { membership, committedMembership } = replica.status();
       if (isThere(membership) && isThere(committedMembership)) replyList(call);
-      else if (clock.now() > endOfWait(times, replica.slowUntilMs)) call.fail(apiError('timedOut'));
-      else clock.after(lookMs, look);
+      else if (clock.now() > effectiveDeadline(times, replica.slowUntilMs))
+        call.fail(apiError('timedOut'));
+      else clock.after(pollMs, poll);
     };
-    look();
+    poll();
   };
   return {
     '/etcdserverpb.Cluster/MemberList': unary((bytes, call) => {
@@ -172,8 +173,8 @@ export function clusterService(
       else replyList(call);
     }),
     '/etcdserverpb.Cluster/MemberAdd': unary((bytes, call) => {
-      const { peerURLs: stated, isLearner } = memberAddRequest.decode(bytes);
-      const peerURLs = checkedURLs(stated);
+      const { peerURLs: requested, isLearner } = memberAddRequest.decode(bytes);
+      const peerURLs = checkedURLs(requested);
       if (isChecked) checkAddition(voters(), isLearner);
       const node = randomBytes(8).toString('hex');
       const add = (): void =>
@@ -211,8 +212,8 @@ export function clusterService(
       member.query(remove, call);
     }),
     '/etcdserverpb.Cluster/MemberUpdate': unary((bytes, call) => {
-      const { ID, peerURLs: stated } = memberUpdateRequest.decode(bytes);
-      const peerURLs = checkedURLs(stated);
+      const { ID, peerURLs: requested } = memberUpdateRequest.decode(bytes);
+      const peerURLs = checkedURLs(requested);
       change(call, { kind: 'update', node: nodeOf(ID), peerURLs }, () => replyList(call));
     }),
     '/etcdserverpb.Cluster/MemberPromote': unary((bytes, call) => {

@@ -3,7 +3,7 @@
 import type { SrvRecord } from 'node:dns';
 import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
-import { addressesOf, searched } from '../../../common/host-names.ts';
+import { addressesOf, searchCandidates } from '../../../common/host-names.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { joined, phrase, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
@@ -11,7 +11,7 @@ import type { AddressFlags } from '../config/address-flags.ts';
 import type { DnsDiscovery } from '../config/discovery-flags.ts';
 import { hostOf, isPeerUrl, isSecure, socketAddressOf, urlOf } from '../config/urls.ts';
 
-export interface Names {
+export interface Resolver {
   readonly resolveSrv: (name: string) => Promise<readonly SrvRecord[]>;
   /** The IP addresses of a host. */
   readonly lookup: (host: string) => Promise<readonly string[]>;
@@ -19,7 +19,7 @@ export interface Names {
   readonly settings: () => Promise<string>;
 }
 
-const systemNames: Names = {
+const systemResolver: Resolver = {
   resolveSrv: (name) => dns.resolveSrv(name),
   lookup: addressesOf,
   settings: () => readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
@@ -35,16 +35,16 @@ const systemNames: Names = {
 export async function membersInDns(
   { domain, suffix }: DnsDiscovery,
   advertised: readonly string[],
-  names: Names = systemNames,
+  resolver: Resolver = systemResolver,
 ): Promise<Pick<AddressFlags, 'initialCluster' | 'founder'>> {
-  const settings = await names.settings();
+  const settings = await resolver.settings();
   const members = new Map<string, string>();
   const faults: unknown[] = [];
   // If a host has both kinds of records, the one with this member's own scheme is used.
   for (const hasTls of advertised.some(isSecure) ? [false, true] : [true, false]) {
     const service = `_etcd-server${hasTls ? '-ssl' : ''}${suffix}._tcp.${domain}`;
-    for (const name of searched(service, settings)) {
-      const records = await names.resolveSrv(name).catch((error: unknown) => {
+    for (const name of searchCandidates(service, settings)) {
+      const records = await resolver.resolveSrv(name).catch((error: unknown) => {
         faults.push(error);
         return [];
       });
@@ -59,16 +59,16 @@ export async function membersInDns(
       { cause: faults[0] },
     );
   }
-  const founder = await ownOf([...members.values()], advertised, names);
+  const founder = await findOwnNode([...members.values()], advertised, resolver);
   const nodes = [...members].sort(([a], [b]) => (a < b ? -1 : 1));
   return { founder, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
 }
 
 /** Finds this member's record: the one that equals an advertised address or, failing that, resolves to one. */
-async function ownOf(
+async function findOwnNode(
   urls: readonly string[],
   advertised: readonly string[],
-  names: Names,
+  resolver: Resolver,
 ): Promise<string> {
   const matching = async (formsOf: (url: string) => Promise<string[]>): Promise<string[]> => {
     const own = (await Promise.all(advertised.map(formsOf))).flat();
@@ -77,7 +77,7 @@ async function ownOf(
   };
   const resolved = async (url: string): Promise<string[]> => {
     const { host, port } = socketAddressOf(url);
-    const addresses = await names.lookup(host).catch(() => []);
+    const addresses = await resolver.lookup(host).catch(() => []);
     return addresses.map((address) => `${isSecure(url)} ${address} ${port}`);
   };
   const named = await matching(async (url) => [urlOf(hostOf(url), isSecure(url))]);

@@ -3,7 +3,7 @@
 import { parseAddress, type Reply } from '../../../transport/index.ts';
 import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, hostOf } from '../config/urls.ts';
+import { dialAddressOf, hostOf } from '../config/urls.ts';
 import type { Host } from '../host.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { hasToken } from './cluster-name.ts';
@@ -65,7 +65,7 @@ export async function ask(
   const tls = certificates ?? undefined;
   const timeoutMs = answerMs[isJoining ? 'joining' : 'new'] + 2 * (electionTimes?.electionMs ?? 0);
   const askAt = async (url: string): Promise<Answer | []> => {
-    const address = parseAddress(dialled(url));
+    const address = parseAddress(dialAddressOf(url));
     const reply = await askNode({ address, cluster, from, tls, clock, timeoutMs });
     onAsked(url, reply.kind === 'answer' ? null : reply);
     return reply.kind === 'answer' ? { ...(JSON.parse(reply.text) as Introduction), url } : [];
@@ -79,7 +79,7 @@ export async function ask(
  * unless its token belongs to a different cluster: a stale address may point to another cluster with the same member
  * names.
  */
-export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
+export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
   const own = [...(flags.initialCluster.get(flags.founder) ?? []), ...flags.advertisePeerUrls].map(
     hostOf,
   );
@@ -96,14 +96,14 @@ export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMembe
  * Picks the answer from the cluster that a member without data should join. An added member needs no token, because the
  * cluster knows its address.
  */
-export function ownAmong(answers: readonly Answer[], flags: MemberFlags): Answer | null {
+export function findOwnCluster(answers: readonly Answer[], flags: MemberFlags): Answer | null {
   const hasOwnToken = ({ cluster }: Answer): boolean => hasToken(cluster, flags.clusterToken);
   const possible = answers.filter((answer) => flags.isJoining || hasOwnToken(answer));
   // Prefer confirmed responses: a lagging peer may still list a previous member at this address.
   const newest = possible.filter(
     (answer) => answer.isNewest || !possible.some((it) => it.isNewest && isSameCluster(it, answer)),
   );
-  return newest.find((answer) => selfIn(answer, flags) !== undefined) ?? newest[0] ?? null;
+  return newest.find((answer) => findSelf(answer, flags) !== undefined) ?? newest[0] ?? null;
 }
 
 const isSameCluster = (a: Introduction, b: Introduction): boolean =>

@@ -20,7 +20,7 @@ import type { LevelRise } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
 
 /** The details that members exchange when they connect. */
-export interface About {
+export interface PeerDetails {
   readonly level: number;
   /** The package version, for error messages. */
   readonly version: string;
@@ -29,11 +29,11 @@ export interface About {
 }
 
 /** How often the leader checks whether all members have a higher level, in milliseconds. */
-const lookMs = 100;
+const pollMs = 100;
 
-function parseAbout(about: string | null): About {
+function parseAbout(about: string | null): PeerDetails {
   if (about === null) return { level: 0, version: firstVersionWith(0) };
-  const sent: About = JSON.parse(about);
+  const sent: PeerDetails = JSON.parse(about);
   return { ...sent, version: trueVersion(sent) };
 }
 
@@ -48,10 +48,10 @@ export function urlIn(about: string | null | undefined): string | null {
 }
 
 export class Levels {
-  readonly #own: About;
+  readonly #own: PeerDetails;
   readonly #clusterLevel: () => number;
   /** The latest handshake details of each peer. */
-  readonly #told = new Map<string, About>();
+  readonly #peerDetails = new Map<string, PeerDetails>();
 
   /**
    * @param version the package version
@@ -83,27 +83,27 @@ export class Levels {
 
   /** Records the level of a member that has connected and was accepted. */
   admit(node: string, about: string | null): void {
-    this.#told.set(node, parseAbout(about));
+    this.#peerDetails.set(node, parseAbout(about));
   }
 
   /** A peer's handshake details; undefined if it has not connected. */
-  toldBy(node: string): About | undefined {
-    return this.#told.get(node);
+  toldBy(node: string): PeerDetails | undefined {
+    return this.#peerDetails.get(node);
   }
 
   /**
    * Starts a timer that raises the cluster's feature level when this member is leader and all members support a higher
    * one.
    */
-  keep(member: Member, clock: Clock): Cancel {
+  startRaising(member: Member, clock: Clock): Cancel {
     const { node, replica, machine } = member;
     const levelOf = (other: string): number =>
-      other === node ? this.#own.level : (this.#told.get(other)?.level ?? 0);
+      other === node ? this.#own.level : (this.#peerDetails.get(other)?.level ?? 0);
     let isBusy = false;
     const done = (): void => {
       isBusy = false;
     };
-    const cancel = clock.every(lookMs, () => {
+    const cancel = clock.every(pollMs, () => {
       const { roster } = machine;
       if (roster.level >= this.#own.level) return cancel();
       if (isBusy || replica.leader !== node) return;

@@ -9,13 +9,13 @@ import {
   type Text,
 } from '../../../common/phrase.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
-import { dialled, isSecure } from '../config/urls.ts';
+import { dialAddressOf, isSecure } from '../config/urls.ts';
 import type { Problem } from '../log/problems.ts';
 import {
   codeOf,
   type Fault,
   type FaultCode,
-  isOfCertificate,
+  isCertificateFault,
   withCaller,
 } from '../net/fault-codes.ts';
 
@@ -31,11 +31,11 @@ export interface OtherMember {
   /** The member's ID for etcdctl, if that is known. */
   readonly id?: bigint | null;
   /** The address that the peer reports while it is connected to this member. */
-  readonly toldUrl?: string | null;
+  readonly advertisedUrl?: string | null;
 }
 
 /** The values substituted into a remedy message. */
-interface Words {
+interface RemedyContext {
   readonly other: string;
   /** The member whose certificate is not accepted, and the one that checks it. */
   readonly holder: string;
@@ -44,10 +44,10 @@ interface Words {
   readonly readdress: Text;
 }
 
-type Remedies = { readonly [Code in FaultCode]?: (words: Words) => Text };
+type Remedies = { readonly [Code in FaultCode]?: (context: RemedyContext) => Text };
 
 /** These failures also occur while a member starts, stops, joins or leaves. */
-const passing: Remedies = {
+const transientRemedies: Remedies = {
   portClosed: ({ other, readdress }) =>
     phrase`start ${other}. If it runs, compare the address with its ${bareSetting('listen-peer-urls')}. If the address is wrong, ${readdress}`,
   nameNotFound: ({ readdress }) =>
@@ -78,7 +78,7 @@ const sameTls = (): Text =>
   phrase`compare ${either({ operator: 'the --peer- flags', programmer: 'the option tls' })}, ${setting('cipher-suites')}, ${setting('tls-min-version')} and ${setting('tls-max-version')} of both sides`;
 
 /** These failures last until an operator acts. */
-const lasting: Remedies = {
+const persistentRemedies: Remedies = {
   revoked: ({ holder, checker }) =>
     phrase`if ${holder} is still trusted, give it a new certificate, which ${setting('peer-crl-file')} of ${checker} does not list`,
   revocationList: ({ checker }) => phrase`repair ${setting('peer-crl-file')} of ${checker}`,
@@ -128,13 +128,16 @@ const remedyIn = (remedies: Remedies, fault: Fault): Remedies[FaultCode] => {
 };
 
 /** Whether the fault should be reported at once. */
-export const isLasting = (fault: Fault): boolean => remedyIn(lasting, fault) !== undefined;
+export const isPersistent = (fault: Fault): boolean =>
+  remedyIn(persistentRemedies, fault) !== undefined;
 
 /** Whether the failure can occur briefly during a restart or a membership change. */
-export const isPassing = (fault: Fault): boolean => remedyIn(passing, fault) !== undefined;
+export const isTransient = (fault: Fault): boolean =>
+  remedyIn(transientRemedies, fault) !== undefined;
 
-const remedyFor = (fault: Fault, words: Words): Text | null =>
-  (remedyIn(lasting, fault) ?? remedyIn(passing, fault))?.(words) ?? systemRemedy(fault.cause);
+const remedyFor = (fault: Fault, context: RemedyContext): Text | null =>
+  (remedyIn(persistentRemedies, fault) ?? remedyIn(transientRemedies, fault))?.(context) ??
+  systemRemedy(fault.cause);
 
 const headlines: { readonly [Kind in Failure['kind']]: Pick<Problem, 'what'> } = {
   unreachable: { what: 'a member cannot be reached' },
@@ -146,14 +149,14 @@ const headlines: { readonly [Kind in Failure['kind']]: Pick<Problem, 'what'> } =
 /** What etcd logs when a connection to a member fails because of a certificate. */
 function inEtcdOf(failure: Failure): string | null {
   const code = codeOf(failure);
-  const isRefused = failure.kind === 'refused' && isOfCertificate(code);
+  const isRefused = failure.kind === 'refused' && isCertificateFault(code);
   if (isRefused || code === 'commonName') return 'remote error: tls: bad certificate';
   return code === 'allowedHost' ? 'client certificate authentication failed' : null;
 }
 
 /** @param hasTls whether this member has a peer certificate */
 export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolean): Problem {
-  const { name, url, id = null, toldUrl = null } = other;
+  const { name, url, id = null, advertisedUrl: toldUrl = null } = other;
   const { kind, reason } = failure;
   const [holder, checker] = kind === 'refused' ? ['this member', name] : [name, 'this member'];
   const cause = `${url}: ${withCaller(reason, holder)}`;
@@ -172,7 +175,7 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
       remedy: phrase`start this member with ${peerTls}`,
     };
   }
-  if (toldUrl !== null && dialled(toldUrl) !== dialled(url)) {
+  if (toldUrl !== null && dialAddressOf(toldUrl) !== dialAddressOf(url)) {
     return {
       ...problem,
       cause: `${problem.cause}. It connects to this member, and advertises ${toldUrl}`,
@@ -185,15 +188,15 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
 }
 
 /** Describes a rejected inbound connection from an unknown peer. */
-export function callerProblem(fault: Fault): Problem {
+export function unknownPeerProblem(fault: Fault): Problem {
   const [other, checker] = ['the peer', 'this member'];
-  const words = { other, holder: other, checker, readdress: 'correct its address' };
+  const context = { other, holder: other, checker, readdress: 'correct its address' };
   return {
     what: 'a connection to the peer port was rejected',
     inEtcd: 'rejected connection on peer endpoint',
     cause: fault.reason,
     remedy:
-      remedyFor(fault, words) ??
+      remedyFor(fault, context) ??
       'find the program that is connecting: only members may use this port',
   };
 }

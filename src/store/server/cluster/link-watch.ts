@@ -3,7 +3,13 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from '../log/problems.ts';
 import { codeOf, type Fault } from '../net/fault-codes.ts';
-import { callerProblem, type Failure, isLasting, isPassing, linkProblem } from './link-problems.ts';
+import {
+  type Failure,
+  isPersistent,
+  isTransient,
+  linkProblem,
+  unknownPeerProblem,
+} from './link-problems.ts';
 
 export interface LinkWatchOptions {
   readonly clock: Clock;
@@ -17,10 +23,10 @@ export interface LinkWatchOptions {
 }
 
 /** How long a link may be down without a warning, which allows for staggered starts and restarts. In milliseconds. */
-export const patienceMs = 10_000;
+export const graceMs = 10_000;
 
 /** The grace period for failures that need an operator. It allows for one reconnect after a certificate renewal. */
-const shortPatienceMs = 3000;
+const shortGraceMs = 3000;
 
 /** This member's connection to another one. */
 export interface LinkState {
@@ -35,9 +41,9 @@ class Link {
   /** Why the connection to the member fails; null while it works. */
   outgoing: Failure | null = { kind: 'unreachable', reason: 'it has not answered yet' };
   /** A rejection on the outbound connection, kept until that connection closes. */
-  verdict: Failure | null = null;
+  outboundRejection: Failure | null = null;
   /** Set while the member is connected to this one, with the address that it has reported. */
-  call: { readonly url: string | null } | null = null;
+  inbound: { readonly url: string | null } | null = null;
   /** The last rejected inbound connection that claimed this peer's name. */
   refusal: { readonly failure: Failure; readonly atMs: number } | null = null;
   /** When the link started failing in either direction; null while both directions work. */
@@ -47,9 +53,9 @@ class Link {
 
   /** Null if both directions work. */
   failure(nowMs: number): Failure | null {
-    const { outgoing, call, refusal } = this;
-    if (outgoing !== null || call !== null) return outgoing;
-    if (refusal !== null && nowMs - refusal.atMs < patienceMs) return refusal.failure;
+    const { outgoing, inbound, refusal } = this;
+    if (outgoing !== null || inbound !== null) return outgoing;
+    if (refusal !== null && nowMs - refusal.atMs < graceMs) return refusal.failure;
     return {
       kind: 'oneWay',
       reason: 'the outbound connection works, but there is no inbound connection',
@@ -61,7 +67,7 @@ export class LinkWatch {
   readonly #options: LinkWatchOptions;
   readonly #links = new Map<string, Link>();
   /** When the latest series of transient refusals began, and when its last refusal came. */
-  #passing = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+  #transientRejections = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: LinkWatchOptions) {
     this.#options = options;
@@ -88,54 +94,60 @@ export class LinkWatch {
   }
 
   /** Records that either side rejected the outbound connection to `node`, which is about to close. */
-  noteVerdict(node: string, verdict: Failure): void {
-    this.#linkOf(node).verdict = verdict;
+  noteOutboundRejected(node: string, verdict: Failure): void {
+    this.#linkOf(node).outboundRejection = verdict;
   }
 
   noteDisconnected(node: string, fault: Fault): void {
     const link = this.#linkOf(node);
-    link.outgoing = link.verdict ?? { kind: 'unreachable', ...fault };
-    link.verdict = null;
+    link.outgoing = link.outboundRejection ?? { kind: 'unreachable', ...fault };
+    link.outboundRejection = null;
     link.failures++;
   }
 
-  noteCall(node: string, url: string | null): void {
+  noteInbound(node: string, url: string | null): void {
     const link = this.#linkOf(node);
-    link.call = { url };
+    link.inbound = { url };
     link.refusal = null;
   }
 
-  noteCallEnded(node: string): void {
-    this.#linkOf(node).call = null;
+  noteInboundClosed(node: string): void {
+    this.#linkOf(node).inbound = null;
   }
 
   /**
    * Records a rejected inbound connection. The claimed name is unauthenticated, so it is only used to explain why a
    * member is not connected.
    */
-  noteCaller(caller: { readonly host: string; readonly name: string | null }, fault: Fault): void {
+  noteInboundRejected(
+    caller: { readonly host: string; readonly name: string | null },
+    fault: Fault,
+  ): void {
     const { clock, problems, peers, nameOf } = this.#options;
     const { host, name } = caller;
     const atMs = clock.now();
     const node = [...peers().keys()].find((peer) => peer === name || nameOf(peer) === name);
     const link = node === undefined ? null : this.#linkOf(node);
-    if (link?.call === null) {
+    if (link?.inbound === null) {
       link.refusal = { failure: { kind: 'turnedAway', ...fault }, atMs };
       // The problem of that member already reports this fault, or the same one in the other direction.
-      if (link.outgoing === null || isLasting(link.outgoing)) return;
+      if (link.outgoing === null || isPersistent(link.outgoing)) return;
     }
     // A member may be just starting, and one of its attempts may end after a later one has succeeded.
-    const waitMs = isPassing(fault) ? patienceMs : link === null ? 0 : shortPatienceMs;
+    const waitMs = isTransient(fault) ? graceMs : link === null ? 0 : shortGraceMs;
     if (waitMs > 0) {
-      const { firstMs, lastMs } = this.#passing;
-      this.#passing = { firstMs: atMs - lastMs < patienceMs ? firstMs : atMs, lastMs: atMs };
-      if (atMs - this.#passing.firstMs < waitMs) return;
+      const { firstMs, lastMs } = this.#transientRejections;
+      this.#transientRejections = {
+        firstMs: atMs - lastMs < graceMs ? firstMs : atMs,
+        lastMs: atMs,
+      };
+      if (atMs - this.#transientRejections.firstMs < waitMs) return;
     }
-    problems.note(`caller:${host}`, callerProblem(fault));
+    problems.note(`caller:${host}`, unknownPeerProblem(fault));
   }
 
   /** Called several times a second. */
-  look(): void {
+  poll(): void {
     const peers = this.#options.peers();
     for (const [node, url] of peers) this.#report(node, url);
     for (const [node, link] of this.#links) {
@@ -155,9 +167,14 @@ export class LinkWatch {
       return this.#setKey(link, null);
     }
     link.sinceMs ??= nowMs;
-    const waitMs = isLasting(failure) ? shortPatienceMs : patienceMs;
+    const waitMs = isPersistent(failure) ? shortGraceMs : graceMs;
     if (link.key === null && nowMs - link.sinceMs < waitMs) return;
-    const other = { name: nameOf(node), url, id: idOf(node), toldUrl: link.call?.url ?? null };
+    const other = {
+      name: nameOf(node),
+      url,
+      id: idOf(node),
+      advertisedUrl: link.inbound?.url ?? null,
+    };
     const key = `peer:${other.name}`;
     this.#setKey(link, key);
     problems.set(key, linkProblem(failure, other, hasTls));

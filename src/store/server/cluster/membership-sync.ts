@@ -7,9 +7,9 @@ import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 
 /** How often the leader compares the Raft configuration with the roster, in milliseconds. */
-const lookMs = 200;
+const pollMs = 200;
 
-export interface Wanted {
+export interface DesiredMembership {
   readonly voters: readonly string[];
   readonly learners: readonly string[];
 }
@@ -22,11 +22,11 @@ export function nextMembers(
   status: RaftStatus,
   roster: MachineReader['roster'],
   cluster: ClusterRecord | null = null,
-): Wanted | null {
+): DesiredMembership | null {
   const { id, membership, peers, electionTicks } = status;
   if (membership.outgoing.length > 0) return null;
   // For a new leader, every peer looks recently contacted. Only a match index shows that a peer has responded.
-  const isThere = (node: string): boolean =>
+  const isResponsive = (node: string): boolean =>
     node === id ||
     peers.some(
       ({ peer, ticksSinceContact, matchIndex }) =>
@@ -39,14 +39,14 @@ export function nextMembers(
     .filter((node) => current.includes(node) || !bindingOf(cluster, node)?.isAdmitted);
   const isVoter = (node: string): boolean =>
     (membership.voters as readonly string[]).includes(node) ||
-    (roster.get(node)?.isLearner === false && current.includes(node) && isThere(node));
+    (roster.get(node)?.isLearner === false && current.includes(node) && isResponsive(node));
   const voters = all.filter(isVoter);
   const learners = all.filter((node) => !isVoter(node));
   if (isSame(membership, { voters, learners })) return null;
-  return voters.filter(isThere).length * 2 > voters.length ? { voters, learners } : null;
+  return voters.filter(isResponsive).length * 2 > voters.length ? { voters, learners } : null;
 }
 
-const isSame = (membership: Membership, { voters, learners }: Wanted): boolean =>
+const isSame = (membership: Membership, { voters, learners }: DesiredMembership): boolean =>
   [...membership.voters].sort().join() === [...voters].sort().join() &&
   [...membership.learners].sort().join() === [...learners].sort().join();
 
@@ -56,7 +56,7 @@ export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, cl
   const done = (): void => {
     isBusy = false;
   };
-  const wanted = (): Wanted | null =>
+  const wanted = (): DesiredMembership | null =>
     replica.leader === member.node
       ? nextMembers(replica.status(), machine.roster, guard.cluster)
       : null;
@@ -68,7 +68,7 @@ export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, cl
       .changeMembership(next.voters.map(asNodeId), next.learners.map(asNodeId))
       .finally(done);
   };
-  clock.every(lookMs, () => {
+  clock.every(pollMs, () => {
     if (isBusy || wanted() === null) return;
     isBusy = true;
     // A new leader may not have applied a removal that Raft has completed. It would add that member again.

@@ -4,7 +4,7 @@
  * different log is outvoted: it discards its state and joins them.
  */
 
-import { type Bootstrap, statedAddresses } from './bootstrap.ts';
+import { type Bootstrap, configuredAddresses } from './bootstrap.ts';
 import type { Answer } from './introduction.ts';
 
 /**
@@ -27,6 +27,6 @@ export function bootstrapIfOutvoted(own: Bootstrap, answers: readonly Answer[]):
   if (found === undefined) return null;
   const etcdPeerURLs = found.members.map((member) => [member.node, member.peerURLs] as const);
   const { cluster, first, level = 0 } = found;
-  const addresses = statedAddresses(new Map(etcdPeerURLs));
+  const addresses = configuredAddresses(new Map(etcdPeerURLs));
   return { cluster, node, first, level, addresses, etcdPeerURLs, isOutvoted: true };
 }

@@ -14,10 +14,10 @@ import { Problems } from '../log/problems.ts';
 import { wait } from '../pauses.ts';
 
 /** The time between two attempts, in milliseconds. */
-const pauseMs = 1000;
+const retryMs = 1000;
 
 /** The error codes for a name that does not resolve, or resolves to another machine. */
-const lateCodes: readonly unknown[] = ['ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'];
+const unresolvedCodes: readonly unknown[] = ['ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'];
 
 /** Whether a URL depends on DNS or /etc/hosts. */
 export function hasHostName(url: string): boolean {
@@ -38,13 +38,13 @@ export async function awaitOwnNames(
   const problems = new Problems(timers, log);
   for (const host of new Set(hosts)) {
     const key = `name:${host}`;
-    for (let fault = await faultAt(host); lateCodes.includes(fault?.code); ) {
+    for (let fault = await faultAt(host); unresolvedCodes.includes(fault?.code); ) {
       problems.set(key, {
         what: 'this member waits for its host name to resolve',
         cause: `${host} does not resolve to this machine (${messageOf(fault)})`,
         remedy: 'correct the name, or its entry in DNS or /etc/hosts, or listen at 0.0.0.0',
       });
-      await wait(clock, pauseMs);
+      await wait(clock, retryMs);
       fault = await faultAt(host);
     }
     problems.set(key, null);

@@ -7,11 +7,11 @@
 import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled } from '../config/urls.ts';
+import { dialAddressOf } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import type { AddressBook } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
-import { type Answer, ownAmong, selfIn } from './introduction.ts';
+import { type Answer, findOwnCluster, findSelf } from './introduction.ts';
 import { bootstrapIfOutvoted } from './outvoted-takeover.ts';
 
 export interface PeerDiscoveryOptions {
@@ -36,58 +36,58 @@ const pauseMs = 2000;
 const attemptMs = 6000;
 
 /** The maximum number of unknown peers to query in one round. */
-const maxCallers = 8;
+const maxUnknownPeers = 8;
 
 export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions;
   /** The last reported address of each member, and when it was first reported. */
-  readonly #sightings = new Map<string, { readonly url: string; readonly sinceMs: number }>();
+  readonly #advertised = new Map<string, { readonly url: string; readonly sinceMs: number }>();
   /** For each member, the stored address at which it has answered this process. */
   readonly #answered = new Map<string, string>();
-  readonly #callers = new Set<string>();
+  readonly #unknownPeers = new Set<string>();
   #nextRoundMs = 0;
   #isAsking = false;
-  #isNewsWanted = false;
+  #needsRefresh = false;
 
   constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
   }
 
   /** Records the address that a member advertises. */
-  noteSighting(node: string, url: string): void {
+  noteAdvertisedUrl(node: string, url: string): void {
     const { clock, guard, addressBook, log } = this.#options;
     // Without a cluster identity, the guard cannot verify the node at that address.
-    if (guard.cluster === null || this.#sightings.get(node)?.url === url) return;
-    this.#sightings.set(node, { url, sinceMs: clock.now() });
+    if (guard.cluster === null || this.#advertised.get(node)?.url === url) return;
+    this.#advertised.set(node, { url, sinceMs: clock.now() });
     const stored = addressBook.peers.get(node);
-    if (stored === undefined || dialled(stored) === dialled(url)) return;
+    if (stored === undefined || dialAddressOf(stored) === dialAddressOf(url)) return;
     if (this.#mayFollow(node, stored)) log('info', 'a member is at another address', { node, url });
   }
 
   /** Records a rejected inbound connection. It may come from a member that was added while this member was offline. */
-  noteCaller(url: string | null): void {
-    if (url !== null && this.#callers.size < maxCallers) this.#callers.add(url);
-    this.#isNewsWanted = true;
+  noteInboundRejected(url: string | null): void {
+    if (url !== null && this.#unknownPeers.size < maxUnknownPeers) this.#unknownPeers.add(url);
+    this.#needsRefresh = true;
   }
 
-  look(): void {
+  poll(): void {
     const { clock, guard, addressBook, flags } = this.#options;
     const connected: string[] = [];
     for (const [node, stored] of addressBook.peers) {
       if (guard.connectedMs(node) === null) addressBook.dial(node, this.#nextUrl(node, stored));
       else {
-        connected.push(dialled(this.#sightings.get(node)?.url ?? stored));
+        connected.push(dialAddressOf(this.#advertised.get(node)?.url ?? stored));
         this.#answered.set(node, this.#keyOf(node, stored));
       }
     }
     if (this.#isAsking || clock.now() < this.#nextRoundMs) return;
-    const stated = [...flags.initialCluster].flatMap(([name, urls]) =>
+    const configured = [...flags.initialCluster].flatMap(([name, urls]) =>
       name === flags.founder ? [] : urls,
     );
     const isMissing = connected.length < addressBook.peers.size;
     const urls = new Set([
-      ...(isMissing ? stated.filter((url) => !connected.includes(dialled(url))) : []),
-      ...(this.#isNewsWanted ? [...addressBook.peers.values(), ...this.#callers] : []),
+      ...(isMissing ? configured.filter((url) => !connected.includes(dialAddressOf(url))) : []),
+      ...(this.#needsRefresh ? [...addressBook.peers.values(), ...this.#unknownPeers] : []),
     ]);
     if (urls.size > 0) clock.defer(() => this.#ask([...urls]));
   }
@@ -107,24 +107,24 @@ export class PeerDiscovery {
 
   /** Alternates between the stored and the reported address, because either may be outdated. */
   #nextUrl(node: string, stored: string): string {
-    const sighting = this.#sightings.get(node);
-    if (sighting === undefined || !this.#mayFollow(node, stored)) return stored;
-    const attempt = Math.floor((this.#options.clock.now() - sighting.sinceMs) / attemptMs);
-    return attempt % 2 === 0 ? sighting.url : stored;
+    const advertised = this.#advertised.get(node);
+    if (advertised === undefined || !this.#mayFollow(node, stored)) return stored;
+    const attempt = Math.floor((this.#options.clock.now() - advertised.sinceMs) / attemptMs);
+    return attempt % 2 === 0 ? advertised.url : stored;
   }
 
   async #ask(urls: readonly string[]): Promise<void> {
     const { ask, clock, guard, addressBook } = this.#options;
     this.#isAsking = true;
-    this.#isNewsWanted = false;
-    this.#callers.clear();
+    this.#needsRefresh = false;
+    this.#unknownPeers.clear();
     const answers = await ask(urls).finally(() => {
       this.#isAsking = false;
       this.#nextRoundMs = clock.now() + pauseMs;
     });
     const own = guard.cluster?.id;
     const members = answers.filter(({ identity }) => own !== undefined && identity === own);
-    for (const { node, url } of members) if (node !== undefined) this.noteSighting(node, url);
+    for (const { node, url } of members) if (node !== undefined) this.noteAdvertisedUrl(node, url);
     const [newest] = members;
     if (newest !== undefined) addressBook.learn(newest);
     else this.#checkBootstrap(answers);
@@ -139,8 +139,8 @@ export class PeerDiscovery {
     if (known !== undefined) return addressBook.learn(known);
     const next = guard.cluster === null ? bootstrapIfOutvoted(bootstrap, answers) : null;
     if (next !== null) return startOver(null, next);
-    const found = ownAmong(answers, flags);
-    const self = found && selfIn(found, flags);
+    const found = findOwnCluster(answers, flags);
+    const self = found && findSelf(found, flags);
     if (!found?.identity || !self || !isDispensable()) return;
     // If this member already has a cluster, it bootstrapped a single-member one before its peers reached it.
     if (guard.cluster === null ? found.isNewest : self.hasStarted) startOver(found.url);

@@ -8,7 +8,7 @@ import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, hasAnyPort, isSecure, listened } from '../config/urls.ts';
+import { dialAddressOf, hasAnyPort, isSecure, listenAddressesOf } from '../config/urls.ts';
 import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -55,7 +55,7 @@ export interface PeersOptions {
 }
 
 /** How often to look for members that are missing or not needed any more, in milliseconds. */
-const lookMs = 250;
+const pollMs = 250;
 
 /**
  * How long a member without a leader waits for one before it responds from local state, in milliseconds. This must be
@@ -108,8 +108,8 @@ export class Peers {
     });
     const urls = peerUrlsOf(bootstrap, flags);
     this.network = host.network({
-      addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialled(url)])),
-      listen: listened(flags.listenPeerUrls),
+      addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialAddressOf(url)])),
+      listen: listenAddressesOf(flags.listenPeerUrls),
       introduction: () => this.#introduce(),
       about: this.levels.about,
       // Other members may allow longer requests than this one.
@@ -167,7 +167,7 @@ export class Peers {
    * Reports corruption if a hash check found that this member's keys differ, provided that the renewal command sent
    * after a self-repair would clear that alarm. Otherwise null.
    */
-  otherKeys(): FileDamage | null {
+  keyDivergence(): FileDamage | null {
     const member = this.#member;
     if (!member?.hasCaughtUp || !member.supports(commandKinds.renewal)) return null;
     this.#isCurrent ||= !this.guard.isRejoining && !this.isRenewalDue && member.hasAcknowledged;
@@ -198,14 +198,14 @@ export class Peers {
           'when all members have certificates, move this one to https: see docs/store/security.md',
       });
     }
-    const look = (): void => {
+    const poll = (): void => {
       this.#addressBook.tidy();
-      this.#discovery.look();
-      this.#links.look();
+      this.#discovery.poll();
+      this.#links.poll();
     };
     this.#timers = [
-      clock.every(lookMs, look),
-      this.levels.keep(member, clock),
+      clock.every(pollMs, poll),
+      this.levels.startRaising(member, clock),
       keepPublished({
         ...this.#options,
         member,
@@ -263,20 +263,22 @@ export class Peers {
       onConnected: (peer) => this.#links.noteConnected(peer),
       onDisconnected: (peer, reason, cause) =>
         this.#links.noteDisconnected(peer, { reason, cause }),
-      onCallEnded: (peer) => this.#links.noteCallEnded(peer),
+      onCallEnded: (peer) => this.#links.noteInboundClosed(peer),
       onWelcomed: (peer, about) => {
         this.levels.admit(peer, about ?? null);
         const url = urlIn(about);
-        this.#links.noteCall(peer, url);
-        if (url !== null) this.#discovery.noteSighting(peer, url);
+        this.#links.noteInbound(peer, url);
+        if (url !== null) this.#discovery.noteAdvertisedUrl(peer, url);
       },
       onTurnedAway: (peer, reason, about, caller) => {
-        if (caller !== undefined) this.#links.noteCaller(caller, { reason, cause: caller.cause });
-        else if (peer !== null) this.#links.noteVerdict(peer, { kind: 'turnedAway', reason });
-        this.#discovery.noteCaller(urlIn(about));
+        if (caller !== undefined)
+          this.#links.noteInboundRejected(caller, { reason, cause: caller.cause });
+        else if (peer !== null)
+          this.#links.noteOutboundRejected(peer, { kind: 'turnedAway', reason });
+        this.#discovery.noteInboundRejected(urlIn(about));
       },
       onRefused: (peer, reason) => {
-        this.#links.noteVerdict(peer, { kind: 'refused', reason });
+        this.#links.noteOutboundRejected(peer, { kind: 'refused', reason });
         if (!this.#addressBook.isRemoval(reason)) return;
         // A member that started with an empty directory has only guessed its node id.
         if (this.#isDispensable()) this.#options.startOver(null);

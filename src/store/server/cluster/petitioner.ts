@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
-import { readRemains } from '../../../identity/index.ts';
+import { readSurvivingIdentity } from '../../../identity/index.ts';
 import type { Disk } from '../../../persistence/index.ts';
-import type { Petitioner } from '../../../startup/life-cycle.ts';
+import type { RepairRequester } from '../../../startup/life-cycle.ts';
 import type { Network } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, listened } from '../config/urls.ts';
+import { dialAddressOf, listenAddressesOf } from '../config/urls.ts';
 import { forcedMark } from '../directory/files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import type { Host } from '../host.ts';
@@ -16,7 +16,7 @@ import { peerUrlsOf } from './address-book.ts';
 import { type Bootstrap, readBootstrap } from './bootstrap.ts';
 import { Levels, urlIn } from './levels.ts';
 
-export interface PetitionerOptions {
+export interface RepairRequesterOptions {
   readonly flags: MemberFlags;
   readonly host: Host;
   readonly readPeerTls: () => Promise<Certificates | null>;
@@ -27,16 +27,18 @@ export interface PetitionerOptions {
 const maxPeers = 64;
 
 /** @param urls is filled with the URL of each member, including members that connect later */
-export async function petitionerOf(
-  options: PetitionerOptions,
+export async function createRepairRequester(
+  options: RepairRequesterOptions,
   urls: Map<string, string>,
-): Promise<Petitioner> {
+): Promise<RepairRequester> {
   const { flags, host } = options;
-  const remains = await readRemains(diskOf(options));
+  const remains = await readSurvivingIdentity(diskOf(options));
   const bootstrap = intactBootstrap(flags, host);
   const { node = flags.founder, cluster: name = '' } = remains.identity ?? bootstrap ?? {};
-  const stated = [...flags.initialCluster].map(([member, [url = '']]) => [member, url] as const);
-  for (const [member, url] of bootstrap ? peerUrlsOf(bootstrap, flags) : stated)
+  const configured = [...flags.initialCluster].map(
+    ([member, [url = '']]) => [member, url] as const,
+  );
+  for (const [member, url] of bootstrap ? peerUrlsOf(bootstrap, flags) : configured)
     urls.set(member, url);
   const holders = remains.cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
   const isForced =
@@ -55,7 +57,7 @@ export async function petitionerOf(
   };
 }
 
-function diskOf({ flags, host }: PetitionerOptions): Disk {
+function diskOf({ flags, host }: RepairRequesterOptions): Disk {
   const diskAt = (path: string): Disk => host.disk(path, undefined, false);
   try {
     return logStoreDisk(flags.dataDir, diskAt, host.files);
@@ -65,7 +67,7 @@ function diskOf({ flags, host }: PetitionerOptions): Disk {
 }
 
 async function networkOf(
-  options: PetitionerOptions,
+  options: RepairRequesterOptions,
   node: string,
   urls: Map<string, string>,
 ): Promise<Network> {
@@ -73,8 +75,8 @@ async function networkOf(
   const tls = await readPeerTls();
   const others = [...urls].filter(([member]) => member !== node);
   const network = host.network({
-    addresses: Object.fromEntries(others.map(([member, url]) => [member, dialled(url)])),
-    listen: listened(flags.listenPeerUrls),
+    addresses: Object.fromEntries(others.map(([member, url]) => [member, dialAddressOf(url)])),
+    listen: listenAddressesOf(flags.listenPeerUrls),
     about: new Levels(version, () => 0, flags.advertisePeerUrls[0]).about,
     ...(tls && { tls }),
     // Learn addresses from inbound connections, because the files that stored them may be corrupt.
@@ -82,7 +84,7 @@ async function networkOf(
       const url = urlIn(about);
       if (url === null || peer === node || urls.has(peer) || urls.size >= maxPeers) return;
       urls.set(peer, url);
-      network.addNode(peer, dialled(url));
+      network.addNode(peer, dialAddressOf(url));
     },
   });
   return wrapNetwork?.(network) ?? network;

@@ -27,7 +27,7 @@ export interface PreferredLeaderOptions {
   readonly problems: Pick<Problems, 'set' | 'note'>;
 }
 
-const lookMs = 500;
+const pollMs = 500;
 
 /**
  * How long the member must keep up with the log before it requests leadership, in milliseconds. Doubles with each
@@ -36,7 +36,7 @@ const lookMs = 500;
 const steadyMs = { least: 2000, most: 300_000 } as const;
 
 /** After leading for this long, the member returns to the shortest wait. In milliseconds. */
-const provenMs = 600_000;
+const backoffResetMs = 600_000;
 
 /** An unknown name is logged only after this time, because a new member publishes its name late. In milliseconds. */
 const wrongNameMs = 5000;
@@ -44,7 +44,7 @@ const wrongNameMs = 5000;
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions;
   /** `moved`: an operator has chosen another leader. `withdrawn`: the member is drained, or is stopping. */
-  #wish: 'lead' | 'moved' | 'withdrawn' = 'lead';
+  #intent: 'lead' | 'moved' | 'withdrawn' = 'lead';
   #neededMs: number = steadyMs.least;
   #steadyMs = 0;
   #ledMs = 0;
@@ -58,9 +58,9 @@ export class PreferredLeader {
     this.#options = options;
     const { flags, clock } = options;
     if (flags.preferredLeader === null) return;
-    clock.every(lookMs, () => {
+    clock.every(pollMs, () => {
       this.#checkName();
-      if (this.#isPreferred) this.#look();
+      if (this.#isPreferred) this.#poll();
     });
   }
 
@@ -71,13 +71,13 @@ export class PreferredLeader {
 
   /** Permanently stops requesting leadership. */
   withdraw(): void {
-    this.#wish = 'withdrawn';
+    this.#intent = 'withdrawn';
   }
 
   /** An operator has moved leadership away from this member. It does not ask until it has led again. */
   noteMoved(): void {
-    if (!this.#isPreferred || this.#wish !== 'lead') return;
-    this.#wish = 'moved';
+    if (!this.#isPreferred || this.#intent !== 'lead') return;
+    this.#intent = 'moved';
     this.#options.log('info', 'the preferred leader stops asking for leadership', {
       until: 'it leads again, or restarts',
     });
@@ -88,7 +88,7 @@ export class PreferredLeader {
     const { member, log, problems } = this.#options;
     if (member.replica.status().role !== 'leader') return;
     const peer = member.machine.roster.get(from)?.name ?? from;
-    if (this.#isPreferred && this.#wish !== 'withdrawn') {
+    if (this.#isPreferred && this.#intent !== 'withdrawn') {
       return problems.note('preferred-leaders', {
         what: 'two members are the preferred leader',
         peer,
@@ -100,7 +100,7 @@ export class PreferredLeader {
     void member.replica.transferLeadership(asNodeId(from));
   }
 
-  #look(): void {
+  #poll(): void {
     const { member, ask, isReady } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
     // Under load, a follower always lags. So it only needs the entries that it knew of at the last check.
@@ -109,10 +109,10 @@ export class PreferredLeader {
     this.#known = { last: Math.max(lastIndex, leaderCommit), commit: leaderCommit };
     if (role === 'leader') return this.#lead();
     this.#ledMs = 0;
-    const isFit =
+    const isEligible =
       member.hasCaughtUp && membership.voters.includes(asNodeId(member.node)) && isReady();
-    this.#steadyMs = leader !== null && keepsUp && isFit ? this.#steadyMs + lookMs : 0;
-    if (leader === null || this.#wish !== 'lead' || this.#steadyMs < this.#neededMs) return;
+    this.#steadyMs = leader !== null && keepsUp && isEligible ? this.#steadyMs + pollMs : 0;
+    if (leader === null || this.#intent !== 'lead' || this.#steadyMs < this.#neededMs) return;
     this.#steadyMs = 0;
     this.#neededMs = Math.min(2 * this.#neededMs, steadyMs.most);
     this.#hasAsked = true;
@@ -121,22 +121,22 @@ export class PreferredLeader {
 
   #lead(): void {
     // The member was drained between its request and its election.
-    if (this.#wish === 'withdrawn' && this.#hasAsked)
+    if (this.#intent === 'withdrawn' && this.#hasAsked)
       void this.#options.member.replica.transferLeadership();
-    if (this.#wish === 'moved') this.#wish = 'lead';
+    if (this.#intent === 'moved') this.#intent = 'lead';
     this.#hasAsked = false;
     this.#steadyMs = 0;
-    this.#ledMs += lookMs;
-    if (this.#ledMs >= provenMs) this.#neededMs = steadyMs.least;
+    this.#ledMs += pollMs;
+    if (this.#ledMs >= backoffResetMs) this.#neededMs = steadyMs.least;
   }
 
   #checkName(): void {
-    const problem = this.#options.member.hasCaughtUp ? this.#faultOfName() : null;
-    this.#wrongMs = problem === null ? 0 : this.#wrongMs + lookMs;
+    const problem = this.#options.member.hasCaughtUp ? this.#nameProblem() : null;
+    this.#wrongMs = problem === null ? 0 : this.#wrongMs + pollMs;
     this.#options.problems.set('preferred-leader', this.#wrongMs >= wrongNameMs ? problem : null);
   }
 
-  #faultOfName(): Problem | null {
+  #nameProblem(): Problem | null {
     const { member, flags } = this.#options;
     const { roster } = member.machine;
     const nodes = roster.nodesWith(member.replica.status().membership);

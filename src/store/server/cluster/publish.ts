@@ -59,7 +59,7 @@ export interface KeepPublishedOptions
 }
 
 /** How often to check for a change to publish, in milliseconds. */
-const lookMs = 250;
+const pollMs = 250;
 
 /**
  * Proposes a renewal command when this member has rejoined with a new data directory, or when its advertised address
@@ -70,13 +70,13 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
   const { name, advertisePeerUrls: peerURLs } = flags;
   const { node, machine } = member;
   let isBusy = false;
-  return clock.every(lookMs, () => {
+  return clock.every(pollMs, () => {
     const { published } = addressBook;
     const generation = bindingOf(guard.cluster, node)?.generation ?? 0;
     const now = { name, peerURLs, generation };
     const listed = machine.roster.get(node)?.peerURLs;
-    const mayTell = member.hasCaughtUp && member.supports(commandKinds.renewal);
-    if (isBusy || !mayTell || listed === undefined || isSame(published, now)) return;
+    const mayPublish = member.hasCaughtUp && member.supports(commandKinds.renewal);
+    if (isBusy || !mayPublish || listed === undefined || isSame(published, now)) return;
     // A member list written by an older version may not record whether an address uses TLS.
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)

@@ -5,8 +5,8 @@ import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { NoAnswer } from './introduction.ts';
-import { isLasting, linkProblem } from './link-problems.ts';
-import { patienceMs } from './link-watch.ts';
+import { isPersistent, linkProblem } from './link-problems.ts';
+import { graceMs } from './link-watch.ts';
 import { hasHostName } from './own-names.ts';
 import type { Obstacle } from './remedies.ts';
 
@@ -54,9 +54,9 @@ export class Search {
 
   /** Called after each round of queries that has not found the cluster. */
   noteObstacle({ cause, remedy }: Obstacle): void {
-    const isLate = this.#clock.now() - this.#sinceMs >= patienceMs;
+    const isLate = this.#clock.now() - this.#sinceMs >= graceMs;
     for (const [url, failure] of this.#failures) {
-      if (!isLate && !isLasting(failure)) continue;
+      if (!isLate && !isPersistent(failure)) continue;
       this.#problems.set(`peer:${url}`, this.#problemOf(url, failure));
     }
     if (isLate) this.#problems.set('join', { what: 'this member cannot join yet', cause, remedy });

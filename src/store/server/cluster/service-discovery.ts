@@ -9,7 +9,7 @@ import { posix } from 'node:path';
 import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { isLasting } from '../../client/errors.ts';
+import { isPermanent } from '../../client/errors.ts';
 import { connect, type Entry, type StoreClient, StoreError } from '../../client/index.ts';
 import { type AddressFlags, clusterOf } from '../config/address-flags.ts';
 import type { ServiceDiscovery } from '../config/discovery-flags.ts';
@@ -37,7 +37,7 @@ export async function membersAtService(
     for (;;) {
       const found = await register(store, discovery.token, self).catch((error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
-        if (isLasting(error)) throw new Error(`the discovery service refuses: ${error.message}`);
+        if (isPermanent(error)) throw new Error(`the discovery service refuses: ${error.message}`);
         return error.message;
       });
       if (typeof found !== 'string') {

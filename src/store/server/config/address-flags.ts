@@ -9,8 +9,8 @@ import { defaultHost } from './default-host.ts';
 import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
-import type { Given } from './given.ts';
-import { bindingsOf, isPeerUrl, tidy } from './urls.ts';
+import type { RawFlags } from './given.ts';
+import { bindingsOf, isPeerUrl, normalizeUrl } from './urls.ts';
 
 export interface AddressFlags {
   readonly name: string;
@@ -37,7 +37,7 @@ export interface AddressFlags {
 const defaultCluster = 'default=http://localhost:2380';
 
 /** @throws FlagFault */
-export function addressesOf(given: Given, dataDir: string): AddressFlags {
+export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
   const name = given.text('name');
   const clientUrls = urlsOf(given, 'listen-client-urls');
   const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
@@ -60,7 +60,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const advertisePeerUrls =
     peers.length > 0 ? peers : (stated.get(name) ?? listenPeerUrls.map(reachable));
   // Only clients use these URLs, so any text is accepted.
-  const clients = given.list('advertise-client-urls').map(tidy);
+  const clients = given.list('advertise-client-urls').map(normalizeUrl);
   return {
     name,
     // All of these serve both gRPC and HTTP. etcd separates the two, so that large responses do not delay watches.
@@ -88,14 +88,14 @@ export const clusterOfOne = ({
 const unique = (urls: readonly string[]): string[] => [...new Set(urls)];
 
 /** As in etcd, an empty list stands for the default. */
-function urlsOf(given: Given, flag: ValueName): string[] {
+function urlsOf(given: RawFlags, flag: ValueName): string[] {
   const parts = given.list(flag);
   const urls = parts.length > 0 || defaults[flag] === '' ? parts : [defaults[flag]];
   return unique(urls.map((url) => checked(flag, url)));
 }
 
 function checked(flag: ValueName, text: string): string {
-  const url = tidy(text).replace(/^(http.*:\d+)\/$/, '$1');
+  const url = normalizeUrl(text).replace(/^(http.*:\d+)\/$/, '$1');
   try {
     if (unixAddress(url) !== null || isPeerUrl(url)) return url;
   } catch (error) {

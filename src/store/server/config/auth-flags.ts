@@ -1,10 +1,10 @@
 /** The flags for passwords and tokens. */
 
 import { phrase, setting } from '../../../common/phrase.ts';
-import { mostCost } from '../passwords/bcrypt.ts';
+import { maxCost } from '../passwords/bcrypt.ts';
 import { defaults } from './flag-table.ts';
 import { duration, FlagFault } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 export interface SigningKeys {
   /** The algorithm's name in RFC 7518, such as RS256. */
@@ -30,8 +30,8 @@ export interface AuthFlags {
 }
 
 /** @throws FlagFault */
-export function authOf(given: Given): AuthFlags {
-  const bcryptCost = given.count('bcrypt-cost', 0, mostCost);
+export function authOf(given: RawFlags): AuthFlags {
+  const bcryptCost = given.count('bcrypt-cost', 0, maxCost);
   if (bcryptCost <= 10) given.ignore('bcrypt-cost', 'passwords are hashed with scrypt');
   return {
     tokenTtlMs: 1000 * (given.count('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),

@@ -4,7 +4,7 @@ import { join, resolve, sep } from 'node:path';
 import { phrase, setting } from '../../../common/phrase.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 export interface BackupFlags {
   /** An absolute path. */
@@ -20,7 +20,10 @@ const managed = ['state', 'damaged'] as const;
 const isWithin = (path: string, outer: string): boolean =>
   join(path, sep).startsWith(join(resolve(outer), sep));
 
-export function backupsOf(given: Given, { dataDir, walDir }: DirectoryFlags): BackupFlags | null {
+export function backupsOf(
+  given: RawFlags,
+  { dataDir, walDir }: DirectoryFlags,
+): BackupFlags | null {
   const intervalMs = Math.min(given.duration('backup-interval'), Number.MAX_SAFE_INTEGER);
   const keep = given.count('backup-keep', 1);
   const named = given.text('backup-dir');

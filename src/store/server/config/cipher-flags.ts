@@ -3,10 +3,10 @@
 import { phrase, setting } from '../../../common/phrase.ts';
 import type { Protocol } from '../tls/certificates.ts';
 import { FlagFault } from './flag-values.ts';
-import { type Given, withoutEffect } from './given.ts';
+import { type RawFlags, withoutEffect } from './given.ts';
 
 /** The TLS 1.3 suites, which are always enabled, as in Go. OpenSSL uses the same names. */
-const ofTls13 = [
+const tls13Suites = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
   'TLS_AES_128_GCM_SHA256',
@@ -16,7 +16,7 @@ const ephemeral = (cipher: string): string[] =>
   ['ECDSA', 'RSA'].map((key) => `TLS_ECDHE_${key}_WITH_${cipher}`);
 
 /** Go's suites of TLS 1.2, the best first. As in Go, the order in the flag is ignored. */
-const ofTls12 = [
+const tls12Suites = [
   ...['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'CHACHA20_POLY1305_SHA256'].flatMap(ephemeral),
   ...['AES_128_CBC_SHA', 'AES_256_CBC_SHA'].flatMap(ephemeral),
   ...['128_GCM_SHA256', '256_GCM_SHA384', '128_CBC_SHA', '256_CBC_SHA', '128_CBC_SHA256'].map(
@@ -26,7 +26,7 @@ const ofTls12 = [
 ];
 
 /** The suites that Go supports and Node.js does not. */
-const broken = [
+const unsupportedSuites = [
   ...ephemeral('RC4_128_SHA'),
   'TLS_RSA_WITH_RC4_128_SHA',
   'TLS_RSA_WITH_3DES_EDE_CBC_SHA',
@@ -40,7 +40,7 @@ const openSslName = (suite: string): string =>
     .replaceAll('_', '-');
 
 /** @throws FlagFault */
-export function protocolOf(given: Given): Protocol {
+export function protocolOf(given: RawFlags): Protocol {
   const versionOf = (name: 'tls-min-version' | 'tls-max-version'): string =>
     given.text(name) && given.choice(name, ['TLS1.2', 'TLS1.3']);
   const minVersion = versionOf('tls-min-version') === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2';
@@ -57,17 +57,17 @@ export function protocolOf(given: Given): Protocol {
     );
   }
   for (const suite of suites) {
-    if (broken.includes(suite)) {
+    if (unsupportedSuites.includes(suite)) {
       given.remarks.push(withoutEffect(`--cipher-suites=${suite}`, 'Node.js lacks RC4 and 3DES'));
-    } else if (!ofTls12.includes(suite) && !ofTls13.includes(suite)) {
+    } else if (!tls12Suites.includes(suite) && !tls13Suites.includes(suite)) {
       throw new FlagFault(
-        phrase`${setting('cipher-suites')} expects Go's suite names, such as ${ofTls12[0] ?? ''}, got ${suite}`,
+        phrase`${setting('cipher-suites')} expects Go's suite names, such as ${tls12Suites[0] ?? ''}, got ${suite}`,
       );
     }
   }
-  const chosen = ofTls12.filter((suite) => suites.includes(suite)).map(openSslName);
+  const chosen = tls12Suites.filter((suite) => suites.includes(suite)).map(openSslName);
   if (chosen.length > 0)
-    return { minVersion, maxVersion, ciphers: [...ofTls13, ...chosen].join(':') };
+    return { minVersion, maxVersion, ciphers: [...tls13Suites, ...chosen].join(':') };
   if (maxVersion === 'TLSv1.3') return { minVersion: maxVersion, maxVersion };
   throw new FlagFault(
     phrase`${setting('cipher-suites')} has no suite for --tls-max-version=TLS1.2`,

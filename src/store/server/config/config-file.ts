@@ -63,7 +63,7 @@ const isList = /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|c
 const isDuration = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
 
 /** The flags for data location and access control. Misspelling one is an error, not just a warning. */
-const guarding = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
+const criticalFlags = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
 
 /** @throws FlagFault with the file and the line */
 export function readConfigFile(file: string, reader: FlagReader): void {
@@ -132,7 +132,7 @@ function readSetting(path: string, node: YamlNode, source: string, reader: FlagR
     const asFlag = { client: key, peer: `peer-${key}` }[section.replace('-transport-security', '')];
     // etcd 3.3 had `ca-file`, which old files still set.
     if (key === 'ca-file') reader.remarks.push(remark);
-    else reader.noteUnknown(asFlag ?? name, source, remark, guarding);
+    else reader.noteUnknown(asFlag ?? name, source, remark, criticalFlags);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The flags for the connections of clients. */
 
 import type { ValueName } from './flag-table.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 /** The idle time after which an HTTP/2 connection is pinged, and the ping timeout. */
 export interface Keepalive {
@@ -18,10 +18,10 @@ export interface ConnectionFlags {
   readonly maxStreams: number;
 }
 
-const mostStreams = 2 ** 32 - 1;
+const maxStreamsLimit = 2 ** 32 - 1;
 
 /** @throws FlagFault */
-export function connectionsOf(given: Given): ConnectionFlags {
+export function connectionsOf(given: RawFlags): ConnectionFlags {
   const msOf = (name: ValueName): number =>
     given.text(name).startsWith('-') ? 0 : given.duration(name, 0);
   const intervalMs = msOf('grpc-keepalive-interval');
@@ -29,6 +29,6 @@ export function connectionsOf(given: Given): ConnectionFlags {
   return {
     keepalive: intervalMs > 0 && timeoutMs > 0 ? { intervalMs, timeoutMs } : null,
     pingPauseMs: msOf('grpc-keepalive-min-time'),
-    maxStreams: given.count('max-concurrent-streams', 0, mostStreams) || mostStreams,
+    maxStreams: given.count('max-concurrent-streams', 0, maxStreamsLimit) || maxStreamsLimit,
   };
 }

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { identityFile } from '../../../persistence/identity.ts';
 import { snapshotFileSuffix } from '../../../persistence/snapshot-file.ts';
 import { defaults } from './flag-table.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 export interface DirectoryFlags {
   readonly dataDir: string;
@@ -18,12 +18,13 @@ export interface DirectoryFlags {
 
 const loopback = /\/\/(?:127\.|localhost:|\[::1])/;
 
-export function directoriesOf(given: Given): DirectoryFlags {
+export function directoriesOf(given: RawFlags): DirectoryFlags {
   const named = given.has('data-dir') ? given.text('data-dir') : '';
   const etcdDataDir = named || `${given.text('name')}.etcd`;
   // The members of one machine may share their working directory, as in etcd's own Procfile.
   const local = given.list('initial-cluster').filter((member) => loopback.test(member));
-  const isByName = isOfStore(etcdDataDir) || (local.length > 1 && !isOfStore(defaults['data-dir']));
+  const isByName =
+    isDataDirectory(etcdDataDir) || (local.length > 1 && !isDataDirectory(defaults['data-dir']));
   return {
     dataDir: named || (isByName ? etcdDataDir : defaults['data-dir']),
     etcdDataDir,
@@ -33,7 +34,7 @@ export function directoriesOf(given: Given): DirectoryFlags {
 }
 
 /** Whether this is a raftwright data directory. During a restore or replacement, only a snapshot file shows that. */
-function isOfStore(directory: string): boolean {
+function isDataDirectory(directory: string): boolean {
   try {
     return readdirSync(directory).some(
       (name) => name === identityFile || name.endsWith(snapshotFileSuffix),

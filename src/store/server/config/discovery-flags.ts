@@ -2,7 +2,7 @@
 
 import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { FlagFault } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 /** Discovery through the DNS SRV records of a domain. */
 export interface DnsDiscovery {
@@ -34,37 +34,42 @@ interface NoDiscovery {
 
 export type Discovery = DnsDiscovery | ServiceDiscovery | NoDiscovery;
 
-const ways = ['initial-cluster', 'discovery-srv', 'discovery-endpoints', 'discovery'] as const;
+const bootstrapFlags = [
+  'initial-cluster',
+  'discovery-srv',
+  'discovery-endpoints',
+  'discovery',
+] as const;
 
 /**
  * @param isStated whether --initial-cluster names members
  * @throws FlagFault
  */
-export function discoveryOf(given: Given, isStated: boolean): Discovery | null {
-  const [way, other] = ways.filter((name) =>
+export function discoveryOf(given: RawFlags, isStated: boolean): Discovery | null {
+  const [method, other] = bootstrapFlags.filter((name) =>
     name === 'initial-cluster' ? isStated : given.list(name).length > 0,
   );
-  if (way !== undefined && other !== undefined) {
+  if (method !== undefined && other !== undefined) {
     throw new FlagFault(
-      phrase`${setting(way)} and ${setting(other)} both define the members: use only one of them`,
+      phrase`${setting(method)} and ${setting(other)} both define the members: use only one of them`,
     );
   }
-  if (way === 'discovery-endpoints') return serviceOf(given);
+  if (method === 'discovery-endpoints') return serviceOf(given);
   if (given.text('discovery-token') !== '') {
     throw new FlagFault(
       phrase`${setting('discovery-token')} needs ${setting('discovery-endpoints')}`,
     );
   }
-  if (way === 'discovery') {
+  if (method === 'discovery') {
     const reason = phrase`${setting('discovery')} needs the v2 API, which the store lacks: use ${setting('initial-cluster')}, ${setting('discovery-srv')} or ${setting('discovery-endpoints')}`;
     return { kind: 'impossible', reason };
   }
-  if (way !== 'discovery-srv') return null;
+  if (method !== 'discovery-srv') return null;
   const name = given.text('discovery-srv-name');
-  return { kind: 'dns', domain: given.text(way), suffix: name && `-${name}` };
+  return { kind: 'dns', domain: given.text(method), suffix: name && `-${name}` };
 }
 
-function serviceOf(given: Given): ServiceDiscovery {
+function serviceOf(given: RawFlags): ServiceDiscovery {
   const token = given.text('discovery-token');
   if (token === '')
     throw new FlagFault(

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { nearest } from '../../../common/options.ts';
 import { defaults, switches } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
-import { type Remark, type Settings, withoutEffect } from './given.ts';
+import { type Settings, type StartupNotice, withoutEffect } from './given.ts';
 import { gates, ignoredSwitches, ignoredValues } from './ignored-flags.ts';
 
 const ignored = new Map(Object.entries({ ...ignoredSwitches, ...ignoredValues }));
@@ -19,7 +19,7 @@ export const isSwitch = (name: string): boolean =>
 export const stableName = (name: string): string => name.replace(/^experimental-/, '');
 
 /** The flag that a misspelled name probably means. */
-export const meantBy = (name: string): string | null =>
+export const suggestFlag = (name: string): string | null =>
   nearest(
     name,
     names.filter((known) => !ignored.has(known)),
@@ -28,8 +28,8 @@ export const meantBy = (name: string): string | null =>
 /** Each method throws a FlagFault that begins with the source. */
 export class FlagReader {
   readonly settings: Settings = new Map();
-  readonly remarks: Remark[] = [];
-  readonly #strangers: { readonly source: string; readonly meant: string }[] = [];
+  readonly remarks: StartupNotice[] = [];
+  readonly #misspellings: { readonly source: string; readonly meant: string }[] = [];
 
   /**
    * A later setting replaces an earlier one.
@@ -56,16 +56,16 @@ export class FlagReader {
    *
    * @param critical matches the flags for which a misspelling is an error
    */
-  noteUnknown(name: string, source: string, remark: Remark, guarding: RegExp): void {
-    const meant = meantBy(name);
+  noteUnknown(name: string, source: string, remark: StartupNotice, critical: RegExp): void {
+    const meant = suggestFlag(name);
     if (meant === null) return void this.remarks.push(remark);
-    if (guarding.test(meant)) this.#strangers.push({ source, meant });
+    if (critical.test(meant)) this.#misspellings.push({ source, meant });
     this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': meant } });
   }
 
   /** Refuses an unknown name that looks like a critical flag, unless that flag is set too. */
   checkSpelling(): void {
-    const wrong = this.#strangers.find(({ meant }) => !this.settings.has(meant));
+    const wrong = this.#misspellings.find(({ meant }) => !this.settings.has(meant));
     if (wrong) throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.meant}?`);
   }
 

@@ -10,7 +10,7 @@ export class FlagFault extends PhrasedError {
 export const unitsMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, us: 1e-3, ns: 1e-6 } as const;
 
 /** A duration as Go writes it, such as 1m30s, in milliseconds. */
-export function duration(name: string, text: string, leastMs = 100): number {
+export function duration(name: string, text: string, minMs = 100): number {
   const part = /(\d+\.?\d*|\.\d+)(ms|us|ns|h|m|s)/gy;
   const parts = text.replace(/^\+/, '').replace(/[µμ]/g, 'u');
   let ms = 0;
@@ -18,10 +18,10 @@ export function duration(name: string, text: string, leastMs = 100): number {
     ms += Number(count) * unitsMs[unit as keyof typeof unitsMs];
   }
   const isWhole = parts === '0' || (parts !== '' && parts.replace(part, '') === '');
-  if (isWhole && ms >= leastMs) return ms;
-  const least = leastMs > 0 ? ` of at least ${leastMs}ms` : '';
+  if (isWhole && ms >= minMs) return ms;
+  const min = minMs > 0 ? ` of at least ${minMs}ms` : '';
   throw new FlagFault(
-    phrase`${setting(name)} must be a duration${least}, such as 10m or 720h, got ${text}`,
+    phrase`${setting(name)} must be a duration${min}, such as 10m or 720h, got ${text}`,
   );
 }
 
@@ -37,12 +37,12 @@ export function numberOf(text: string): number {
 }
 
 /** A size in bytes, or with a unit. As in systemd and Docker, each unit is a power of 1,024: 2G, 2Gi and 2GiB are 2^31. */
-export function size(name: string, text: string, least: number, most: number): number {
+export function size(name: string, text: string, min: number, max: number): number {
   const [, count, unit] = /^(.*?)(?:([kmgt])i?b?)?$/is.exec(text) ?? [];
   const power = unit === undefined ? 0 : 1 + 'kmgt'.indexOf(unit.toLowerCase());
   const bytes = Math.floor(Number(count) * 1024 ** power);
-  if (count?.trim() && bytes >= least && bytes <= most) return bytes;
+  if (count?.trim() && bytes >= min && bytes <= max) return bytes;
   throw new FlagFault(
-    phrase`${setting(name)} must be a size from ${least} to ${most} bytes, such as 512MiB, got ${text}`,
+    phrase`${setting(name)} must be a size from ${min} to ${max} bytes, such as 512MiB, got ${text}`,
   );
 }

@@ -6,7 +6,7 @@ import { type BackupFlags, backupsOf } from './backup-flags.ts';
 import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
 import { type DirectoryFlags, directoriesOf } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
-import type { Given, Remark } from './given.ts';
+import type { RawFlags, StartupNotice } from './given.ts';
 import { type HttpFlags, httpOf } from './http-flags.ts';
 import { type LogFlags, logFlagsOf } from './log-flags.ts';
 import { type Environment, readFlags } from './read-flags.ts';
@@ -45,7 +45,7 @@ export interface MemberFlags
   /** The number of members that `--local` starts; 0 to run a single member. */
   readonly local: number;
   /** Messages to log at startup, such as for settings that have no effect. */
-  readonly remarks: readonly Remark[];
+  readonly remarks: readonly StartupNotice[];
 }
 
 /** @throws FlagFault naming the flag or variable that is wrong */
@@ -53,7 +53,7 @@ export const parseMemberFlags = (args: readonly string[], env: Environment): Mem
   memberFlagsOf(readFlags(args, env));
 
 /** @throws FlagFault naming the flag or variable that is wrong */
-export function memberFlagsOf(given: Given): MemberFlags {
+export function memberFlagsOf(given: RawFlags): MemberFlags {
   try {
     return flagsOf(given);
   } catch (error) {
@@ -61,7 +61,7 @@ export function memberFlagsOf(given: Given): MemberFlags {
   }
 }
 
-function flagsOf(given: Given): MemberFlags {
+function flagsOf(given: RawFlags): MemberFlags {
   const directories = directoriesOf(given);
   const addresses = addressesOf(given, directories.dataDir);
   return {

@@ -12,7 +12,7 @@ import {
 import { duration, FlagFault, numberOf } from './flag-values.ts';
 
 /** A message to log at startup. */
-export interface Remark {
+export interface StartupNotice {
   readonly level: LogLevel;
   readonly msg: string;
   readonly fields: { readonly [name: string]: Text };
@@ -29,11 +29,11 @@ export type Settings = Map<string, Setting>;
 const allDefaults = { ...defaults, ...switches };
 
 /** Typed access to the raw flag values. Each accessor throws a FlagFault that names the flag. */
-export class Given {
+export class RawFlags {
   readonly #settings: Settings;
-  readonly remarks: Remark[];
+  readonly remarks: StartupNotice[];
 
-  constructor(settings: Settings, remarks: Remark[]) {
+  constructor(settings: Settings, remarks: StartupNotice[]) {
     this.#settings = settings;
     this.remarks = remarks;
   }
@@ -60,18 +60,18 @@ export class Given {
     return parts.map((part) => part.trim()).filter((part) => part !== '');
   }
 
-  count(name: ValueName, least: number, most: number = Number.POSITIVE_INFINITY): number {
+  count(name: ValueName, min: number, max: number = Number.POSITIVE_INFINITY): number {
     const text = this.text(name);
     const number = numberOf(text);
-    if (Number.isInteger(number) && number >= least && number <= most) return number;
-    const from = Number.isFinite(least) ? ` from ${least}` : '';
-    const to = Number.isFinite(most) ? ` to ${most}` : '';
+    if (Number.isInteger(number) && number >= min && number <= max) return number;
+    const from = Number.isFinite(min) ? ` from ${min}` : '';
+    const to = Number.isFinite(max) ? ` to ${max}` : '';
     throw new FlagFault(phrase`${setting(name)} must be an integer${from}${to}, got ${text}`);
   }
 
   /** Parses a duration into milliseconds. */
-  duration(name: ValueName, leastMs?: number): number {
-    return duration(name, this.text(name), leastMs);
+  duration(name: ValueName, minMs?: number): number {
+    return duration(name, this.text(name), minMs);
   }
 
   choice<const Choice extends string>(name: ValueName, choices: readonly Choice[]): Choice {
@@ -88,16 +88,20 @@ export class Given {
   }
 
   /** Adds the source of the flag to an error, unless it is the command line. */
-  located(fault: FlagFault): FlagFault {
-    const source = settingsIn(fault.text)
+  located(error: FlagFault): FlagFault {
+    const source = settingsIn(error.text)
       .map((name) => this.#settings.get(name)?.source)
       .find(Boolean);
-    if (source === undefined || source.startsWith('-')) return fault;
-    return new FlagFault(phrase`${source}: ${fault.text}`);
+    if (source === undefined || source.startsWith('-')) return error;
+    return new FlagFault(phrase`${source}: ${error.text}`);
   }
 }
 
-export const withoutEffect = (source: string, reason: Text, level: LogLevel = 'info'): Remark => ({
+export const withoutEffect = (
+  source: string,
+  reason: Text,
+  level: LogLevel = 'info',
+): StartupNotice => ({
   level,
   msg: 'this setting has no effect',
   fields: { setting: source, reason },

@@ -3,7 +3,7 @@
 import { phrase, setting } from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import { FlagFault } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 export interface HttpFlags {
   /** The allowed CORS origins, in the form that browsers send. Null allows all. */
@@ -15,7 +15,7 @@ export interface HttpFlags {
 }
 
 /** @throws FlagFault for a malformed origin */
-export function httpOf(given: Given): HttpFlags {
+export function httpOf(given: RawFlags): HttpFlags {
   return {
     origins: setOf(given.list('cors'), originOf),
     hosts: setOf(given.list('host-whitelist'), hostNameOf),
@@ -23,8 +23,8 @@ export function httpOf(given: Given): HttpFlags {
   };
 }
 
-const setOf = (list: readonly string[], spell: (text: string) => string): Set<string> | null =>
-  list.length === 0 || list.includes('*') ? null : new Set(list.map(spell));
+const setOf = (list: readonly string[], normalize: (text: string) => string): Set<string> | null =>
+  list.length === 0 || list.includes('*') ? null : new Set(list.map(normalize));
 
 /** A host in lower case, without its port, and without the brackets and the zone of IPv6. */
 export function hostNameOf(host: string): string {

@@ -7,14 +7,14 @@ import type { LogOutputOptions } from '../log/log-outputs.ts';
 import { type LogLevel, logLevels } from '../log/logger.ts';
 import type { Rotation } from '../log/rotation.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 export interface LogFlags extends LogOutputOptions {
   readonly logLevel: LogLevel;
 }
 
 /** @throws FlagFault */
-export function logFlagsOf(given: Given): LogFlags {
+export function logFlagsOf(given: RawFlags): LogFlags {
   if (given.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
     given.ignore(
       'logger',
@@ -36,7 +36,7 @@ const otherLevels: ReadonlyMap<string, LogLevel> = new Map([
   ['dpanic', 'panic'],
 ]);
 
-function levelOf(given: Given): LogLevel {
+function levelOf(given: RawFlags): LogLevel {
   const text = given.text('log-level').toLowerCase();
   const found = otherLevels.get(text) ?? logLevels.find((level) => level === text);
   return found ?? given.choice('log-level', logLevels);
@@ -52,7 +52,7 @@ const streams: ReadonlyMap<string, string> = new Map([
   ['systemd/journal', 'systemd/journal'],
 ]);
 
-function outputsOf(given: Given): string[] {
+function outputsOf(given: RawFlags): string[] {
   // The flag's name until etcd 3.4. There it takes precedence, unless it has its default value.
   const isOld = given.list('log-output').some((output) => output !== 'default');
   const names = given.list(isOld ? 'log-output' : 'log-outputs');
@@ -73,7 +73,7 @@ function pathOf(name: string): string {
   }
 }
 
-function rotationOf(given: Given, outputs: readonly string[]): Rotation | null {
+function rotationOf(given: RawFlags, outputs: readonly string[]): Rotation | null {
   const name = 'log-rotation-config-json';
   if (!given.isOn('enable-log-rotation')) {
     given.ignore(name, phrase`${setting('enable-log-rotation')} is off`);

@@ -5,12 +5,12 @@ import { memoryLimit, ownMemoryLimit } from '../../../common/memory-limit.ts';
 import { type Thresholds, thresholdsFor } from '../../tuning/thresholds.ts';
 import type { ValueName } from './flag-table.ts';
 import { size } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 
 const mebibyte = 2 ** 20;
 
 /** The smallest allowed budget. Node.js itself needs half of it. */
-const leastMemoryBytes = 128 * mebibyte;
+const minMemoryBytes = 128 * mebibyte;
 
 /** @param wantedBytes the value of `--memory-bytes` */
 function budgetBytes(wantedBytes: number | undefined): number {
@@ -21,10 +21,10 @@ function budgetBytes(wantedBytes: number | undefined): number {
 }
 
 /** @throws FlagFault */
-export function thresholdsOf(given: Given): Thresholds {
-  const flag = (name: ValueName, least: number, most: number): number | undefined =>
-    given.has(name) ? size(name, given.text(name), least, most) : undefined;
-  const limits = thresholdsFor(budgetBytes(flag('memory-bytes', leastMemoryBytes, 2 ** 50)));
+export function thresholdsOf(given: RawFlags): Thresholds {
+  const flag = (name: ValueName, min: number, max: number): number | undefined =>
+    given.has(name) ? size(name, given.text(name), min, max) : undefined;
+  const limits = thresholdsFor(budgetBytes(flag('memory-bytes', minMemoryBytes, 2 ** 50)));
   const cacheBytes = flag('keys-in-memory-bytes', 0, 2 ** 40) ?? limits.cacheBytes;
   const memtableBytes = flag('memtable-bytes', 1024, 2 ** 30);
   const tables = memtableBytes && { memtableBytes, tableBytes: memtableBytes / 2 };

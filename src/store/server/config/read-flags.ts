@@ -1,21 +1,21 @@
 /** Reads the command line, the environment variables and the configuration file of a member. */
 
 import { readConfigFile } from './config-file.ts';
-import { FlagReader, isFlag, isSwitch, meantBy, stableName } from './flag-reader.ts';
+import { FlagReader, isFlag, isSwitch, stableName, suggestFlag } from './flag-reader.ts';
 import { ownFlags } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
-import { Given, withoutEffect } from './given.ts';
+import { RawFlags, withoutEffect } from './given.ts';
 
 export type Environment = { readonly [name: string]: string | undefined };
 
-type Stated = readonly [name: string, value: string, source: string];
+type RawSetting = readonly [name: string, value: string, source: string];
 
 /**
  * A flag overrides its environment variable. As in etcd, a file replaces both, but the store's own flags still apply.
  *
  * @throws FlagFault naming the flag, variable or line that is wrong
  */
-export function readFlags(args: readonly string[], env: Environment): Given {
+export function readFlags(args: readonly string[], env: Environment): RawFlags {
   const reader = new FlagReader();
   const stated = [...variablesIn(env, reader), ...flagsIn(args, reader)];
   const file = stated.findLast(([name, value]) => name === 'config-file' && value !== '')?.[1];
@@ -33,17 +33,17 @@ export function readFlags(args: readonly string[], env: Environment): Given {
     }
   }
   reader.checkSpelling();
-  return new Given(reader.settings, reader.remarks);
+  return new RawFlags(reader.settings, reader.remarks);
 }
 
 /** Kubernetes sets such variables for each service, and one of them may be called etcd. */
-const isOfService = /_SERVICE_(?:HOST|PORT)|_PORT_\d+_|_PORT=\w+:/;
+const serviceVariable = /_SERVICE_(?:HOST|PORT)|_PORT_\d+_|_PORT=\w+:/;
 
-function* variablesIn(env: Environment, reader: FlagReader): Generator<Stated> {
+function* variablesIn(env: Environment, reader: FlagReader): Generator<RawSetting> {
   for (const [key, given = ''] of Object.entries(env)) {
     // The first line of a file of variables may begin with a byte order mark.
     const variable = key.trim();
-    if (!variable.startsWith('ETCD_') || isOfService.test(`${variable}=${given}`)) continue;
+    if (!variable.startsWith('ETCD_') || serviceVariable.test(`${variable}=${given}`)) continue;
     const name = stableName(variable.slice(5).toLowerCase().replaceAll('_', '-'));
     const value = isFlag(name) ? reader.cleaned(name, given, variable) : given.trim();
     // As in etcd, an empty variable counts as unset.
@@ -51,7 +51,7 @@ function* variablesIn(env: Environment, reader: FlagReader): Generator<Stated> {
   }
 }
 
-function* flagsIn(args: readonly string[], reader: FlagReader): Generator<Stated> {
+function* flagsIn(args: readonly string[], reader: FlagReader): Generator<RawSetting> {
   for (let at = 0; at < args.length; at++) {
     const arg = args[at] ?? '';
     // Go ends flags at `--`, and a script with Windows line ends leaves a carriage return.
@@ -65,8 +65,10 @@ function* flagsIn(args: readonly string[], reader: FlagReader): Generator<Stated
     if (asGiven === undefined) throw new FlagFault(`${arg} is not a flag`);
     const [name, source] = [stableName(asGiven), `--${asGiven}`];
     if (!isFlag(name)) {
-      const meant = meantBy(name);
-      throw new FlagFault(`${source} is unknown${meant ? `: did you mean --${meant}?` : ''}`);
+      const suggestion = suggestFlag(name);
+      throw new FlagFault(
+        `${source} is unknown${suggestion ? `: did you mean --${suggestion}?` : ''}`,
+      );
     }
     const value = given ?? (isSwitch(name) ? 'true' : args[++at]);
     if (value === undefined) throw new FlagFault(`${source} needs a value`);

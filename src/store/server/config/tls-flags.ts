@@ -10,7 +10,7 @@ import { protocolOf } from './cipher-flags.ts';
 import { directoriesOf } from './directory-flags.ts';
 import type { FlagName, ValueName } from './flag-table.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
-import type { Given } from './given.ts';
+import type { RawFlags } from './given.ts';
 import { isPeerUrl, isSecure, socketAddressOf } from './urls.ts';
 
 export interface TlsFlags {
@@ -18,19 +18,19 @@ export interface TlsFlags {
   readonly clientTls: CertificateFiles | null;
   readonly peerTls: CertificateFiles | null;
   /** Certificate checks that one flag requests but another setting disables, as in etcd. Keyed by problem key. */
-  readonly undoneChecks: ReadonlyMap<string, Problem>;
+  readonly disabledChecks: ReadonlyMap<string, Problem>;
 }
 
 type Side = 'client' | 'peer';
 
 const namesOf = (side: Side) => {
-  const whose = side === 'peer' ? 'peer-' : '';
+  const prefix = side === 'peer' ? 'peer-' : '';
   return {
-    auto: `${whose}auto-tls`,
-    cert: `${whose}cert-file`,
-    key: `${whose}key-file`,
-    ca: `${whose}trusted-ca-file`,
-    auth: `${whose}client-cert-auth`,
+    auto: `${prefix}auto-tls`,
+    cert: `${prefix}cert-file`,
+    key: `${prefix}key-file`,
+    ca: `${prefix}trusted-ca-file`,
+    auth: `${prefix}client-cert-auth`,
     crl: `${side}-crl-file`,
     commonNames: `${side}-cert-allowed-cn`,
     hosts: `${side}-cert-allowed-hostname`,
@@ -38,32 +38,33 @@ const namesOf = (side: Side) => {
 };
 
 /** @throws FlagFault */
-export function tlsOf(given: Given, addresses: AddressFlags): TlsFlags {
+export function tlsOf(given: RawFlags, addresses: AddressFlags): TlsFlags {
   const { listenClientUrls, listenPeerUrls } = addresses;
   const protocol = protocolOf(given);
   const clientTls = clientTlsOf(given, addresses, protocol);
   const peerTls = peerTlsOf(given, addresses, protocol);
-  const undoneChecks = new Map<string, Problem>();
+  const disabledChecks = new Map<string, Problem>();
   for (const [side, files, urls] of [
     ['client', clientTls, listenClientUrls],
     ['peer', peerTls, listenPeerUrls],
   ] as const) {
-    const problem = undoneCheck(side, given, files, urls);
-    if (problem !== null) undoneChecks.set(`unchecked:${side}`, problem);
-    else if (files !== null && urls.some(isSecure)) remarkOnOpenness(side, given, files);
+    const problem = disabledCheck(side, given, files, urls);
+    if (problem !== null) disabledChecks.set(`unchecked:${side}`, problem);
+    else if (files !== null && urls.some(isSecure)) warnIfOpen(side, given, files);
   }
-  return { clientTls, peerTls, undoneChecks };
+  return { clientTls, peerTls, disabledChecks };
 }
 
 /** Whether a flag is set to something other than empty or false. Config files often list disabled settings too. */
-const isSet = (given: Given, name: FlagName): boolean => !['', 'false'].includes(given.text(name));
+const isSet = (given: RawFlags, name: FlagName): boolean =>
+  !['', 'false'].includes(given.text(name));
 
-function ignore(given: Given, names: readonly FlagName[], reason: Text): void {
+function ignore(given: RawFlags, names: readonly FlagName[], reason: Text): void {
   for (const name of names) if (isSet(given, name)) given.ignore(name, reason);
 }
 
 function clientTlsOf(
-  given: Given,
+  given: RawFlags,
   { listenClientUrls, listenMetricsUrls, advertiseClientUrls }: AddressFlags,
   protocol: Protocol,
 ): CertificateFiles | null {
@@ -74,32 +75,33 @@ function clientTlsOf(
   }
   const files = filesOf('client', given, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
   // With --auto-tls, etcd ignores the CA. The store still checks certificates against it.
-  const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
-  return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };
+  const requiresClientCert =
+    files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
+  return { ...files, requiresClientCert, trustsSystem: requiresClientCert && files.ca === null };
 }
 
 function peerTlsOf(
-  given: Given,
+  given: RawFlags,
   { listenPeerUrls, advertisePeerUrls, initialCluster }: AddressFlags,
   protocol: Protocol,
 ): CertificateFiles | null {
-  const called = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
-  const files = filesOf('peer', given, listenPeerUrls, called, protocol);
+  const peerUrls = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
+  const files = filesOf('peer', given, listenPeerUrls, peerUrls, protocol);
   const { pair, ca, rules, own } = files;
   if (own !== null) {
     const none = { ...rules, commonNames: [], hosts: [] };
     return { ...files, ca: null, crl: null, rules: none };
   }
-  const callerPair = pairOf(given, 'peer-client-cert-file', 'peer-client-key-file');
+  const clientPair = pairOf(given, 'peer-client-cert-file', 'peer-client-key-file');
   // Members get their certificates before the first of them moves to https.
-  if (pair === null && !called.some(isSecure)) return null;
+  if (pair === null && !peerUrls.some(isSecure)) return null;
   const skips = 'peer-skip-client-san-verification';
   const isStrict = given.has(skips) && !given.isOn(skips);
   return {
     ...files,
-    callerPair,
+    clientPair,
     trustsSystem: ca === null,
-    isDemanded: ca !== null || given.isOn('peer-client-cert-auth'),
+    requiresClientCert: ca !== null || given.isOn('peer-client-cert-auth'),
     // Check the host name when public CAs are trusted: anyone can get their certificates, but only for their own host.
     rules: { ...rules, checksCalledHost: isStrict || ca === null, checksCallerAddress: isStrict },
   };
@@ -108,17 +110,17 @@ function peerTlsOf(
 /** The settings that client and peer TLS share. The caller decides whether certificates are required. */
 function filesOf(
   side: Side,
-  given: Given,
+  given: RawFlags,
   listenUrls: readonly string[],
-  calledUrls: readonly string[],
+  advertisedUrls: readonly string[],
   protocol: Protocol,
 ): CertificateFiles {
   const names = namesOf(side);
   const pair = pairOf(given, names.cert, names.key);
   if (pair !== null) ignore(given, [names.auto], phrase`${setting(names.cert)} is given`);
-  const isOwn = pair === null && given.isOn(names.auto);
+  const isSelfSigned = pair === null && given.isOn(names.auto);
   const secure = listenUrls.find(isSecure);
-  if (secure !== undefined && pair === null && !isOwn) {
+  if (secure !== undefined && pair === null && !isSelfSigned) {
     const operator = phrase`${setting(names.cert)} and ${setting(names.key)}`;
     throw new FlagFault(
       phrase`${secure} needs ${either({ operator, programmer: 'the option tls' })}`,
@@ -135,16 +137,19 @@ function filesOf(
   // In a config file, 0 stands for the default.
   const years = given.count('self-signed-cert-validity', 0, 1000) || 1;
   return {
-    pair: isOwn ? { cert: fixture('cert.pem'), key: fixture('key.pem') } : pair,
-    callerPair: null,
-    isDemanded: false,
+    pair: isSelfSigned ? { cert: fixture('cert.pem'), key: fixture('key.pem') } : pair,
+    clientPair: null,
+    requiresClientCert: false,
     trustsSystem: false,
     protocol,
     ca: given.text(names.ca) || null,
     crl: given.text(names.crl) || null,
     rules: { commonNames, hosts, checksCalledHost: false, checksCallerAddress: false },
-    own: isOwn
-      ? { hosts: hostsOf([...listenUrls, ...calledUrls]), validityMs: years * 365 * 24 * unitsMs.h }
+    own: isSelfSigned
+      ? {
+          hosts: hostsOf([...listenUrls, ...advertisedUrls]),
+          validityMs: years * 365 * 24 * unitsMs.h,
+        }
       : null,
   };
 }
@@ -158,7 +163,7 @@ function hostsOf(urls: readonly string[]): string[] {
   ];
 }
 
-function pairOf(given: Given, certName: ValueName, keyName: ValueName): KeyPair | null {
+function pairOf(given: RawFlags, certName: ValueName, keyName: ValueName): KeyPair | null {
   const [cert, key] = [given.text(certName), given.text(keyName)];
   if (cert !== '' && key !== '') return { cert, key };
   if (cert === key) return null;
@@ -166,9 +171,9 @@ function pairOf(given: Given, certName: ValueName, keyName: ValueName): KeyPair 
   throw new FlagFault(phrase`${setting(has)} needs ${setting(lacks)}`);
 }
 
-function undoneCheck(
+function disabledCheck(
   side: Side,
-  given: Given,
+  given: RawFlags,
   files: CertificateFiles | null,
   listenUrls: readonly string[],
 ): Problem | null {
@@ -177,7 +182,7 @@ function undoneCheck(
   const isEncrypted = listenUrls.some(isSecure);
   // `Peers` reports a member with a certificate at an http address.
   const isMoving = side === 'peer' && !isEncrypted && files?.pair;
-  if (asked.length === 0 || isMoving || (isEncrypted && files?.isDemanded)) return null;
+  if (asked.length === 0 || isMoving || (isEncrypted && files?.requiresClientCert)) return null;
   const [reason, remedy] = !isEncrypted
     ? [
         phrase`no address in ${setting(`listen-${side}-urls`)} is https`,
@@ -201,17 +206,17 @@ function undoneCheck(
 }
 
 /** Warns of an https address that protects less than it seems to. */
-function remarkOnOpenness(side: Side, given: Given, files: CertificateFiles): void {
-  const { isDemanded, trustsSystem, rules } = files;
+function warnIfOpen(side: Side, given: RawFlags, files: CertificateFiles): void {
+  const { requiresClientCert, trustsSystem, rules } = files;
   const { ca } = namesOf(side);
   const hasNames = rules.commonNames.length + rules.hosts.length > 0;
   const warn = (msg: string, cause: Text): void => {
     const remedy = phrase`use certificates from a CA that signs only for this cluster, and name it in ${setting(ca)}`;
     given.remarks.push({ level: 'warn', msg, fields: { cause, remedy } });
   };
-  if (isDemanded && trustsSystem && !hasNames) {
+  if (requiresClientCert && trustsSystem && !hasNames) {
     warn('every system CA is trusted', phrase`the ${side} port has no ${bareSetting(ca)}`);
-  } else if (!isDemanded && side === 'peer') {
+  } else if (!requiresClientCert && side === 'peer') {
     const cause = files.own
       ? phrase`no member can check certificates of ${setting('peer-auto-tls')}`
       : phrase`there is no ${bareSetting(ca)}`;

@@ -4,7 +4,7 @@ import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { duration, FlagFault, unitsMs } from './flag-values.ts';
-import { type Given, withoutEffect } from './given.ts';
+import { type RawFlags, withoutEffect } from './given.ts';
 import { thresholdsOf } from './memory.ts';
 import type { ElectionTimes } from './raft-settings.ts';
 
@@ -37,15 +37,15 @@ export interface TuningFlags {
 }
 
 /** A quota that is effectively unlimited. */
-const mostBytes = 2 ** 50;
+const maxQuotaBytes = 2 ** 50;
 
 /** The lower bound for periodic tasks, which would otherwise keep a member busy. */
-const leastIntervalMs = 100;
+const minIntervalMs = 100;
 
 /** @throws FlagFault */
-export function tuningOf(given: Given): TuningFlags {
-  const count = (name: ValueName, least = 0): number =>
-    given.count(name, least) || Number(defaults[name]);
+export function tuningOf(given: RawFlags): TuningFlags {
+  const count = (name: ValueName, min = 0): number =>
+    given.count(name, min) || Number(defaults[name]);
   const time = (name: ValueName): number =>
     given.duration(name, 0) || duration(name, defaults[name], 0);
   const thresholds = thresholdsOf(given);
@@ -66,11 +66,11 @@ export function tuningOf(given: Given): TuningFlags {
     electionTimes: electionTimesOf(given),
     maxRequestBytes: Math.min(requestBytes, thresholds.longestRequestBytes),
     maxTxnOps: given.count('max-txn-ops', 0),
-    quotaBytes: quotaBytes < 0 ? mostBytes : Math.min(quotaBytes, mostBytes),
+    quotaBytes: quotaBytes < 0 ? maxQuotaBytes : Math.min(quotaBytes, maxQuotaBytes),
     retention: retentionOf(given),
     compactsForSpace: given.text('auto-compaction-mode') === 'space',
-    progressIntervalMs: Math.max(leastIntervalMs, time('watch-progress-notify-interval')),
-    corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(leastIntervalMs, Math.min(...checksMs)),
+    progressIntervalMs: Math.max(minIntervalMs, time('watch-progress-notify-interval')),
+    corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(minIntervalMs, Math.min(...checksMs)),
     isComparedFirst: given.isOn('initial-corrupt-check'),
     // Applying is a part of a request, so the lower of etcd's two limits applies.
     slowMs: Math.min(
@@ -80,7 +80,7 @@ export function tuningOf(given: Given): TuningFlags {
   };
 }
 
-function electionTimesOf(given: Given): ElectionTimes | null {
+function electionTimesOf(given: RawFlags): ElectionTimes | null {
   const heartbeatMs = given.count('heartbeat-interval', 1, 10_000);
   const electionMs = given.count('election-timeout', 5, 50_000);
   if (electionMs < 5 * heartbeatMs) {
@@ -92,7 +92,7 @@ function electionTimesOf(given: Given): ElectionTimes | null {
   return isGiven ? { heartbeatMs, electionMs } : null;
 }
 
-function retentionOf(given: Given): Retention | null {
+function retentionOf(given: RawFlags): Retention | null {
   const name = 'auto-compaction-retention';
   const mode =
     given.text('auto-compaction-mode') &&

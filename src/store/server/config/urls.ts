@@ -15,7 +15,7 @@ const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
 /** Normalizes a URL: trims it, lowercases the scheme, and removes brackets around an IPv4 address. */
-export const tidy = (url: string): string =>
+export const normalizeUrl = (url: string): string =>
   url
     .trim()
     .replace(/^\w+:/, (scheme) => scheme.toLowerCase())
@@ -48,7 +48,7 @@ export function urlOf(host: string, hasTls: boolean): string {
 }
 
 /** Converts a URL to the address that the peer transport dials, which also encodes whether to use TLS. */
-export const dialled = (url: string): string =>
+export const dialAddressOf = (url: string): string =>
   isUnix(url)
     ? urlOf(hostOf(url), isSecure(url))
     : `${isSecure(url) ? '' : plainScheme}${hostOf(url)}`;
@@ -78,23 +78,23 @@ export function bindingsOf(urls: readonly string[]): Binding[] {
     const known = sockets.get(key) ?? { url, address, hasPlain: false, hasTls: false };
     sockets.set(key, { ...known, [isSecure(url) ? 'hasTls' : 'hasPlain']: true });
   }
-  const isForAll = ({ address }: Binding): boolean => [everyHost, '::'].includes(address.host);
+  const isWildcard = ({ address }: Binding): boolean => [everyHost, '::'].includes(address.host);
   const includes = (wide: Binding, { address, hasPlain, hasTls }: Binding): boolean =>
-    isForAll(wide) &&
+    isWildcard(wide) &&
     address.port > 0 &&
     address.port === wide.address.port &&
     (wide.hasPlain || !hasPlain) &&
     (wide.hasTls || !hasTls);
   // Wildcard addresses bind last, because they can leave IPv6 to the others.
-  const all = [...sockets.values()].sort((a, b) => Number(isForAll(a)) - Number(isForAll(b)));
+  const all = [...sockets.values()].sort((a, b) => Number(isWildcard(a)) - Number(isWildcard(b)));
   return all.filter((one, at) => !all.slice(at + 1).some((wide) => includes(wide, one)));
 }
 
 /** Converts URLs to the peer transport's comma-separated listen addresses. */
-export function listened(urls: readonly string[]): string {
+export function listenAddressesOf(urls: readonly string[]): string {
   const each = (hasTls: boolean): string[] =>
     bindingsOf(urls.filter((url) => isSecure(url) === hasTls)).map(({ url, address }) =>
-      isUnix(url) ? dialled(url) : `${hasTls ? '' : plainScheme}${authorityOf(address)}`,
+      isUnix(url) ? dialAddressOf(url) : `${hasTls ? '' : plainScheme}${authorityOf(address)}`,
     );
   return [...each(false), ...each(true)].join();
 }

@@ -1,7 +1,7 @@
 /** Quarantines the files of a corrupt member: see src/startup/damaged-files.ts. */
 
 import { basename, join } from 'node:path';
-import { type Consent, stateFile } from '../../../identity/index.ts';
+import { type RepairApproval, stateFile } from '../../../identity/index.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { DamagedFiles, damagedFolder } from '../../../startup/damaged-files.ts';
 import { type Folders, realFolders } from '../../../startup/folders.ts';
@@ -15,13 +15,13 @@ import {
 } from './files.ts';
 import { dataPointer, logPointer, writePointers } from './log-directory.ts';
 
-export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'deleteBut'> {
+export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'deleteAllExcept'> {
   /**
    * Moves the files to a quarantine folder, and returns its path.
    *
    * @param kept small files of the data directory that are intact, and that the next incarnation needs
    */
-  setAside(consent: Consent, kept: readonly (typeof membersFile)[]): Promise<string>;
+  setAside(consent: RepairApproval, kept: readonly (typeof membersFile)[]): Promise<string>;
 }
 
 export function damagedFilesOf(
@@ -50,7 +50,7 @@ export function damagedFilesOf(
   };
   return {
     mayHeal: () => files.mayHeal(),
-    deleteBut: (kept) => files.deleteBut(kept),
+    deleteAllExcept: (kept) => files.deleteAllExcept(kept),
     setAside: (...parts) => whileLocked(dataDir, () => setAside(...parts), folders.disk(dataDir)),
   };
 }

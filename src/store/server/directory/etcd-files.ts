@@ -15,5 +15,5 @@ export function etcdSegments(directory: string, walDir: string | null): string[]
 }
 
 /** Whether a directory has etcd's database or log. The store's own `--wal-dir` may be member/wal, too. */
-export const isOfEtcd = (directory: string): boolean =>
+export const isEtcdDirectory = (directory: string): boolean =>
   namesIn(join(directory, 'member')).includes('snap') || etcdSegments(directory, null).length > 0;

@@ -18,7 +18,11 @@ import { identityFile } from '../../../persistence/identity.ts';
 import { nodeDisk } from '../../../persistence/node-disk.ts';
 import { segmentName, segmentNumbers } from '../../../persistence/segment-file.ts';
 import { isSnapshotFile } from '../../../persistence/snapshot-file.ts';
-import { renameSync, syncFlags, unlessDeclined } from '../../../persistence/windows-files.ts';
+import {
+  ignoreUnsupportedSync,
+  renameSync,
+  syncFlags,
+} from '../../../persistence/windows-files.ts';
 import { stateDirectory } from './state-directory.ts';
 
 /** See cluster/bootstrap.ts. */
@@ -71,7 +75,7 @@ export function sync(directory: string): void {
   try {
     syncFile(directory);
   } catch (error) {
-    unlessDeclined(error);
+    ignoreUnsupportedSync(error);
   }
 }
 

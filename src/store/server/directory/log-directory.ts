@@ -129,8 +129,8 @@ export function logStoreDisk(
   if (hasStore(dataDir) && segmentsIn(walDir).length === 0) throw missingLog(dataDir, walDir);
   const log = diskOf(walDir);
   // Also matches the temporary files and backups of a repair, whose names start with the segment's name.
-  const isOfLog = (name: string): boolean => /^\d{10}\.wal/.test(name);
-  const at = (name: string): Disk => (isOfLog(name) ? log : data);
+  const isLogFile = (name: string): boolean => /^\d{10}\.wal/.test(name);
+  const at = (name: string): Disk => (isLogFile(name) ? log : data);
   return {
     path: data.path,
     pathOf: (name) => join(at(name).path, name),
@@ -144,8 +144,8 @@ export function logStoreDisk(
     checkLock: () => data.checkLock?.() ?? log.checkLock?.() ?? null,
     release: () => log.release().finally(() => data.release()),
     list: async () => [
-      ...(await data.list()).filter((name) => !isOfLog(name)),
-      ...(await log.list()).filter(isOfLog),
+      ...(await data.list()).filter((name) => !isLogFile(name)),
+      ...(await log.list()).filter(isLogFile),
     ],
     read: (name, offset, length) => at(name).read(name, offset, length),
     openToRead: (name) => openToRead(at(name), name),
@@ -173,11 +173,11 @@ export function removeLogDirectory(dataDir: string): void {
  */
 export async function placeLog(dataDir: string, walDir: string | null): Promise<void> {
   const [from, to] = [pointerIn(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
-  const isHome = (path: string): boolean =>
+  const isDataDirectory = (path: string): boolean =>
     resolve(path) === resolve(dataDir) || isSameDirectory(path, dataDir);
   const stays = resolve(from) === resolve(to) || isSameDirectory(from, to);
   // If the data directory was moved or copied, the WAL directory's pointer is stale and must be checked.
-  if (stays && (isHome(to) || isHome(dataDirectoryOf(to) ?? to))) return;
+  if (stays && (isDataDirectory(to) || isDataDirectory(dataDirectoryOf(to) ?? to))) return;
   await whileLocked(dataDir, async () => {
     const owner = otherOwner(dataDir, to);
     if (owner !== null) {
@@ -189,8 +189,8 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
         ]),
       );
     }
-    const isThere = await hasLogOf(dataDir, to);
-    const isLeft = !stays && !isHome(from) && otherOwner(dataDir, from) === null;
+    const isLogAtTarget = await hasLogOf(dataDir, to);
+    const isLeft = !stays && !isDataDirectory(from) && otherOwner(dataDir, from) === null;
     if (isLeft && (await hasLogOf(dataDir, from))) {
       throw new PhrasedError(
         joined([
@@ -200,7 +200,7 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
         ]),
       );
     }
-    if (!isThere && segmentsIn(to).length > 0) {
+    if (!isLogAtTarget && segmentsIn(to).length > 0) {
       throw new PhrasedError(
         joined([
           `${to} has a log that does not belong to ${dataDir}.`,
@@ -209,9 +209,9 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
         ]),
       );
     }
-    const moving = isHome(from) ? segmentsIn(from) : [];
-    if (hasStore(dataDir) && !isThere && moving.length === 0) throw missingLog(dataDir, to);
-    if (isHome(to)) return removeAll(dataDir, [logPointer]);
+    const moving = isDataDirectory(from) ? segmentsIn(from) : [];
+    if (hasStore(dataDir) && !isLogAtTarget && moving.length === 0) throw missingLog(dataDir, to);
+    if (isDataDirectory(to)) return removeAll(dataDir, [logPointer]);
     await whileLocked(to, () => {
       moveSegments(moving, dataDir, to);
       writePointers(dataDir, to);

@@ -8,13 +8,13 @@
 import { crc32c } from '../../../persistence/crc32c.ts';
 import { damagedFile } from './text-files.ts';
 
-const seal = /^\{"checksum":"(.*)",\n/;
+const checksumPattern = /^\{"checksum":"(.*)",\n/;
 
 const checksumOf = (text: string): string =>
   crc32c(Buffer.from(text)).toString(16).padStart(8, '0');
 
 /** Serializes an object with a checksum. @param fields must not be empty */
-export function sealed(fields: object, indent = 0): string {
+export function stringifyWithChecksum(fields: object, indent = 0): string {
   const rest = `${JSON.stringify(fields, null, indent).slice(1).replace(/^\n/, '')}\n`;
   return `{"checksum":"${checksumOf(rest)}",\n${rest}`;
 }
@@ -24,8 +24,11 @@ export function sealed(fields: object, indent = 0): string {
  *
  * @throws StoreRefusal when it is damaged
  */
-export function unsealed(path: string, text: string): { readonly [name: string]: unknown } {
-  const [head, checksum] = seal.exec(text) ?? [];
+export function parseWithChecksum(
+  path: string,
+  text: string,
+): { readonly [name: string]: unknown } {
+  const [head, checksum] = checksumPattern.exec(text) ?? [];
   if (head !== undefined && checksum !== checksumOf(text.slice(head.length))) {
     throw damagedFile(path, 'its checksum is wrong');
   }

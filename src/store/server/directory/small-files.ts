@@ -12,17 +12,17 @@ import type { TextFiles } from './text-files.ts';
 export class SmallFiles implements TextFiles {
   readonly #files: TextFiles;
   /** The expected contents of each file. Null while they are unknown. */
-  readonly #texts = new Map<string, string | null>();
+  readonly #contents = new Map<string, string | null>();
 
   /** @param paths the files to check. From now on, only this object may write them */
   constructor(files: TextFiles, paths: readonly string[]) {
     this.#files = files;
     for (const path of paths) {
       try {
-        this.#texts.set(path, files.read(path));
+        this.#contents.set(path, files.read(path));
       } catch {
         // The code that needs the file reports the error.
-        this.#texts.set(path, null);
+        this.#contents.set(path, null);
       }
     }
   }
@@ -48,11 +48,11 @@ export class SmallFiles implements TextFiles {
   }
 
   #note(path: string, text: string | null): void {
-    if (this.#texts.has(path)) this.#texts.set(path, text);
+    if (this.#contents.has(path)) this.#contents.set(path, text);
   }
 
   async *scrub(): AsyncIterable<ScrubStep> {
-    for (const [path, text] of this.#texts) {
+    for (const [path, text] of this.#contents) {
       if (text === null) continue;
       const found = this.#find(path);
       if (found === text) {

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { errorOfRead } from '../../../persistence/file-damage.ts';
+import { classifyReadError } from '../../../persistence/file-damage.ts';
 import { StoreRefusal } from '../../../persistence/index.ts';
 import { createDirectory } from '../../../persistence/node-disk.ts';
 import { rename } from '../../../persistence/windows-files.ts';
@@ -31,7 +31,7 @@ function read(path: string): string | null {
     return readFileSync(path, 'utf8');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw errorOfRead(path, error, (_, what) => damagedFile(path, what));
+    throw classifyReadError(path, error, (_, what) => damagedFile(path, what));
   }
 }
 

@@ -5,7 +5,7 @@ import type { Link } from '../../api/doctor.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
 
 /** The time between two checks of the links, in milliseconds. */
-export const lookMs = 250;
+export const pollMs = 250;
 
 /**
  * A link is full if at least `bytes` are queued, and the oldest have waited for at least `ms` and `roundTrips`. The
@@ -18,7 +18,7 @@ const full = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
 const tooSlow = { ms: 5000, ofMs: 30_000 };
 
 /** A link has recovered when it has not been full for this time, in milliseconds. */
-const calmMs = 15_000;
+const recoveryMs = 15_000;
 
 /** Formats a rate, such as `3.8 Mbit/s`. */
 function rateText(bytesPerSecond: number): string {
@@ -43,29 +43,29 @@ export function backlogReasons(
 /** The recent history of one link. */
 class Backlog {
   /** Whether the link was full at each check, oldest first. Cleared when the link has recovered. */
-  #looks: boolean[] = [];
+  #samples: boolean[] = [];
   /** The number of consecutive checks, up to now, at which many bytes were queued. */
-  #busyLooks = 0;
+  #busyPolls = 0;
   /** The round-trip time without queueing delay. */
   #emptyRoundTripMs = Number.POSITIVE_INFINITY;
 
   get fullMs(): number {
-    return lookMs * this.#looks.filter(Boolean).length;
+    return pollMs * this.#samples.filter(Boolean).length;
   }
 
-  look(link: LinkMeasures | undefined): void {
+  poll(link: LinkMeasures | undefined): void {
     const { waitingBytes = 0, backlogMs = 0, roundTripMs = this.#emptyRoundTripMs } = link ?? {};
     const isBusy = waitingBytes >= full.bytes;
-    this.#busyLooks = isBusy ? this.#busyLooks + 1 : 0;
+    this.#busyPolls = isBusy ? this.#busyPolls + 1 : 0;
     const isQueued = isBusy || this.fullMs > 0;
     this.#emptyRoundTripMs = isQueued ? Math.min(this.#emptyRoundTripMs, roundTripMs) : roundTripMs;
-    const looks = [...this.#looks, false].slice(-tooSlow.ofMs / lookMs);
+    const samples = [...this.#samples, false].slice(-tooSlow.ofMs / pollMs);
     if (isBusy && backlogMs >= Math.max(full.ms, full.roundTrips * this.#emptyRoundTripMs)) {
       // Backdate the saturation to when the oldest bytes were queued, but only for as long as the peer was responsive.
-      looks.fill(true, -Math.min(this.#busyLooks, Math.ceil(backlogMs / lookMs)));
+      samples.fill(true, -Math.min(this.#busyPolls, Math.ceil(backlogMs / pollMs)));
     }
-    const isCalm = !looks.slice(-calmMs / lookMs).includes(true);
-    this.#looks = isCalm ? looks.fill(false) : looks;
+    const hasRecovered = !samples.slice(-recoveryMs / pollMs).includes(true);
+    this.#samples = hasRecovered ? samples.fill(false) : samples;
   }
 }
 
@@ -84,13 +84,13 @@ export class Backlogs {
   }
 
   /** Must be called every `pollMs` with the links to responsive members, keyed by member name. */
-  look(links: ReadonlyMap<string, LinkMeasures>): void {
+  poll(links: ReadonlyMap<string, LinkMeasures>): void {
     for (const name of links.keys()) {
       if (!this.#backlogs.has(name)) this.#backlogs.set(name, new Backlog());
     }
     for (const [name, backlog] of this.#backlogs) {
       const link = links.get(name);
-      backlog.look(link);
+      backlog.poll(link);
       const { fullMs } = backlog;
       if (fullMs === 0) {
         this.#problems.set(`link:${name}`, null);

@@ -4,8 +4,8 @@ import { durationText } from '../../../common/duration-text.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
 import { isAbout } from './member-findings.ts';
-import type { Picture, Seen } from './picture.ts';
-import { counted, groupsOf, reasonsOf, subject, type Take } from './wording.ts';
+import type { ClusterView, MemberView } from './picture.ts';
+import { counted, groupsOf, reasonsOf, subject, type TakeProblems } from './wording.ts';
 
 /**
  * The quota usage at which the doctor warns about an etcd member. Members of this store raise the warning themselves.
@@ -26,9 +26,9 @@ const unlimitedBytes = 1e15;
 
 const isLimit = (quotaBytes: number): boolean => quotaBytes > 0 && quotaBytes < unlimitedBytes;
 
-type Reporting = Seen & { readonly report: Report };
+type Reporting = MemberView & { readonly report: Report };
 
-const reporting = ({ members }: Picture): Reporting[] =>
+const reporting = ({ members }: ClusterView): Reporting[] =>
   members.filter((one): one is Reporting => one.report !== undefined);
 
 const shareOf = ({ stateBytes, quotaBytes }: Report): number =>
@@ -42,16 +42,16 @@ function usageOf(report: Report): string {
 }
 
 /** The report of the member that is nearest to its quota. */
-const fullestOf = (picture: Picture): Report =>
-  reporting(picture).reduce(
+const fullestOf = (cluster: ClusterView): Report =>
+  reporting(cluster).reduce(
     (a, { report }) => (shareOf(report) > shareOf(a) ? report : a),
-    picture.main,
+    cluster.main,
   );
 
-export function quotaFindings(picture: Picture, take: Take): Finding[] {
+export function quotaFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
   const isWarned = take(({ kind }) => kind === 'quota').length > 0;
-  const all = reporting(picture);
-  const fullest = fullestOf(picture);
+  const all = reporting(cluster);
+  const fullest = fullestOf(cluster);
   const over = all.filter(({ report }) => report.isFull);
   const findings: Finding[] = [];
   if (over.length > 0 || isWarned || (fullest.isBrief && shareOf(fullest) >= fullShare)) {
@@ -63,13 +63,13 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
           : 'The quota is nearly used up',
       cause: `the state takes ${usageOf(fullest)}`,
       remedy:
-        `compact the history with "raftwright ctl compaction ${picture.main.revision}", or raise ` +
+        `compact the history with "raftwright ctl compaction ${cluster.main.revision}", or raise ` +
         '--quota-backend-bytes on all members. Keys that you no longer need take space until they are deleted and compacted',
     });
   }
   // Earlier versions of etcd do not report their quota.
-  const told = all.filter(({ report }) => !report.isBrief);
-  const groups = groupsOf(told, ({ report }) => String(report.quotaBytes));
+  const withQuota = all.filter(({ report }) => !report.isBrief);
+  const groups = groupsOf(withQuota, ({ report }) => String(report.quotaBytes));
   if (groups.length > 1) {
     const quotas = groups.map((group) => {
       const { quotaBytes } = group[0].report;
@@ -86,7 +86,7 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
 }
 
 /** Members with a full disk report the cause. The others report only the names of those members. */
-export function fullDiskFindings(_: Picture, take: Take): Finding[] {
+export function fullDiskFindings(_: ClusterView, take: TakeProblems): Finding[] {
   const all = take(({ kind }) => kind === 'nospace');
   if (all.length === 0) return [];
   const own = all.filter(({ peer }) => peer === '');
@@ -102,7 +102,7 @@ export function fullDiskFindings(_: Picture, take: Take): Finding[] {
   ];
 }
 
-export function corruptionFindings({ members }: Picture, take: Take): Finding[] {
+export function corruptionFindings({ members }: ClusterView, take: TakeProblems): Finding[] {
   // The finding on the quota already covers the alarm NOSPACE.
   take(({ kind }) => kind === 'alarm');
   return members.flatMap((one): Finding[] => {
@@ -124,22 +124,22 @@ export function corruptionFindings({ members }: Picture, take: Take): Finding[] 
     const what =
       own?.what.replace('this member', name) ??
       `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'does not participate'}`;
-    const usual =
+    const defaultRemedy =
       'check its disk ("dmesg"). With --rejoin, it heals itself as soon as an intact majority approves. Its log says what it waits for';
-    return [{ severity, what, cause: damage, remedy: own?.remedy ?? usual }];
+    return [{ severity, what, cause: damage, remedy: own?.remedy ?? defaultRemedy }];
   });
 }
 
 const lengthOfHistory = ({ revision, compactRevision }: Report): number =>
   revision - Math.max(1, compactRevision);
 
-export function historyFindings(picture: Picture): Finding[] {
-  const { main } = picture;
+export function historyFindings(cluster: ClusterView): Finding[] {
+  const { main } = cluster;
   const length = lengthOfHistory(main);
   const isNever = main.compactRevision === 0;
-  const isLeft = isNever || main.uncompactedSeconds >= abandonedSeconds;
-  if (main.isBrief || main.compactsRegularly || !isLeft) return [];
-  const isLarge = shareOf(fullestOf(picture)) >= longHistory.share;
+  const isUncompacted = isNever || main.uncompactedSeconds >= abandonedSeconds;
+  if (main.isBrief || main.compactsRegularly || !isUncompacted) return [];
+  const isLarge = shareOf(fullestOf(cluster)) >= longHistory.share;
   if (length === 0 || (length < notableRevisions && !isLarge)) return [];
   const since = counted(Math.floor(main.uncompactedSeconds / 3600), 'hour');
   return [
@@ -155,7 +155,7 @@ export function historyFindings(picture: Picture): Finding[] {
   ];
 }
 
-export function diskFindings(_: Picture, take: Take): Finding[] {
+export function diskFindings(_: ClusterView, take: TakeProblems): Finding[] {
   const slow = take(({ kind }) => kind === 'disk');
   if (slow.length === 0) return [];
   const what = subject(slow, 'has a slow disk', 'have slow disks');
@@ -163,8 +163,8 @@ export function diskFindings(_: Picture, take: Take): Finding[] {
 }
 
 /** Describes the newest backup. Overdue backups are not covered here, because members report them as problems. */
-function backupFacts(picture: Picture): string[] {
-  const [newest] = reporting(picture)
+function backupFacts(cluster: ClusterView): string[] {
+  const [newest] = reporting(cluster)
     .flatMap(({ name, report }) => (report.backups ? { name, ...report.backups } : []))
     .sort((a, b) => Number(a.ageMs < 0) - Number(b.ageMs < 0) || a.ageMs - b.ageMs);
   if (newest === undefined) return [];
@@ -177,23 +177,23 @@ function backupFacts(picture: Picture): string[] {
 }
 
 /** The facts that the doctor shows even if the cluster is healthy. */
-export function factsOf(picture: Picture): string[] {
-  const { main } = picture;
-  const size = `The state takes ${usageOf(fullestOf(picture))}.`;
+export function factsOf(cluster: ClusterView): string[] {
+  const { main } = cluster;
+  const size = `The state takes ${usageOf(fullestOf(cluster))}.`;
   if (main.isBrief) return [size];
   const compaction = main.compactsRegularly
     ? 'is compacted automatically'
     : main.compactRevision === 0
       ? 'was never compacted'
       : `was compacted at revision ${main.compactRevision}`;
-  const [first] = reporting(picture)
+  const [first] = reporting(cluster)
     .filter(({ report }) => report.certificateEnd > 0)
     .sort((a, b) => a.report.certificateEnd - b.report.certificateEnd);
   const day = new Date(1000 * (first?.report.certificateEnd ?? 0)).toISOString().slice(0, 10);
   return [
     size,
     `The history has ${counted(lengthOfHistory(main), 'revision')}, and ${compaction}.`,
-    ...backupFacts(picture),
+    ...backupFacts(cluster),
     ...(first
       ? [`The certificate that expires first belongs to ${first.name}, and is valid until ${day}.`]
       : []),

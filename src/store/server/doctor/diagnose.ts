@@ -21,10 +21,17 @@ import {
   versionFindings,
 } from './member-findings.ts';
 import { linksOf, speedFindings } from './network-findings.ts';
-import { type Picture, pictureOf, type Seen } from './picture.ts';
-import { type Complaint, counted, groupsOf, namesOf, reasonsOf, type Take } from './wording.ts';
+import { type ClusterView, clusterViewOf, type MemberView } from './picture.ts';
+import {
+  counted,
+  groupsOf,
+  type MemberProblem,
+  namesOf,
+  reasonsOf,
+  type TakeProblems,
+} from './wording.ts';
 
-const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
+const checks: readonly ((cluster: ClusterView, take: TakeProblems) => Finding[])[] = [
   quorumFindings,
   corruptionFindings,
   absenceFindings,
@@ -42,7 +49,7 @@ const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
 const severities: readonly Finding['severity'][] = ['broken', 'attention', 'note'];
 
 /** The kinds of problems that any client or unknown peer can cause, even in a healthy cluster. */
-const fromOutside: readonly string[] = [
+const externallyCausedKinds: readonly string[] = [
   'slow-request',
   'caller',
   'client-tls',
@@ -62,61 +69,61 @@ const verdictTexts: { readonly [verdict in Verdict]: string } = {
  * @param more additional findings made by the client
  */
 export function diagnose(reports: readonly Report[], more: readonly Finding[] = []): Diagnosis {
-  const picture = pictureOf(reports);
-  let complaints = picture.members.flatMap(({ name, report }) =>
-    (report?.problems ?? []).map((problem): Complaint => ({ name, ...problem })),
+  const cluster = clusterViewOf(reports);
+  let problems = cluster.members.flatMap(({ name, report }) =>
+    (report?.problems ?? []).map((problem): MemberProblem => ({ name, ...problem })),
   );
-  const take: Take = (isWanted) => {
-    const taken = complaints.filter(isWanted);
-    complaints = complaints.filter((complaint) => !taken.includes(complaint));
+  const take: TakeProblems = (isWanted) => {
+    const taken = problems.filter(isWanted);
+    problems = problems.filter((problem) => !taken.includes(problem));
     return taken;
   };
-  const lost = take(({ kind }) => kind === 'majority' && picture.leader === undefined);
-  const examined = examinations.flatMap((examine) => examine(picture, take));
+  const lost = take(({ kind }) => kind === 'majority' && cluster.leader === undefined);
+  const examined = checks.flatMap((examine) => examine(cluster, take));
   // Members that lost their data look like dead members or broken links, so the other findings would mislead.
   const all: Finding[] =
     lost.length > 0
       ? [{ severity: 'broken', what: 'Too many voters have lost their data', ...reasonsOf(lost) }]
-      : [...examined, ...problemFindings(complaints), ...more];
+      : [...examined, ...problemFindings(problems), ...more];
   const findings = severities.flatMap((severity) => all.filter((it) => it.severity === severity));
   const worst = findings[0]?.severity ?? 'note';
   const verdict = worst === 'note' ? 'well' : worst;
   return {
     header: undefined,
     verdict,
-    summary: `${verdictTexts[verdict]} ${quorumText(picture)}`,
-    spareVoters: picture.spareVoters,
-    members: picture.members.map(healthOf),
-    links: linksOf(picture),
+    summary: `${verdictTexts[verdict]} ${quorumText(cluster)}`,
+    spareVoters: cluster.spareVoters,
+    members: cluster.members.map(healthOf),
+    links: linksOf(cluster),
     findings,
-    facts: factsOf(picture),
+    facts: factsOf(cluster),
     reports,
   };
 }
 
 /** The problems that explain no other finding. A problem that several members have is listed once. */
-function problemFindings(complaints: readonly Complaint[]): Finding[] {
-  return groupsOf(complaints, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
+function problemFindings(problems: readonly MemberProblem[]): Finding[] {
+  return groupsOf(problems, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
     const [{ kind, what, peer }] = group;
     return {
-      severity: fromOutside.includes(kind) ? 'note' : 'attention',
+      severity: externallyCausedKinds.includes(kind) ? 'note' : 'attention',
       what: `${namesOf(group)}: ${what}${peer === '' ? '' : ` (${peer})`}`,
       ...reasonsOf(group),
     };
   });
 }
 
-function quorumText({ members, leader, voters, spareVoters }: Picture): string {
+function quorumText({ members, leader, voters, spareVoters }: ClusterView): string {
   const working = voters.filter(({ works }) => works).length;
   const count = `${working} of ${counted(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
-  const witnesses = namesOf(members.filter(({ report }) => report !== undefined));
-  if (spareVoters < 0) return `As far as ${witnesses} can see, ${count}, which is not a quorum.`;
+  const reporters = namesOf(members.filter(({ report }) => report !== undefined));
+  if (spareVoters < 0) return `As far as ${reporters} can see, ${count}, which is not a quorum.`;
   if (leader === undefined) return `${count}, but there is no leader.`;
   const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
   return `${leader.name} leads, and ${count}. It survives ${reserve}.`;
 }
 
-function healthOf(seen: Seen): MemberHealth {
+function healthOf(seen: MemberView): MemberHealth {
   const { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes } = seen;
   return { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes };
 }

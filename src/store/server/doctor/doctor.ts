@@ -16,12 +16,12 @@ import { isEarlier } from './picture.ts';
 import type { Reporter } from './reporter.ts';
 
 /** A request for a report or, if `report` is set, the response. */
-interface Note {
+interface ReportMessage {
   readonly round: number;
   readonly report: Report | undefined;
 }
 
-const note: MessageType<Note> = new MessageType({
+const reportMessage: MessageType<ReportMessage> = new MessageType({
   round: int(1),
   report: message(2, () => report),
 });
@@ -69,8 +69,9 @@ export class Doctor {
   /** Handles a report request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
     const { reporter, tell } = this.#options;
-    const { round, report } = note.decode(bytes);
-    if (report === undefined) return tell(from, note.encode({ round, report: reporter.report() }));
+    const { round, report } = reportMessage.decode(bytes);
+    if (report === undefined)
+      return tell(from, reportMessage.encode({ round, report: reporter.report() }));
     if (this.#round?.number === round && report.node === from) this.#add(this.#round, report);
   }
 
@@ -85,8 +86,8 @@ export class Doctor {
     const askAll = (): void => {
       if (attempts++ === maxAttempts) return this.#end(round);
       const own = reporter.report();
-      const question = note.encode({ round: round.number });
-      for (const { node } of own.members) if (node !== own.node) tell(node, question);
+      const request = reportMessage.encode({ round: round.number });
+      for (const { node } of own.members) if (node !== own.node) tell(node, request);
       this.#add(round, own);
     };
     const round: Round = {

@@ -2,19 +2,19 @@
 
 import type { Finding } from '../../api/doctor.ts';
 import { isHeldUpByLinks } from './network-findings.ts';
-import { type Picture, quorumOf, type Seen } from './picture.ts';
+import { type ClusterView, type MemberView, quorumOf } from './picture.ts';
 import {
-  type Complaint,
   counted,
   groupsOf,
+  type MemberProblem,
   namesOf,
   reasonsOf,
   subject,
-  type Take,
+  type TakeProblems,
 } from './wording.ts';
 
-export function quorumFindings(picture: Picture, take: Take): Finding[] {
-  const { members, main, leader, voters, spareVoters } = picture;
+export function quorumFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
+  const { members, main, leader, voters, spareVoters } = cluster;
   const severity = 'broken';
   if (spareVoters < 0) {
     const missing = members.filter(
@@ -22,28 +22,28 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     );
     const answering = members.filter(({ report }) => report !== undefined);
     const isCutOff = missing.some(({ state }) => state !== 'up');
-    const doubt = `. If the others are running, the network is partitioned, and they may work without ${namesOf(answering)}`;
+    const partitionHint = `. If the others are running, the network is partitioned, and they may work without ${namesOf(answering)}`;
     return [
       {
         severity,
         what: 'There is no quorum',
-        cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'does', 'do')} not participate${isCutOff ? doubt : ''}`,
+        cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'does', 'do')} not participate${isCutOff ? partitionHint : ''}`,
         remedy:
           'bring these members up, each on its own data directory. Only if they are permanently lost, see "When a majority is lost" in docs/store/backup.md',
       },
     ];
   }
   if (leader === undefined) {
-    const usual = {
+    const defaults = {
       cause:
         'an election is under way, or the voters cannot reach each other or write to their disks',
       remedy: 'retry in a few seconds. If it persists, repair the links and disks of the voters',
     };
-    const complaints = take(({ kind }) => kind === 'leader');
+    const problems = take(({ kind }) => kind === 'leader');
     const what = 'Enough voters are running, but there is no leader';
-    return [{ severity, what, ...(complaints.length > 0 ? reasonsOf(complaints) : usual) }];
+    return [{ severity, what, ...(problems.length > 0 ? reasonsOf(problems) : defaults) }];
   }
-  if (main !== leader.report || !main.isStuck || isHeldUpByLinks(picture)) return [];
+  if (main !== leader.report || !main.isStuck || isHeldUpByLinks(cluster)) return [];
   return [
     {
       severity,
@@ -54,23 +54,27 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
   ];
 }
 
-export const isAbout = ({ name, known }: Seen, { kind, peer }: Complaint): boolean =>
+export const isAbout = ({ name, known }: MemberView, { kind, peer }: MemberProblem): boolean =>
   kind === 'peer' && (peer === name || peer === known.node);
 
-const addressOf = ({ known }: Seen): string => known.listed?.peerURLs.join() || 'its peer address';
+const addressOf = ({ known }: MemberView): string =>
+  known.listed?.peerURLs.join() || 'its peer address';
 
-const hex = ({ ID }: Seen): string => ID.toString(16);
+const hex = ({ ID }: MemberView): string => ID.toString(16);
 
-export function absenceFindings({ members, spareVoters }: Picture, take: Take): Finding[] {
+export function absenceFindings(
+  { members, spareVoters }: ClusterView,
+  take: TakeProblems,
+): Finding[] {
   // Damage has a finding of its own.
   const absent = members.filter(({ state, damage }) => state !== 'up' && damage === '');
   return absent.map((one): Finding => {
-    const complaints = take((complaint) => isAbout(one, complaint));
+    const problems = take((problem) => isAbout(one, problem));
     const removal = `"raftwright ctl member remove ${hex(one)}"`;
     // A removal needs the quorum.
     const lastResort = spareVoters < 0 ? '' : `. If it is permanently lost, run ${removal}`;
     const isAdded = one.state === 'not started';
-    const usual = isAdded
+    const defaults = isAdded
       ? {
           cause: `no member has joined from ${addressOf(one)}`,
           remedy: `start it with --initial-cluster-state existing, or undo the change with ${removal}`,
@@ -81,50 +85,50 @@ export function absenceFindings({ members, spareVoters }: Picture, take: Take): 
             : `no member answers at ${addressOf(one)}: it is stopped, paused or cut off`,
           remedy: `start it, or check its log, its machine and the network${lastResort}`,
         };
-    const reasons = complaints.length > 0 ? reasonsOf(complaints) : usual;
+    const reasons = problems.length > 0 ? reasonsOf(problems) : defaults;
     return {
       severity: 'attention',
       what: isAdded ? `${one.name} was added, and has not started` : `${one.name} is unreachable`,
       cause: reasons.cause,
-      remedy: isAdded ? usual.remedy : reasons.remedy,
+      remedy: isAdded ? defaults.remedy : reasons.remedy,
     };
   });
 }
 
 interface Link {
-  readonly from: Seen;
-  readonly to: Seen;
+  readonly from: MemberView;
+  readonly to: MemberView;
 }
 
 /** The links between running members that are down. Links are directed: every member dials every other member. */
-function brokenLinks({ members }: Picture): Link[] {
+function brokenLinks({ members }: ClusterView): Link[] {
   const running = members.filter(({ state }) => state === 'up');
   return running.flatMap((from) => {
     const views = from.report?.isBrief === false ? from.report.members : [];
-    const isBroken = (to: Seen): boolean =>
+    const isBroken = (to: MemberView): boolean =>
       to !== from && views.some(({ node, isConnected }) => node === to.known.node && !isConnected);
     return running.filter(isBroken).map((to) => ({ from, to }));
   });
 }
 
 /** One finding for all broken links of a member, because they probably have one cause. */
-export function linkFindings(picture: Picture, take: Take): Finding[] {
+export function linkFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
   const findings: Finding[] = [];
-  for (let left = brokenLinks(picture); left.length > 0; ) {
-    const linksOf = (one: Seen): Link[] =>
+  for (let left = brokenLinks(cluster); left.length > 0; ) {
+    const linksOf = (one: MemberView): Link[] =>
       left.filter(({ from, to }) => from === one || to === one);
-    const center = picture.members.reduce((a, b) =>
+    const center = cluster.members.reduce((a, b) =>
       linksOf(b).length > linksOf(a).length ? b : a,
     );
     const links = linksOf(center);
     left = left.filter((link) => !links.includes(link));
-    const isBetween = (complaint: Complaint, a: Seen, b: Seen): boolean =>
-      complaint.name === a.name && isAbout(b, complaint);
-    const complaints = take((it) =>
+    const isBetween = (problem: MemberProblem, a: MemberView, b: MemberView): boolean =>
+      problem.name === a.name && isAbout(b, problem);
+    const problems = take((it) =>
       links.some(({ from, to }) => isBetween(it, from, to) || isBetween(it, to, from)),
     );
     const targets = [...new Set(links.map(({ to }) => addressOf(to)))];
-    const usual = {
+    const defaults = {
       cause: `these members run, but no connection to ${targets.join(' or ')} stays open`,
       remedy:
         'check the network, the firewall, and the peer addresses and certificates of both sides',
@@ -132,30 +136,30 @@ export function linkFindings(picture: Picture, take: Take): Finding[] {
     findings.push({
       severity: 'attention',
       what: linksText(center, links),
-      ...(complaints.length > 0 ? reasonsOf(complaints) : usual),
+      ...(problems.length > 0 ? reasonsOf(problems) : defaults),
     });
   }
   return findings;
 }
 
-function linksText(center: Seen, links: readonly Link[]): string {
-  const called = namesOf(links.filter(({ from }) => from === center).map(({ to }) => to));
-  const callers = namesOf(links.filter(({ to }) => to === center).map(({ from }) => from));
-  if (called === callers) return `${center.name} has no connection to or from ${called}`;
+function linksText(center: MemberView, links: readonly Link[]): string {
+  const targets = namesOf(links.filter(({ from }) => from === center).map(({ to }) => to));
+  const sources = namesOf(links.filter(({ to }) => to === center).map(({ from }) => from));
+  if (targets === sources) return `${center.name} has no connection to or from ${targets}`;
   return [
-    ...(called === '' ? [] : [`${center.name} cannot connect to ${called}`]),
-    ...(callers === '' ? [] : [`${callers} cannot connect to ${center.name}`]),
+    ...(targets === '' ? [] : [`${center.name} cannot connect to ${targets}`]),
+    ...(sources === '' ? [] : [`${sources} cannot connect to ${center.name}`]),
   ].join(', and ');
 }
 
 /** Members that run, but do not work fully. Each gets the first finding that matches. */
-export function progressFindings(picture: Picture, take: Take): Finding[] {
-  const { members, leader } = picture;
-  const unlinked = new Set(brokenLinks(picture).flatMap(({ from, to }) => [from, to]));
-  const faultOf = (one: Seen): Omit<Finding, 'severity'> | undefined => {
+export function progressFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
+  const { members, leader } = cluster;
+  const unlinked = new Set(brokenLinks(cluster).flatMap(({ from, to }) => [from, to]));
+  const faultOf = (one: MemberView): Omit<Finding, 'severity'> | undefined => {
     const { name, report, lag } = one;
-    const complaints = take((it) => it.kind === 'leader' && it.name === name);
-    const logged = complaints.length > 0 && reasonsOf(complaints);
+    const problems = take((it) => it.kind === 'leader' && it.name === name);
+    const logged = problems.length > 0 && reasonsOf(problems);
     // The finding on its links has the cause.
     const isExplained = unlinked.has(one);
     if (report === undefined && !one.isEarlier && !isExplained) {
@@ -201,7 +205,7 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
 }
 
 /** Findings about membership changes in progress. */
-export function changeFindings({ members, leader, voters }: Picture): Finding[] {
+export function changeFindings({ members, leader, voters }: ClusterView): Finding[] {
   const isJoint = members.some(({ known }) => known.isOutgoing);
   const findings = members.flatMap((one): Finding[] => {
     const { name, known, report, state } = one;
@@ -249,7 +253,7 @@ export function changeFindings({ members, leader, voters }: Picture): Finding[] 
   ];
 }
 
-export function versionFindings({ members }: Picture): Finding[] {
+export function versionFindings({ members }: ClusterView): Finding[] {
   const running = members.filter(({ state, version }) => state === 'up' && version !== '');
   const groups = groupsOf(running, ({ version }) => version);
   const earlier = running.filter(({ isEarlier }) => isEarlier);

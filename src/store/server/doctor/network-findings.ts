@@ -2,11 +2,11 @@
 
 import type { Finding, Link } from '../../api/doctor.ts';
 import { backlogReasons } from './backlogs.ts';
-import { type Picture, quorumOf, type Seen } from './picture.ts';
-import { namesOf, type Take } from './wording.ts';
+import { type ClusterView, type MemberView, quorumOf } from './picture.ts';
+import { namesOf, type TakeProblems } from './wording.ts';
 
 /** The measured links between running members, identified by member name. */
-export function linksOf({ members }: Picture): Link[] {
+export function linksOf({ members }: ClusterView): Link[] {
   const running = members.filter(({ state }) => state === 'up');
   return running.flatMap((from) =>
     running.flatMap((to) => {
@@ -20,8 +20,8 @@ export function linksOf({ members }: Picture): Link[] {
 const explainingMs = 1000;
 
 /** Whether saturated links keep the leader's entries from reaching a quorum. Writes are then slow, but not stuck. */
-export function isHeldUpByLinks({ main, voters }: Picture): boolean {
-  const isBehindLink = ({ known }: Seen): boolean =>
+export function isHeldUpByLinks({ main, voters }: ClusterView): boolean {
+  const isBehindLink = ({ known }: MemberView): boolean =>
     main.links.some(
       ({ to, fullMs, backlogMs }) => to === known.node && (fullMs > 0 || backlogMs >= explainingMs),
     );
@@ -30,7 +30,7 @@ export function isHeldUpByLinks({ main, voters }: Picture): boolean {
 }
 
 /** One finding for the full links from a member, because they probably have one cause. */
-export function speedFindings({ members }: Picture, take: Take): Finding[] {
+export function speedFindings({ members }: ClusterView, take: TakeProblems): Finding[] {
   const logged = take(({ kind }) => kind === 'link');
   const running = members.filter(({ state }) => state === 'up');
   return running.flatMap((from): Finding[] => {

@@ -12,7 +12,7 @@ export const isEarlier = ({ version, level }: Pick<KnownMember, 'version' | 'lev
   version !== '' && level < reportingLevel;
 
 /** The merged information about one member. */
-export interface Seen extends MemberHealth {
+export interface MemberView extends MemberHealth {
   /** The member's entry in the main report. */
   readonly known: KnownMember;
   readonly report: Report | undefined;
@@ -27,18 +27,18 @@ export interface Seen extends MemberHealth {
   readonly works: boolean;
 }
 
-export interface Picture {
-  readonly members: readonly Seen[];
+export interface ClusterView {
+  readonly members: readonly MemberView[];
   /** The report of the leader, or else of the most advanced member. */
   readonly main: Report;
-  readonly leader: Seen | undefined;
-  readonly voters: readonly Seen[];
+  readonly leader: MemberView | undefined;
+  readonly voters: readonly MemberView[];
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spareVoters: number;
 }
 
 /** @param reports one or more reports, each from a different member of the same cluster */
-export function pictureOf(reports: readonly Report[]): Picture {
+export function clusterViewOf(reports: readonly Report[]): ClusterView {
   const leaderNode = leaderIn(reports);
   const full = reports.filter(({ isBrief }) => !isBrief);
   // The leader's report may be from before its election.
@@ -48,7 +48,7 @@ export function pictureOf(reports: readonly Report[]): Picture {
     (full.length > 0 ? full : reports).reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a));
   const sources = { reports, main, leading, leaderNode };
   const members = withLevels(
-    main.members.map((known) => see(known, sources)),
+    main.members.map((known) => memberViewOf(known, sources)),
     reports,
   );
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
@@ -62,9 +62,9 @@ export function pictureOf(reports: readonly Report[]): Picture {
 }
 
 /** The size of a majority. */
-export const quorumOf = (voters: readonly Seen[]): number => majority(voters.length);
+export const quorumOf = (voters: readonly MemberView[]): number => majority(voters.length);
 
-const spareOf = (voters: readonly Seen[]): number =>
+const spareOf = (voters: readonly MemberView[]): number =>
   voters.filter(({ works }) => works).length - quorumOf(voters);
 
 /** The reported leader of the highest term, unless that node's own report contradicts it. */
@@ -83,7 +83,10 @@ interface Sources {
   readonly leaderNode: string | undefined;
 }
 
-function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources): Seen {
+function memberViewOf(
+  known: KnownMember,
+  { reports, main, leading, leaderNode }: Sources,
+): MemberView {
   const { node, listed, matchIndex } = known;
   const isFollowing = leading !== undefined && known.isFollowing;
   const report = reports.find((one) => one.node === node);
@@ -131,8 +134,8 @@ const viewsOf = (node: string, reports: readonly Report[]): KnownMember[] =>
     .flatMap(({ members }) => members.filter((one) => one.node === node));
 
 /** Appends the feature level to version strings that differ only in their level. */
-function withLevels(members: readonly Seen[], reports: readonly Report[]): Seen[] {
-  const levelOf = ({ known }: Seen): number | undefined =>
+function withLevels(members: readonly MemberView[], reports: readonly Report[]): MemberView[] {
+  const levelOf = ({ known }: MemberView): number | undefined =>
     viewsOf(known.node, reports).find(({ version }) => version !== '')?.level;
   return members.map((one) => {
     const isAmbiguous = members.some(

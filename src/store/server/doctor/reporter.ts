@@ -13,8 +13,8 @@ import type { Health } from '../health/health.ts';
 import type { LogDisk } from '../health/log-disk.ts';
 import { kindOf, type OpenProblem, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
-import { firstEnd } from '../tls/certificates.ts';
-import { Backlogs, lookMs } from './backlogs.ts';
+import { earliestExpiry } from '../tls/certificates.ts';
+import { Backlogs, pollMs } from './backlogs.ts';
 
 export interface ReporterOptions {
   readonly member: Member;
@@ -44,7 +44,7 @@ export interface ReporterOptions {
 /**
  * Bounds on the age of the status sample against which progress is measured. The age grows with the peer timeout.
  */
-const earlierSeconds = { least: 3, most: 30 };
+const sampleAgeSeconds = { least: 3, most: 30 };
 
 /** The maximum number of problems of one kind in a report. Untrusted clients can cause many. */
 const maxOfKind = 10;
@@ -55,7 +55,7 @@ const maxTextLength = 1000;
 export class Reporter {
   readonly #options: ReporterOptions;
   /** Recent Raft status samples, one per second, oldest first. */
-  readonly #earlier: RaftStatus[] = [];
+  readonly #samples: RaftStatus[] = [];
   readonly #backlogs: Backlogs;
   #compaction: { readonly revision: number; readonly atMs: number };
 
@@ -63,11 +63,11 @@ export class Reporter {
     this.#options = options;
     const { member, clock, problems } = options;
     this.#backlogs = new Backlogs(problems);
-    clock.every(lookMs, () => this.#lookAtLinks());
+    clock.every(pollMs, () => this.#pollLinks());
     this.#compaction = { revision: 0, atMs: clock.now() };
     clock.every(1000, () => {
-      const kept = this.#earlier.push(member.replica.status());
-      if (kept > earlierSeconds.most + 1) this.#earlier.shift();
+      const kept = this.#samples.push(member.replica.status());
+      if (kept > sampleAgeSeconds.most + 1) this.#samples.shift();
       const revision = member.machine.keys.compactRevision;
       if (revision !== this.#compaction.revision)
         this.#compaction = { revision, atMs: clock.now() };
@@ -86,9 +86,9 @@ export class Reporter {
     const { keys, size, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
-    const { least, most } = earlierSeconds;
+    const { least, most } = sampleAgeSeconds;
     const seconds = Math.min(Math.max(least, Math.ceil(this.patienceMs / 1000) + 1), most);
-    const earlier = this.#earlier.at(-seconds - 1);
+    const earlier = this.#samples.at(-seconds - 1);
     return {
       node: member.node,
       cluster: guard.cluster?.id ?? '',
@@ -110,8 +110,8 @@ export class Reporter {
       compactRevision: keys.compactRevision,
       compactsRegularly: flags.retention !== null || flags.compactsForSpace,
       uncompactedSeconds: Math.floor((clock.now() - this.#compaction.atMs) / 1000),
-      certificateEnd: firstEnd(
-        [flags.peerTls?.pair, flags.peerTls?.callerPair, flags.clientTls?.pair].flatMap(
+      certificateEnd: earliestExpiry(
+        [flags.peerTls?.pair, flags.peerTls?.clientPair, flags.clientTls?.pair].flatMap(
           (pair) => pair?.cert ?? [],
         ),
       ),
@@ -137,13 +137,13 @@ export class Reporter {
     }));
   }
 
-  #lookAtLinks(): void {
+  #pollLinks(): void {
     const status = this.#options.member.replica.status();
     // Bytes also wait for a member that is paused or cut off. Such a backlog does not mean a slow link.
-    const heard = this.#measured().filter(
-      ({ node }) => node === status.leader || this.#answers(node, status),
+    const responsive = this.#measured().filter(
+      ({ node }) => node === status.leader || this.#isResponsive(node, status),
     );
-    this.#backlogs.look(new Map(heard.map(({ name, measures }) => [name, measures])));
+    this.#backlogs.poll(new Map(responsive.map(({ name, measures }) => [name, measures])));
   }
 
   /** The members that this one is connected to, with the measurements of their links. */
@@ -159,7 +159,7 @@ export class Reporter {
   }
 
   /** Whether this member leads, and has recently heard from `node`. */
-  #answers(node: string, { peers }: RaftStatus): boolean {
+  #isResponsive(node: string, { peers }: RaftStatus): boolean {
     const { replica } = this.#options.member;
     return peers.some(
       ({ peer, ticksSinceContact }) =>
@@ -193,7 +193,7 @@ export class Reporter {
         version: about?.version ?? '',
         level: about?.level ?? 0,
         // For a new leader, every peer looks recently contacted. Only a match index shows that it has answered.
-        isFollowing: matchIndex > 0 && this.#answers(node, status),
+        isFollowing: matchIndex > 0 && this.#isResponsive(node, status),
         matchIndex,
       };
     });

@@ -1,9 +1,9 @@
 /** Helpers for formatting the doctor's findings. */
 
 import type { Finding, ReportedProblem } from '../../api/doctor.ts';
-import type { Seen } from './picture.ts';
+import type { MemberView } from './picture.ts';
 
-type Named = Pick<Seen, 'name'>;
+type Named = Pick<MemberView, 'name'>;
 
 /** `n1`, `n1 and n2`, or `n1, n2 and n3`. */
 export function namesOf(members: readonly Named[]): string {
@@ -39,20 +39,20 @@ export function groupsOf<Item>(
 }
 
 /** A problem, with the name of the member that has it. */
-export interface Complaint extends ReportedProblem, Named {}
+export interface MemberProblem extends ReportedProblem, Named {}
 
 /** Removes and returns the problems that explain a finding, so that they are not listed twice. */
-export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
+export type TakeProblems = (isWanted: (problem: MemberProblem) => boolean) => MemberProblem[];
 
 /** The cause and remedy that one member reports for a problem. */
-export type Reason = Pick<Complaint, 'name' | 'cause' | 'remedy'>;
+export type Reason = Pick<MemberProblem, 'name' | 'cause' | 'remedy'>;
 
 /** The maximum number of causes or remedies in one finding, so that all findings fit on a screen. */
 const maxReasons = 3;
 
 /** The causes and remedies of some problems, without duplicates. */
-export function reasonsOf(complaints: readonly Reason[]): Pick<Finding, 'cause' | 'remedy'> {
-  const causes = groupsOf(complaints, ({ cause }) => cause).slice(0, maxReasons);
+export function reasonsOf(problems: readonly Reason[]): Pick<Finding, 'cause' | 'remedy'> {
+  const causes = groupsOf(problems, ({ cause }) => cause).slice(0, maxReasons);
   const remedies = new Set(
     causes.map((group) => group[0].remedy.replaceAll('this member', () => namesOf(group))),
   );

@@ -9,10 +9,10 @@
 import { etcdctl, phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import { hasQuorum, type RaftStatus } from '../../../raft/index.ts';
-import type { FileWatch } from '../../../startup/file-watch.ts';
+import type { FileMonitor } from '../../../startup/file-watch.ts';
 import { isVoter } from '../cluster/cluster-service.ts';
 import type { Leadership } from '../cluster/leadership.ts';
-import { patienceMs } from '../cluster/link-watch.ts';
+import { graceMs } from '../cluster/link-watch.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Quota } from '../kv/quota.ts';
@@ -24,17 +24,17 @@ import type { Outage } from '../member/outage.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
 import type { SpaceReports } from '../space/reports.ts';
-import { damaged, unreadable, withoutConsent } from './file-problems.ts';
+import { awaitingApproval, damaged, unreadable } from './file-problems.ts';
 import { leaderless, lostMajority } from './leader-problems.ts';
 import type { LogDisk } from './log-disk.ts';
 import {
+  cannotCatchUp,
   compactCommand,
+  compactionBlocked,
   fullestOf,
-  keepsGarbage,
   nearlyFull,
   refusedPuts,
   stalled,
-  staysBehind,
 } from './space-problems.ts';
 import type { StallDetector } from './stall-detector.ts';
 
@@ -58,13 +58,13 @@ export interface Condition extends Problem {
   readonly quietMs?: number;
 }
 
-export interface Evidence {
+export interface HealthInputs {
   readonly member: Member;
   readonly status: RaftStatus;
   readonly flags: MemberFlags;
   readonly peers: Pick<Peers, 'guard' | 'nameOf' | 'reaches' | 'isRenewalDue'>;
   readonly leadership: Pick<Leadership, 'series'>;
-  readonly files: Pick<FileWatch, 'damaged' | 'unreadable'>;
+  readonly files: Pick<FileMonitor, 'damaged' | 'unreadable'>;
   readonly logDisk: LogDisk;
   readonly stalls: Pick<StallDetector, 'isStalled' | 'poll' | 'hasNoticeFrom'>;
   readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'history'>;
@@ -73,19 +73,19 @@ export interface Evidence {
 }
 
 /** @param isOpen whether the condition held at the previous evaluation */
-type Row = (evidence: Evidence, isOpen: boolean) => Condition | null;
+type ConditionCheck = (inputs: HealthInputs, isOpen: boolean) => Condition | null;
 
 const always = Number.POSITIVE_INFINITY;
 
 /** The quota usage at which the warning is raised and cleared. The hysteresis prevents flapping. */
 export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
-export const makeRoom: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
+export const quotaRemedy: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
 
-export const conditions: { readonly [key: string]: Row } = {
-  stalled(evidence) {
-    if (!evidence.stalls.isStalled) return null;
-    const outage = outageOf(evidence);
+export const conditions: { readonly [key: string]: ConditionCheck } = {
+  stalled(inputs) {
+    if (!inputs.stalls.isStalled) return null;
+    const outage = outageOf(inputs);
     return {
       what: 'this member is out of service, and sends its clients to the others',
       cause: stallCauses[outage],
@@ -94,13 +94,13 @@ export const conditions: { readonly [key: string]: Row } = {
       fails: 'linearizable_read',
       outage,
       // It is normal that a member catches up after its start.
-      quietMs: evidence.member.hasCaughtUp ? 0 : 60_000,
+      quietMs: inputs.member.hasCaughtUp ? 0 : 60_000,
     };
   },
 
   leader({ member, status, peers }) {
     if (status.leader !== null) return null;
-    const quietMs = Math.max(patienceMs, 4 * member.replica.patienceMs());
+    const quietMs = Math.max(graceMs, 4 * member.replica.patienceMs());
     return { ...leaderless(status, peers), fails: 'linearizable_read', quietMs };
   },
 
@@ -184,7 +184,7 @@ export const conditions: { readonly [key: string]: Row } = {
     };
   },
 
-  consent: ({ files }) => files.damaged && withoutConsent(files.damaged),
+  consent: ({ files }) => files.damaged && awaitingApproval(files.damaged),
 
   /** The damaged member logs the warning itself. */
   'alarm:peer'({ member, status, peers }) {
@@ -223,8 +223,8 @@ export const conditions: { readonly [key: string]: Row } = {
 
   quota({ member, quota }, isOpen) {
     const share = member.machine.size.databaseBytes / quota.bytes;
-    const least = quota.history ? compactedShare : quotaShares[isOpen ? 'end' : 'begin'];
-    if (share < least || (share > 1 && !isOpen)) return null;
+    const threshold = quota.history ? compactedShare : quotaShares[isOpen ? 'end' : 'begin'];
+    if (share < threshold || (share > 1 && !isOpen)) return null;
     return {
       what: 'the quota is nearly used up',
       ...quotaReasons(member, quota),
@@ -258,11 +258,11 @@ export const conditions: { readonly [key: string]: Row } = {
     const full = volumes.find(({ isStalled }) => isStalled);
     if (full !== undefined) return { ...stalled(full), fails: 'linearizable_read' };
     if (lack === null || (isFreeing && !isOpen)) return null;
-    return { ...staysBehind(fullestOf(volumes), lack), fails: 'linearizable_read' };
+    return { ...cannotCatchUp(fullestOf(volumes), lack), fails: 'linearizable_read' };
   },
 
   'space:garbage'({ space: { volumes, holdsCollector, isFreeing } }, isOpen) {
-    return holdsCollector && (isOpen || !isFreeing) ? keepsGarbage(fullestOf(volumes)) : null;
+    return holdsCollector && (isOpen || !isFreeing) ? compactionBlocked(fullestOf(volumes)) : null;
   },
 
   /** Merges and snapshots use space temporarily, so the warning clears only at twice the threshold. */
@@ -281,7 +281,7 @@ const stallCauses = {
   stalled: 'it does not keep up with the log',
 } as const;
 
-function outageOf({ status, space }: Evidence): keyof typeof stallCauses {
+function outageOf({ status, space }: HealthInputs): keyof typeof stallCauses {
   if (status.leader === null) return 'partitioned';
   const isFull = space.intake.lack !== null || space.volumes.some(({ isStalled }) => isStalled);
   return isFull ? 'diskFull' : 'stalled';
@@ -290,10 +290,10 @@ function outageOf({ status, space }: Evidence): keyof typeof stallCauses {
 /** Suppresses a warning during log replay, when the member passes through earlier states. */
 const whileReplaying = ({ hasCaughtUp }: Member): number => (hasCaughtUp ? 0 : always);
 
-const noSpace = ({ node }: Member, { alarm }: Evidence['quota']) =>
+const noSpace = ({ node }: Member, { alarm }: HealthInputs['quota']) =>
   ({ name: 'NOSPACE', nodes: alarm === 'disarmed' ? [] : [node] }) as const;
 
-const quotaReasons = ({ machine }: Member, { bytes, history }: Evidence['quota']) => ({
+const quotaReasons = ({ machine }: Member, { bytes, history }: HealthInputs['quota']) => ({
   cause: `the keys and their history take ${sizeText(machine.size.databaseBytes)}, and the quota is ${sizeText(bytes)}`,
-  remedy: history ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}` : makeRoom,
+  remedy: history ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}` : quotaRemedy,
 });

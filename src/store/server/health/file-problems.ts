@@ -9,14 +9,14 @@ import { stateFile } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
 import type { ReadFailure } from '../../../persistence/read-failure.ts';
 import { damagedFolder, healingsPerDay } from '../../../startup/damaged-files.ts';
-import type { Damaged, Prospect } from '../../../startup/prospect.ts';
+import type { DamageStatus, Repairability } from '../../../startup/prospect.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
 /** A repair request that is not approved within this time is reported as a problem, in milliseconds. */
-const consentMs = 10_000;
+const approvalTimeoutMs = 10_000;
 
-export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
+export function remedyOf(prospect: Repairability, flags: MemberFlags): Text {
   const { dataDir } = flags;
   const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" says what can be read`;
   switch (prospect) {
@@ -41,14 +41,15 @@ export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
   }
 }
 
-export const damaged = ({ damage, prospect }: Damaged, flags: MemberFlags): Problem => ({
+export const damaged = ({ damage, prospect }: DamageStatus, flags: MemberFlags): Problem => ({
   what: 'this member is damaged, and is not ready',
   cause: damageText(damage),
   remedy: remedyOf(prospect, flags),
 });
 
-export function withoutConsent({ prospect, petition }: Damaged): Problem | null {
-  if (prospect !== 'heals' || petition === null || petition.waitedMs < consentMs) return null;
+export function awaitingApproval({ prospect, petition }: DamageStatus): Problem | null {
+  if (prospect !== 'heals' || petition === null || petition.waitedMs < approvalTimeoutMs)
+    return null;
   return {
     what: 'this member is waiting for an intact majority to approve its repair',
     cause: petition.obstacle,

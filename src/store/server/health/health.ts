@@ -9,10 +9,10 @@ import type { Problems } from '../log/problems.ts';
 import type { Outage } from '../member/outage.ts';
 import { wait } from '../pauses.ts';
 import { repeatMs } from '../space/reports.ts';
-import { type Condition, conditions, type Evidence } from './conditions.ts';
-import { lookMs } from './log-disk.ts';
+import { type Condition, conditions, type HealthInputs } from './conditions.ts';
+import { pollMs } from './log-disk.ts';
 
-export interface HealthOptions extends Omit<Evidence, 'status'> {
+export interface HealthOptions extends Omit<HealthInputs, 'status'> {
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Pick<Problems, 'set'>;
@@ -26,35 +26,35 @@ export interface Alarm {
 export class Health {
   readonly #options: HealthOptions;
   readonly #open = new Map<string, Condition & { readonly sinceMs: number }>();
-  #nextHandOverMs = 0;
+  #nextTransferMs = 0;
 
   constructor(options: HealthOptions) {
     const { clock, member, logDisk, stalls, reports } = options;
     this.#options = options;
     let fullMs = 0;
-    clock.every(lookMs, () => {
+    clock.every(pollMs, () => {
       const status = member.replica.status();
-      logDisk.look(status, member.replica.patienceMs());
+      logDisk.poll(status, member.replica.patienceMs());
       stalls.poll(status);
       this.examine();
       const { successors } = reports;
       // If all disks fill at once, the reports of the others may still be on their way.
-      fullMs = successors.length > 0 ? fullMs + lookMs : 0;
-      if (fullMs > 1.5 * repeatMs) this.#handOver('the disk is full', successors);
-      else if (logDisk.isBehindMajority) this.#handOver('the disk stalls');
+      fullMs = successors.length > 0 ? fullMs + pollMs : 0;
+      if (fullMs > 1.5 * repeatMs) this.#transferLeadership('the disk is full', successors);
+      else if (logDisk.isBehindMajority) this.#transferLeadership('the disk stalls');
       else if (stalls.isStalled && logDisk.slowness === null)
-        this.#handOver('the log is not applied');
+        this.#transferLeadership('the log is not applied');
     });
   }
 
   /** Returns the conditions that hold now, and logs their changes. */
   examine(): ReadonlyMap<string, Condition> {
     const { clock, member, problems } = this.#options;
-    const evidence = { ...this.#options, status: member.replica.status() };
+    const inputs = { ...this.#options, status: member.replica.status() };
     const nowMs = clock.now();
     let outage: Outage | null = null;
     for (const [key, row] of Object.entries(conditions)) {
-      const condition = row(evidence, this.#open.has(key));
+      const condition = row(inputs, this.#open.has(key));
       if (condition?.outage) outage = condition.outage;
       const sinceMs = this.#open.get(key)?.sinceMs ?? nowMs;
       if (condition === null) this.#open.delete(key);
@@ -94,17 +94,17 @@ export class Health {
   async whenReady(): Promise<void> {
     const { clock, member } = this.#options;
     const isAlone = (): boolean => member.replica.status().membership.voters.join() === member.node;
-    while (!isAlone() && this.obstacles.length > 0) await wait(clock, lookMs / 5);
+    while (!isAlone() && this.obstacles.length > 0) await wait(clock, pollMs / 5);
   }
 
-  #handOver(reason: string, among?: readonly string[]): void {
+  #transferLeadership(reason: string, among?: readonly string[]): void {
     const { clock, log, member, peers, stalls } = this.#options;
     const successor = peers.guard.successors.find(
       (node) => among?.includes(node) ?? !stalls.hasNoticeFrom(node),
     );
-    if (successor === undefined || clock.now() < this.#nextHandOverMs) return;
+    if (successor === undefined || clock.now() < this.#nextTransferMs) return;
     // Rate-limit transfers, because each attempt blocks writes for up to one election timeout.
-    this.#nextHandOverMs = clock.now() + 4 * member.replica.patienceMs();
+    this.#nextTransferMs = clock.now() + 4 * member.replica.patienceMs();
     const peer = peers.nameOf(successor);
     log('info', `transferring leadership, because ${reason}`, { peer });
     if (among !== undefined) member.thresholds.onMode?.('a full leader hands over');

@@ -6,12 +6,12 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Report } from '../../api/doctor.ts';
 
 /** The number of recent samples to keep. */
-const kept = 128;
+const maxSamples = 128;
 
 /** Syncs older than this are ignored. In milliseconds. */
 const recentMs = 5 * 60_000;
 
-export const lookMs = 250;
+export const pollMs = 250;
 
 /**
  * The disk counts as slow after `syncs` consecutive fsyncs of at least `ms`. Isolated slow ones also occur under CPU
@@ -29,10 +29,10 @@ const stallMs = 1500;
 const worseFactor = 4;
 
 /** The disk counts as slow for this long after the last symptom, so that repeated stalls form one condition. */
-const calmMs = 10_000;
+const recoveryMs = 10_000;
 
 /** An entry that is not yet durable locally. Times are counted in polls, so process pauses are excluded. */
-interface Waiting {
+interface PendingEntry {
   readonly index: number;
   ownMs: number;
   /** How long the entry waited until it was committed. */
@@ -44,12 +44,12 @@ export class LogDisk {
   isBehindMajority = false;
   #behindAtMs = Number.NEGATIVE_INFINITY;
   #stalledAtMs = Number.NEGATIVE_INFINITY;
-  #waiting: Waiting[] = [];
+  #waiting: PendingEntry[] = [];
   #slowSyncs = 0;
-  #sign: { readonly cause: string; readonly atMs: number } | null = null;
+  #lastSymptom: { readonly cause: string; readonly atMs: number } | null = null;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #tookMs = new Float64Array(kept);
-  readonly #endedMs = new Float64Array(kept).fill(Number.NEGATIVE_INFINITY);
+  readonly #tookMs = new Float64Array(maxSamples);
+  readonly #endedMs = new Float64Array(maxSamples).fill(Number.NEGATIVE_INFINITY);
   #next = 0;
 
   constructor(clock: Pick<Clock, 'now'>) {
@@ -57,12 +57,12 @@ export class LogDisk {
   }
 
   /** Returns an observer that records each fsync and forwards it to `other`. */
-  beside(other: DiskObserver): Required<DiskObserver> {
+  wrapObserver(other: DiskObserver): Required<DiskObserver> {
     return {
       onPersisted: (bytes, writeMs, syncMs) => {
         this.#tookMs[this.#next] = writeMs + syncMs;
         this.#endedMs[this.#next] = this.#clock.now();
-        this.#next = (this.#next + 1) % kept;
+        this.#next = (this.#next + 1) % maxSamples;
         this.#slowSyncs = writeMs + syncMs < slow.ms ? 0 : this.#slowSyncs + 1;
         if (this.#slowSyncs >= slow.syncs) {
           const lastMs = Math.round(writeMs + syncMs);
@@ -76,18 +76,19 @@ export class LogDisk {
   }
 
   /** Samples the progress of the log. Must be called every `pollMs`. */
-  look(
+  poll(
     { lastIndex, durableIndex, commitIndex, leaderCommit }: RaftStatus,
     electionMs: number,
   ): void {
     const waiting = this.#waiting.filter(({ index }) => index > durableIndex && index <= lastIndex);
     const isNew = lastIndex > (waiting.at(-1)?.index ?? durableIndex);
-    if (isNew && waiting.length < kept) waiting.push({ index: lastIndex, ownMs: 0, majorityMs: 0 });
+    if (isNew && waiting.length < maxSamples)
+      waiting.push({ index: lastIndex, ownMs: 0, majorityMs: 0 });
     this.#waiting = waiting;
     const ownMs = waiting[0]?.ownMs ?? 0;
     for (const entry of waiting) {
-      entry.ownMs += lookMs;
-      if (entry.index > Math.max(commitIndex, leaderCommit)) entry.majorityMs += lookMs;
+      entry.ownMs += pollMs;
+      if (entry.index > Math.max(commitIndex, leaderCommit)) entry.majorityMs += pollMs;
     }
     const limits = waiting.map(({ majorityMs }) => worseFactor * majorityMs);
     this.isBehindMajority = ownMs >= Math.max(stallMs, electionMs, ...limits);
@@ -98,21 +99,23 @@ export class LogDisk {
   }
 
   #note(cause: string): void {
-    this.#sign = { cause, atMs: this.#clock.now() };
+    this.#lastSymptom = { cause, atMs: this.#clock.now() };
   }
 
   get wasRecentlyBehind(): boolean {
-    return this.#clock.now() - this.#behindAtMs < calmMs;
+    return this.#clock.now() - this.#behindAtMs < recoveryMs;
   }
 
   /** Whether this disk has stalled recently, and those of the majority were about as slow. */
   get isStallShared(): boolean {
-    return this.#clock.now() - this.#stalledAtMs < calmMs && !this.wasRecentlyBehind;
+    return this.#clock.now() - this.#stalledAtMs < recoveryMs && !this.wasRecentlyBehind;
   }
 
   /** Why the disk counts as slow, or null. */
   get slowness(): string | null {
-    return this.#sign && this.#clock.now() - this.#sign.atMs < calmMs ? this.#sign.cause : null;
+    return this.#lastSymptom && this.#clock.now() - this.#lastSymptom.atMs < recoveryMs
+      ? this.#lastSymptom.cause
+      : null;
   }
 
   /** Summarizes recent syncs. The metrics are cumulative, and so hide a disk that has become slow. */

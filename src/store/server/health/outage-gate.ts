@@ -13,7 +13,7 @@ import type { Member } from '../member/member.ts';
 import { interrupted, type Outage, rejectionOf } from '../member/outage.ts';
 import { Client } from '../net/client.ts';
 import { attempt } from '../net/unary.ts';
-import { lookMs } from './log-disk.ts';
+import { pollMs } from './log-disk.ts';
 import { alwaysServed, type IsServed, neverInterrupted, servedInOutage } from './outage-methods.ts';
 
 /** The list of open calls is not pruned below this length. */
@@ -28,7 +28,7 @@ export class OutageGate {
   constructor(member: Pick<Member, 'outage'>, clock: Pick<Clock, 'every'>) {
     this.#member = member;
     let wasOut = false;
-    clock.every(lookMs, () => {
+    clock.every(pollMs, () => {
       const isOut = member.outage !== null;
       // Wait for one poll, because the leader may still answer the last forwarded writes.
       if (isOut && wasOut) this.#interrupt();

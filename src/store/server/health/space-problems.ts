@@ -3,7 +3,7 @@
 import { ctl, either, phrase, rejoinSetting, type Text } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Problem } from '../log/problems.ts';
-import type { Lack } from '../space/intake.ts';
+import type { Shortfall } from '../space/intake.ts';
 import type { Volume } from '../space/volume.ts';
 
 export const compactCommand: Text = either({
@@ -53,13 +53,13 @@ export const stalled = (volume: Volume): Problem => ({
   remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
-export const keepsGarbage = (volume: Volume): Problem => ({
+export const compactionBlocked = (volume: Volume): Problem => ({
   what: 'this member lacks disk space to finish a compaction',
   cause: `it writes new tables before it deletes old ones, and ${needOf(volume)}`,
   remedy: `${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
-export function staysBehind(volume: Volume, { kind, bytes }: Lack): Problem {
+export function cannotCatchUp(volume: Volume, { kind, bytes }: Shortfall): Problem {
   if (kind === 'entries') {
     return {
       what: "this member lacks disk space for the leader's entries, and cannot catch up",

@@ -14,13 +14,13 @@ import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { wait } from '../pauses.ts';
 import type { Intake } from '../space/intake.ts';
-import { type LogDisk, lookMs } from './log-disk.ts';
+import { type LogDisk, pollMs } from './log-disk.ts';
 
 /** A member is stalled after this many election timeouts. Streams that require a leader end earlier. */
 const timeouts = 3;
 
 /** A probe is late after this time without progress. It is fixed, because the timeouts of members differ. */
-const lateMs = 2 * lookMs;
+const lateMs = 2 * pollMs;
 
 /** A stall within this time after a recovery is a relapse. */
 const relapseMs = 60_000;
@@ -81,7 +81,7 @@ export class StallDetector {
   #expireNotices(): void {
     for (const [node, ageMs] of this.#noticeAgesMs) {
       if (ageMs >= quorumWaitMs(this.#options.member)) this.#noticeAgesMs.delete(node);
-      else this.#noticeAgesMs.set(node, ageMs + lookMs);
+      else this.#noticeAgesMs.set(node, ageMs + pollMs);
     }
   }
 
@@ -124,8 +124,8 @@ export class StallDetector {
     const { member, notify } = this.#options;
     const isWaiting = this.isStalled || !(this.#isApplying(status) || this.#isReceiving(status));
     const isAlone = isWaiting && this.#mayOthersServe(status);
-    this.#waitedMs = isWaiting ? this.#waitedMs + lookMs : 0;
-    this.#aloneMs = isAlone ? this.#aloneMs + lookMs : 0;
+    this.#waitedMs = isWaiting ? this.#waitedMs + pollMs : 0;
+    this.#aloneMs = isAlone ? this.#aloneMs + pollMs : 0;
     if (!isAlone) this.isStalled = false;
     else if (this.#aloneMs >= timeouts * quorumWaitMs(member)) this.isStalled = true;
     if (this.#waitedMs < lateMs) return;

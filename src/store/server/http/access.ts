@@ -3,9 +3,14 @@
 import { phrase, setting } from '../../../common/phrase.ts';
 import { type HttpFlags, hostNameOf } from '../config/http-flags.ts';
 import type { Problems } from '../log/problems.ts';
-import { type Answer, type Fields, type HttpExchange, textAnswer } from '../net/http-exchange.ts';
+import {
+  type HttpExchange,
+  type HttpResponse,
+  type ResponseHeaders,
+  textResponse,
+} from '../net/http-exchange.ts';
 
-const allowing = (origin: string): Fields => ({
+const allowing = (origin: string): ResponseHeaders => ({
   'Access-Control-Allow-Origin': origin,
   'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
   'Access-Control-Allow-Headers': 'accept, content-type, authorization',
@@ -14,7 +19,7 @@ const allowing = (origin: string): Fields => ({
 const forAll = allowing('*');
 
 /** The CORS headers of a response. */
-export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): Fields {
+export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): ResponseHeaders {
   if (origins === null) return forAll;
   const origin = exchange.header('origin') ?? '';
   return { Vary: 'Origin', ...(origins.has(origin) && allowing(origin)) };
@@ -24,25 +29,25 @@ export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): Fiel
  * Returns a rejection for a cross-origin request that is not allowed, or null. CORS headers alone would only hide the
  * response: browsers send simple POSTs and open WebSockets without a preflight.
  */
-export function refusalOfOrigin(
+export function checkOrigin(
   { origins }: HttpFlags,
   exchange: HttpExchange,
   problems: Pick<Problems, 'note'>,
-): Answer | null {
+): HttpResponse | null {
   if (origins === null) return null;
   const origin = exchange.header('origin');
-  if (origin === undefined || origins.has(origin) || isOwn(origin, exchange)) return null;
+  if (origin === undefined || origins.has(origin) || isSameOrigin(origin, exchange)) return null;
   problems.note('origin', {
     what: 'a request of a web page is refused',
     cause: phrase`its origin is not in ${setting('cors')}`,
     remedy: phrase`add the origin to ${setting('cors')}, if this page should use the store`,
     details: { origin: origin.slice(0, 200), address: exchange.address },
   });
-  return textAnswer(403, 'the origin of this page is not in --cors\n');
+  return textResponse(403, 'the origin of this page is not in --cors\n');
 }
 
 /** Sec-Fetch-Site takes precedence, because a proxy may have changed the host. */
-function isOwn(origin: string, exchange: HttpExchange): boolean {
+function isSameOrigin(origin: string, exchange: HttpExchange): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined) return site === 'same-origin';
   return URL.canParse(origin) && new URL(origin).host === exchange.header('host')?.toLowerCase();
@@ -52,11 +57,11 @@ function isOwn(origin: string, exchange: HttpExchange): boolean {
  * Refuses a request for an unknown host, or returns null. A site can let its own name resolve to the store, and so
  * become its origin (DNS rebinding). With TLS, the certificate prevents that.
  */
-export function refusalOfHost(
+export function checkHost(
   { hosts }: HttpFlags,
   exchange: HttpExchange,
   problems: Pick<Problems, 'note'>,
-): Answer | null {
+): HttpResponse | null {
   if (hosts === null || exchange.isEncrypted) return null;
   const host = hostNameOf(exchange.header('host') ?? '');
   if (hosts.has(host)) return null;
@@ -66,7 +71,7 @@ export function refusalOfHost(
     remedy: phrase`add the host to ${setting('host-whitelist')}, if it is a name of this member`,
     details: { host: host.slice(0, 200), address: exchange.address },
   });
-  return textAnswer(
+  return textResponse(
     421,
     `
 etcd received your request, but the Host header was unrecognized.

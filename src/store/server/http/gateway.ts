@@ -14,7 +14,7 @@ import { codes, GrpcError, parseTimeout } from '../../../rpc/grpc/status.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { type Account, unlimited } from '../../../rpc/shares.ts';
-import { type Fields, type HttpExchange, send } from '../net/http-exchange.ts';
+import { type HttpExchange, type ResponseHeaders, send } from '../net/http-exchange.ts';
 import { type Route, routes } from './gateway-routes.ts';
 import { errorAnswer, JsonCall } from './json-call.ts';
 import { JsonValues } from './json-values.ts';
@@ -53,7 +53,7 @@ export async function answerJson(
   { methods, maxMessageBytes, openStreams, observer, account = unlimited }: GatewayOptions,
   path: string,
   exchange: HttpExchange,
-  fields: Fields,
+  fields: ResponseHeaders,
 ): Promise<void> {
   const refuse = (code: number, message: string): void =>
     send(exchange, errorAnswer({ code, message }), fields);
@@ -108,16 +108,16 @@ async function readRequests(
   const { account } = call;
   let receiver: MessageReceiver | null = null;
   let isReading = true;
-  let paidBytes = 0;
-  const pay = (bytes: number): void => {
-    account.arriving.add(bytes - paidBytes);
-    paidBytes = bytes;
+  let chargedBytes = 0;
+  const charge = (bytes: number): void => {
+    account.arriving.add(bytes - chargedBytes);
+    chargedBytes = bytes;
   };
   const step = (action: () => void): void => {
     try {
       if (isReading && !call.isOver) action();
     } catch (error) {
-      call.abort(faultOf(error));
+      call.abort(toGrpcError(error));
     }
   };
   const take = (value: unknown): void => {
@@ -147,11 +147,11 @@ async function readRequests(
       step(() => {
         if (account.answers.isOverdrawn) throw account.refuse();
         values.push(part);
-        const more = values.keptBytes - paidBytes;
+        const more = values.keptBytes - chargedBytes;
         if (more > 0 && !account.arriving.hasRoom(more)) throw account.refuse();
       });
       if (call.isOver) values.stop();
-      pay(values.keptBytes);
+      charge(values.keptBytes);
     }
     step(() => {
       values.end();
@@ -162,14 +162,14 @@ async function readRequests(
   } catch {
     step(() => call.abort(cancellation));
   } finally {
-    pay(0);
+    charge(0);
   }
 }
 
-function faultOf(error: unknown): GrpcError {
+function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
-  const isFault = error instanceof ProtobufFault || error instanceof SyntaxError;
-  return isFault
+  const isMalformed = error instanceof ProtobufFault || error instanceof SyntaxError;
+  return isMalformed
     ? new GrpcError(codes.invalidArgument, error.message)
     : new GrpcError(codes.internal, String(error));
 }

@@ -12,11 +12,16 @@ import type { Health } from '../health/health.ts';
 import type { Problems } from '../log/problems.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
-import { type Answer, type HttpExchange, send, textAnswer as text } from '../net/http-exchange.ts';
+import {
+  type HttpExchange,
+  type HttpResponse,
+  send,
+  textResponse as text,
+} from '../net/http-exchange.ts';
 import { probeMethods } from '../net/probes.ts';
-import { corsFields, refusalOfHost, refusalOfOrigin } from './access.ts';
+import { checkHost, checkOrigin, corsFields } from './access.ts';
 import { answerJson, type GatewayOptions, isGatewayPath, routeAt } from './gateway.ts';
-import type { RecentFigures } from './recent-figures.ts';
+import type { RecentMetrics } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {
   /** Undefined for a metrics listener. As in etcd, these flags do not apply there. */
@@ -24,17 +29,17 @@ export interface HttpOptions extends GatewayOptions {
   readonly problems: Pick<Problems, 'note'>;
   readonly member: Member;
   readonly registry: Registry;
-  readonly recent: RecentFigures;
+  readonly recent: RecentMetrics;
   readonly health: Health;
 }
 
-const json = (status: number, body: unknown): Answer => ({
+const json = (status: number, body: unknown): HttpResponse => ({
   status,
   fields: { 'Content-Type': 'application/json', 'X-Content-Type-Options': 'nosniff' },
   body: JSON.stringify(body),
 });
 
-const empty: Answer = { status: 200, fields: {}, body: '' };
+const empty: HttpResponse = { status: 200, fields: {}, body: '' };
 const notFound = text(404, '404 page not found\n');
 const notAllowed = text(405, 'Method Not Allowed\n');
 
@@ -49,22 +54,22 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
   const { flags, problems } = options;
   const { verb, target } = exchange;
   if (verb === 'OPTIONS' && target === '*') return send(exchange, empty);
-  const misdirected = flags && refusalOfHost(flags, exchange, problems);
+  const misdirected = flags && checkHost(flags, exchange, problems);
   if (misdirected) return send(exchange, misdirected);
   const fields = flags ? corsFields(flags, exchange) : {};
-  const reply = (answer: Answer): void => send(exchange, answer, fields);
+  const reply = (answer: HttpResponse): void => send(exchange, answer, fields);
   // OPTIONS is used for CORS preflights and HAProxy's health checks.
   if (flags && verb === 'OPTIONS') return reply(empty);
-  const place = placeOf(target);
-  if (place === null) return reply(text(400, 'malformed address\n'));
-  const { path, url } = place;
+  const parsed = parseTarget(target);
+  if (parsed === null) return reply(text(400, 'malformed address\n'));
+  const { path, url } = parsed;
   // A client has joined a path to an address that ends with a slash.
   if (url.pathname.includes('//')) {
     const clean = url.pathname.replace(/\/+/g, '/') + url.search;
     return reply({ status: 307, fields: { Location: clean }, body: '' });
   }
   if (flags?.hasGateway && isGatewayPath(path)) {
-    const foreign = refusalOfOrigin(flags, exchange, problems);
+    const foreign = checkOrigin(flags, exchange, problems);
     return foreign ? reply(foreign) : answerJson(options, path, exchange, fields);
   }
   let answer = text(500, 'internal error: see the log of this member\n');
@@ -80,12 +85,12 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
 
 /** Whether a request may use a connection reserved for health checks and operators. */
 export function isProbeTarget(target: string): boolean {
-  const path = placeOf(target)?.path ?? '';
+  const path = parseTarget(target)?.path ?? '';
   return !isGatewayPath(path) || probeMethods.has(routeAt(path)?.method ?? '');
 }
 
 /** The address of a request, and its path without escapes. Null if it is malformed. */
-function placeOf(target: string): { readonly url: URL; readonly path: string } | null {
+function parseTarget(target: string): { readonly url: URL; readonly path: string } | null {
   try {
     // If the path were resolved against a base URL, two leading slashes would begin a host.
     const url = new URL(target.startsWith('/') ? `http://node${target}` : target);
@@ -99,7 +104,7 @@ function routeOf(
   { member, registry, recent, health, flags }: HttpOptions,
   path: string,
   query: URLSearchParams,
-): (() => Answer | Promise<Answer>) | null {
+): (() => HttpResponse | Promise<HttpResponse>) | null {
   const [, kind, only] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? [];
   if (kind !== undefined) {
     const excluded = query.getAll('exclude');
@@ -120,7 +125,7 @@ function routeOf(
       };
     case '/health':
       return async () => {
-        const reason = await faultOf(member, health, query);
+        const reason = await unhealthyReason(member, health, query);
         return json(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
       };
     case '/metrics':
@@ -153,7 +158,11 @@ function routeOf(
 }
 
 /** Why a member is not healthy; empty if it is. */
-async function faultOf(member: Member, health: Health, query: URLSearchParams): Promise<string> {
+async function unhealthyReason(
+  member: Member,
+  health: Health,
+  query: URLSearchParams,
+): Promise<string> {
   const fails = (check: Check): boolean => health.obstacles.some((it) => it.fails === check);
   const alarm = health.alarms
     .filter(({ name }) => !query.getAll('exclude').includes(name))
@@ -179,7 +188,11 @@ async function failedChecks(member: Member, health: Health, asked: readonly Chec
   return failed;
 }
 
-function probe(asked: readonly Check[], failed: Map<Check, string>, isVerbose: boolean): Answer {
+function probe(
+  asked: readonly Check[],
+  failed: Map<Check, string>,
+  isVerbose: boolean,
+): HttpResponse {
   const isOk = !asked.some((name) => failed.has(name));
   const lines = asked.map((name) =>
     failed.has(name) ? `[-]${name} failed\n   ${failed.get(name)}\n` : `[+]${name} ok\n`,

@@ -4,18 +4,23 @@ import { after } from '../../../common/timers.ts';
 import {
   cancellation,
   type LongReply,
+  type OnCallEnd,
   type OnHandled,
-  type OnOver,
   type StreamCall,
 } from '../../../rpc/grpc/server.ts';
 import { codes, type GrpcError } from '../../../rpc/grpc/status.ts';
 import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { Account } from '../../../rpc/shares.ts';
-import { type Answer, type Fields, type HttpExchange, send } from '../net/http-exchange.ts';
+import {
+  type HttpExchange,
+  type HttpResponse,
+  type ResponseHeaders,
+  send,
+} from '../net/http-exchange.ts';
 import { isShort, MessageWriter } from './message-writer.ts';
 
-type Fault = Pick<GrpcError, 'message'> & { readonly code: number };
+type CallError = Pick<GrpcError, 'message'> & { readonly code: number };
 
 /** The HTTP status for each code of gRPC. */
 const statuses: { readonly [code: number]: number } = {
@@ -35,11 +40,11 @@ const statuses: { readonly [code: number]: number } = {
 };
 
 const jsonFields = { 'Content-Type': 'application/json', 'X-Content-Type-Options': 'nosniff' };
-const goodFields = { 'Grpc-Metadata-Content-Type': 'application/grpc', ...jsonFields };
+const successFields = { 'Grpc-Metadata-Content-Type': 'application/grpc', ...jsonFields };
 
 const statusOf = (code: number): number => statuses[code] ?? 500;
 
-export function errorAnswer({ code, message }: Fault): Answer {
+export function errorAnswer({ code, message }: CallError): HttpResponse {
   const challenge = code === codes.unauthenticated && {
     'WWW-Authenticate': message.replace(/[^ -~]/g, '?'),
   };
@@ -47,12 +52,15 @@ export function errorAnswer({ code, message }: Fault): Answer {
   return { status: statusOf(code), fields, body: JSON.stringify({ code, message }) };
 }
 
-const late: Fault = { code: codes.deadlineExceeded, message: 'context deadline exceeded' };
+const deadlineError: CallError = {
+  code: codes.deadlineExceeded,
+  message: 'context deadline exceeded',
+};
 
 export interface JsonCallOptions {
   readonly exchange: HttpExchange;
   /** Additional response headers. */
-  readonly fields: Fields;
+  readonly fields: ResponseHeaders;
   readonly response: MessageType<object>;
   readonly isStream: boolean;
   readonly account: Account;
@@ -72,7 +80,7 @@ export class JsonCall implements StreamCall {
   #hasStatus = false;
   isOver = false;
   onCancel: (() => void) | null = null;
-  onOver: OnOver | null = null;
+  onOver: OnCallEnd | null = null;
   readonly #startMs = performance.now();
   #sentBytes = 0;
   #cancelTimer: (() => void) | null = null;
@@ -97,13 +105,13 @@ export class JsonCall implements StreamCall {
   }
 
   limitTime(): void {
-    if (this.timeoutMs < 1) this.abort(late);
+    if (this.timeoutMs < 1) this.abort(deadlineError);
     else if (this.timeoutMs < 2 ** 31) {
-      this.#cancelTimer ??= after(this.timeoutMs, () => this.abort(late));
+      this.#cancelTimer ??= after(this.timeoutMs, () => this.abort(deadlineError));
     }
   }
 
-  #close(error: Fault | null): void {
+  #close(error: CallError | null): void {
     this.isOver = true;
     this.#cancelTimer?.();
     this.#options.openStreams?.delete(this);
@@ -133,11 +141,11 @@ export class JsonCall implements StreamCall {
     if (this.#hasStatus) return;
     this.#hasStatus = true;
     const { exchange, fields } = this.#options;
-    exchange.begin(status, { ...fields, ...(status === 200 ? goodFields : jsonFields) });
+    exchange.begin(status, { ...fields, ...(status === 200 ? successFields : jsonFields) });
   }
 
   /** Sends the whole response. */
-  #answer(answer: Answer): void {
+  #answer(answer: HttpResponse): void {
     this.account.sent(answer.body.length);
     send(this.#options.exchange, answer, this.#options.fields);
   }
@@ -190,7 +198,7 @@ export class JsonCall implements StreamCall {
     const text = (): Iterable<string> => jsonText(response, message);
     if (isShort(message.length)) {
       this.#close(null);
-      return this.#answer({ status: 200, fields: goodFields, body: [...text()].join('') });
+      return this.#answer({ status: 200, fields: successFields, body: [...text()].join('') });
     }
     this.#begin();
     this.#writer.addMessage(text, message.length);
@@ -204,7 +212,7 @@ export class JsonCall implements StreamCall {
     this.#writer.end();
   }
 
-  fail({ code, message }: Fault): void {
+  fail({ code, message }: CallError): void {
     if (this.isOver) return;
     const error = { code, message };
     const { exchange } = this.#options;
@@ -219,7 +227,7 @@ export class JsonCall implements StreamCall {
     else exchange.abort();
   }
 
-  abort(error: Fault): void {
+  abort(error: CallError): void {
     if (this.isOver) return;
     this.onCancel?.();
     this.fail(error);

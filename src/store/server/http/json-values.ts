@@ -1,7 +1,7 @@
 /** Splits a byte stream into consecutive JSON objects. */
 
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { KeptBytes } from '../../../rpc/kept-bytes.ts';
+import { ReassemblyBuffer } from '../../../rpc/kept-bytes.ts';
 
 const [quote, backslash, open, close] = [...'"\\{}'].map((character) => character.charCodeAt(0));
 const space = 0x20;
@@ -10,7 +10,7 @@ const space = 0x20;
 const longNumber = /[\d.]{16}/;
 
 /** Matches JSON strings and numbers. */
-const textOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Parses JSON with large numbers as strings, which protobuf's JSON mapping treats as equivalent. */
 function parseExactly(json: string): unknown {
@@ -19,15 +19,15 @@ function parseExactly(json: string): unknown {
   if (!longNumber.test(json)) return rounded;
   const quoted = (part: string): string =>
     part[0] !== '"' && Math.abs(Number(part)) > Number.MAX_SAFE_INTEGER ? `"${part}"` : part;
-  return JSON.parse(json.replace(textOrNumber, quoted));
+  return JSON.parse(json.replace(stringOrNumber, quoted));
 }
 
 export class JsonValues {
   readonly #maxBytes: number;
   readonly #onValue: (value: unknown) => void;
-  readonly #kept = new KeptBytes();
+  readonly #kept = new ReassemblyBuffer();
   #depth = 0;
-  #isInText = false;
+  #isInString = false;
   #isEscaped = false;
   #isStopped = false;
 
@@ -54,10 +54,10 @@ export class JsonValues {
     for (let at = 0; at < part.length; at++) {
       const byte = part[at];
       if (this.#isEscaped) this.#isEscaped = false;
-      else if (this.#isInText) {
+      else if (this.#isInString) {
         if (byte === backslash) this.#isEscaped = true;
-        else if (byte === quote) this.#isInText = false;
-      } else if (byte === quote) this.#isInText = true;
+        else if (byte === quote) this.#isInString = false;
+      } else if (byte === quote) this.#isInString = true;
       else if (byte === open) this.#depth++;
       // Fail immediately. Otherwise a client that keeps its stream open would never get the error.
       else if (this.#depth === 0 && (byte ?? 0) > space)

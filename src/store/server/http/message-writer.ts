@@ -16,7 +16,7 @@ export const isShort = (bytes: number): boolean => bytes <= 64 * 1024;
 /** Backpressure: writing pauses while the connection has more than this many bytes to send. */
 const maxQueuedBytes = 512 * 1024;
 
-interface Writing {
+interface PendingMessage {
   readonly text: () => Iterable<string>;
   readonly isLong: boolean;
   /** The memory that the message holds. */
@@ -27,7 +27,7 @@ export class MessageWriter {
   readonly #exchange: HttpExchange;
   readonly #account: Account;
   /** The queue of messages. The first is being written. */
-  readonly #writings: Writing[] = [];
+  readonly #queue: PendingMessage[] = [];
   #heldBytes = 0;
   #isEnding = false;
   #isDropped = false;
@@ -55,14 +55,14 @@ export class MessageWriter {
   /** Ends the response after the last queued message. */
   end(): void {
     this.#isEnding = true;
-    if (this.#writings.length === 0 && !this.#isDropped) this.#exchange.end();
+    if (this.#queue.length === 0 && !this.#isDropped) this.#exchange.end();
   }
 
   /** Discards all messages when the client has disconnected. */
   drop(): void {
     this.#hold(-this.#heldBytes);
     this.#isDropped = true;
-    this.#writings.length = 0;
+    this.#queue.length = 0;
   }
 
   #hold(bytes: number): void {
@@ -71,26 +71,26 @@ export class MessageWriter {
     this.#account.answers.add(bytes);
   }
 
-  #add(writing: Writing): void {
+  #add(message: PendingMessage): void {
     if (this.#isDropped) return;
-    this.#hold(writing.bytes);
-    if (this.#writings.push(writing) === 1) void this.#writeAll();
+    this.#hold(message.bytes);
+    if (this.#queue.push(message) === 1) void this.#writeAll();
   }
 
   /** Drains the queue. A short message at its head is written synchronously. */
   async #writeAll(): Promise<void> {
     const pause = sharedPauses(realLoop);
-    for (let next = this.#writings[0]; next !== undefined; next = this.#writings[0]) {
+    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       if (next.isLong) await this.#writeLong(next.text, pause);
       else this.#write([...next.text()].join(''));
       this.#hold(-next.bytes);
-      if (this.#writings.length > 1 || this.#isQueued) await this.#untilReady(pause);
-      this.#writings.shift();
+      if (this.#queue.length > 1 || this.#isQueued) await this.#untilReady(pause);
+      this.#queue.shift();
     }
     if (this.#isEnding) this.end();
   }
 
-  async #writeLong(text: Writing['text'], pause: () => Promise<void> | null): Promise<void> {
+  async #writeLong(text: PendingMessage['text'], pause: () => Promise<void> | null): Promise<void> {
     let kept: string[] | null = null;
     if (this.#exchange.announce !== undefined) {
       kept = [];

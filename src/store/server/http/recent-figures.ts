@@ -12,7 +12,7 @@ import type {
 import type { Clock } from '../../../replica/index.ts';
 
 const everyMs = 1000;
-const mostMoments = 300;
+const maxSamples = 300;
 
 /** A metric family, and a label filter for the samples to sum. */
 type Source = readonly [family: string, isMeant?: (labels: readonly string[]) => boolean];
@@ -54,12 +54,12 @@ const families: ReadonlySet<string> = new Set(
   [...Object.values(values), ...Object.values(histograms)].map(([family]) => family),
 );
 
-export class RecentFigures {
+export class RecentMetrics {
   readonly #registry: Registry;
   readonly #clock: Pick<Clock, 'now' | 'every'>;
-  readonly #life = randomUUID();
+  readonly #incarnation = randomUUID();
   readonly #bounds: { [name: string]: readonly number[] } = {};
-  readonly #moments: Moment[] = [];
+  readonly #samples: Moment[] = [];
 
   constructor(registry: Registry, clock: Pick<Clock, 'now' | 'every'>) {
     this.#registry = registry;
@@ -68,49 +68,51 @@ export class RecentFigures {
 
   /** Records a sample each second, until the clock's timers end. */
   begin(): void {
-    this.#clock.every(everyMs, () => this.#note());
+    this.#clock.every(everyMs, () => this.#sample());
   }
 
   /** Returns the samples after `atMs`, or all of them if the reader last saw another incarnation of this member. */
-  after(life: string | null, atMs: number): Recent {
-    const moments = this.#moments.filter((moment) => life !== this.#life || moment.atMs > atMs);
-    return { life: this.#life, nowMs: this.#clock.now(), bounds: this.#bounds, moments };
+  after(incarnation: string | null, atMs: number): Recent {
+    const moments = this.#samples.filter(
+      (moment) => incarnation !== this.#incarnation || moment.atMs > atMs,
+    );
+    return { life: this.#incarnation, nowMs: this.#clock.now(), bounds: this.#bounds, moments };
   }
 
-  #note(): void {
+  #sample(): void {
     const collected = new Map(this.#registry.collect(families).map((one) => [one.name, one]));
     const sums: { [name: string]: number } = {};
-    for (const [name, [family, isMeant]] of Object.entries(values)) {
-      const sum = sumOf(collected.get(family), isMeant);
+    for (const [name, [family, matches]] of Object.entries(values)) {
+      const sum = sumOf(collected.get(family), matches);
       if (sum !== null) sums[name] = sum;
     }
     const counts: { [name: string]: Counts } = {};
-    for (const [name, [family, isMeant = () => true]] of Object.entries(histograms)) {
+    for (const [name, [family, matches = () => true]] of Object.entries(histograms)) {
       const found = collected.get(family);
       if (found?.type !== 'histogram') continue;
-      const meant = found.samples.filter(({ labels }) => isMeant(labels));
+      const matching = found.samples.filter(({ labels }) => matches(labels));
       this.#bounds[name] = found.upperBounds;
       counts[name] = Array.from({ length: found.upperBounds.length + 1 }, (_, at) =>
-        meant.reduce(
+        matching.reduce(
           (sum, { cumulativeCounts, count }) => sum + (cumulativeCounts[at] ?? count),
           0,
         ),
       );
     }
-    this.#moments.push({ atMs: this.#clock.now(), values: sums, histograms: counts });
-    if (this.#moments.length > mostMoments) this.#moments.shift();
+    this.#samples.push({ atMs: this.#clock.now(), values: sums, histograms: counts });
+    if (this.#samples.length > maxSamples) this.#samples.shift();
   }
 }
 
 /** Null for a gauge without a value. A counter without samples has counted nothing yet. */
 function sumOf(
   family: CollectedFamily | undefined,
-  isMeant: Source[1] = () => true,
+  matches: Source[1] = () => true,
 ): number | null {
   if (family === undefined || family.type === 'histogram') return null;
   if (family.type === 'gauge' && family.samples.length === 0) return null;
   return family.samples.reduce(
-    (sum, { labels, value }) => (isMeant(labels) ? sum + value : sum),
+    (sum, { labels, value }) => (matches(labels) ? sum + value : sum),
     0,
   );
 }

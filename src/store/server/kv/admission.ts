@@ -12,7 +12,7 @@ import { apiError } from '../../api/errors.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
-import { operationsIn, type Price, priceOf, type Write } from '../space/price.ts';
+import { estimateSize, operationsIn, type SizeEstimate, type Write } from '../space/price.ts';
 import { type SpaceReports, verdicts } from '../space/reports.ts';
 import type { Quota } from './quota.ts';
 import { Reads } from './reads.ts';
@@ -67,12 +67,12 @@ export class Admission {
   async #admit(call: UnaryCall, write: Write, requestBytes: number): Promise<void> {
     const { member, quota, reports } = this.#options;
     const { hasPut } = write;
-    const price = await this.#priceOf(call, write, requestBytes);
+    const estimate = await this.#estimateSize(call, write, requestBytes);
     let verdict: number = verdicts.wait;
     await this.#wait(call, member.thresholds.spaceWaitMs, () => {
       if (hasPut && quota.isExceeded) verdict = this.#settle() ? verdicts.refuse : verdicts.wait;
-      else verdict = reports.ask(price, hasPut, call);
-      if (verdict === verdicts.refuse && quota.history?.makeRoom()) verdict = verdicts.wait;
+      else verdict = reports.ask(estimate, hasPut, call);
+      if (verdict === verdicts.refuse && quota.history?.reclaimSpace()) verdict = verdicts.wait;
       if (verdict === verdicts.wait) member.thresholds.onMode?.('a write waits for space');
       return verdict !== verdicts.wait;
     });
@@ -84,7 +84,7 @@ export class Admission {
     if (!quota.isFull) {
       this.#options.problems.note('space:write', {
         what: 'a write is too large for the disk space that is left',
-        cause: `it may need ${sizeText(price.bytes + price.rangeBytes)} at a majority of the voters`,
+        cause: `it may need ${sizeText(estimate.bytes + estimate.rangeBytes)} at a majority of the voters`,
         remedy: 'add space, compact the history, or split the write',
       });
     }
@@ -93,19 +93,19 @@ export class Admission {
     throw new GrpcError(code, hasPut ? message : `${message}: ${deletionAdvice}`);
   }
 
-  async #priceOf(call: UnaryCall, write: Write, requestBytes: number): Promise<Price> {
+  async #estimateSize(call: UnaryCall, write: Write, requestBytes: number): Promise<SizeEstimate> {
     const { member, reports } = this.#options;
-    let price = { bytes: requestBytes, rangeBytes: 0 };
-    if (reports.hasPlenty) return price;
+    let estimate = { bytes: requestBytes, rangeBytes: 0 };
+    if (reports.hasPlenty) return estimate;
     const operations = operationsIn(write.operation);
     // Catch up first, because the local state may not have all keys of the range yet.
     if (operations.some(({ requestDeleteRange }) => requestDeleteRange?.rangeEnd))
       await new Promise((done, fail) => member.query(done, { timeoutMs: call.timeoutMs, fail }));
-    const mostBytes = Math.max(0, ...Array.from(reports.known.values(), (it) => it.copyBytes));
+    const maxBytes = Math.max(0, ...Array.from(reports.known.values(), (it) => it.copyBytes));
     await this.#reads.run(call, operations.length, function* (slot) {
-      price = yield* priceOf(slot.view(member.machine.keys), write, requestBytes, mostBytes);
+      estimate = yield* estimateSize(slot.view(member.machine.keys), write, requestBytes, maxBytes);
     });
-    return price;
+    return estimate;
   }
 
   /** Returns whether the size is settled, and otherwise starts a compaction if the quota is exceeded. */
@@ -113,7 +113,7 @@ export class Admission {
     const { member, quota } = this.#options;
     if (quota.isSettled) return true;
     member.thresholds.onMode?.('a call waits for the size');
-    if (quota.isExceeded) void quota.history?.makeRoom();
+    if (quota.isExceeded) void quota.history?.reclaimSpace();
     return false;
   }
 

@@ -42,10 +42,10 @@ export function compactRegularly(options: AutoCompactionOptions): void {
   const intervalMs = Math.min(longestIntervalMs, Math.max(1000, retention.ms / 10));
   /** The samples, oldest first. Downtime is unknown, and does not count towards their age. */
   let samples: readonly Sample[] = file.load();
-  let lookedMs = clock.now();
+  let polledMs = clock.now();
   clock.every(intervalMs, () => {
-    const passedMs = clock.now() - lookedMs;
-    lookedMs += passedMs;
+    const passedMs = clock.now() - polledMs;
+    polledMs += passedMs;
     samples = samples.map(({ ageMs, revision }) => ({ ageMs: ageMs + passedMs, revision }));
     const { revision } = keyspace();
     const newest = samples.at(-1);

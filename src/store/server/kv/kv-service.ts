@@ -42,14 +42,14 @@ export function kvService(
   const read = (
     request: Buffer,
     call: UnaryCall,
-    isOwn: boolean,
+    isLocal: boolean,
     answer: () => void | Promise<void>,
   ): void => {
     const run = (): void => {
       if (call.isOver) return;
       attempt(call, () => void answer()?.catch((error: unknown) => call.fail(grpcErrorOf(error))));
     };
-    if (isOwn) member.queryOwn(run, call.timeoutMs, (error) => call.fail(error));
+    if (isLocal) member.queryOwn(run, call.timeoutMs, (error) => call.fail(error));
     else batches.add(run, call, request.length);
   };
   const write = (
@@ -123,10 +123,10 @@ export function kvService(
   };
 }
 
-function hasPut({ success, failure }: ReceivedTxn, isMeant: (put: PutRequest) => boolean): boolean {
+function hasPut({ success, failure }: ReceivedTxn, matches: (put: PutRequest) => boolean): boolean {
   const has = ({ requestPut, requestTxn }: ReceivedOperation): boolean =>
-    (requestPut !== undefined && isMeant(requestPut)) ||
-    (requestTxn !== undefined && hasPut(requestTxn, isMeant));
+    (requestPut !== undefined && matches(requestPut)) ||
+    (requestTxn !== undefined && hasPut(requestTxn, matches));
   return success.some(has) || failure.some(has);
 }
 

@@ -38,10 +38,11 @@ export function mayBeTooLarge(
   pairBytes: number,
 ): boolean {
   const { bytes } = machine.size;
-  let most = 0;
-  for (const { rangeEnd } of ranges) most += rangeEnd === '' ? Math.min(pairBytes, bytes) : bytes;
+  let maxBytes = 0;
+  for (const { rangeEnd } of ranges)
+    maxBytes += rangeEnd === '' ? Math.min(pairBytes, bytes) : bytes;
   // A single pair can always be returned.
-  return most > Math.max(pairBytes, maxHeldBytes(call));
+  return maxBytes > Math.max(pairBytes, maxHeldBytes(call));
 }
 
 /** Reads the ranges from this member's local state, and rejects if they do not fit in memory. */

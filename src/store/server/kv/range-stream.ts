@@ -12,7 +12,7 @@ import {
   responseHeader,
 } from '../../api/kv.ts';
 import { checkRange } from '../../mvcc/checks.ts';
-import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
+import { isInOrder, streamResponse } from '../../mvcc/ranges.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods, streaming } from '../net/unary.ts';
@@ -84,7 +84,7 @@ function* send(
     }
   };
   const state = { onLong: slot.onLong, ...slot.view(member.machine.keys) };
-  const reading = takeAnswer(state, request, take);
+  const reading = streamResponse(state, request, take);
   const { more, count, revision } = yield* reading;
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));

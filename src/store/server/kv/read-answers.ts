@@ -3,26 +3,26 @@
  * read twice: once to compute its length, which gRPC sends first, and once to stream it to the client.
  */
 
-import { giveBack } from '../../../rpc/blocks.ts';
+import { releaseBlock } from '../../../rpc/blocks.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { type KeyValue, type RangeRequest, rangeResponse } from '../../api/kv.ts';
 import { readTransaction } from '../../mvcc/paths.ts';
 import {
   isInOrder,
-  isOneNewest,
+  isPointRead,
   type RangeState,
   readRange,
-  takeAnswer,
+  streamResponse,
 } from '../../mvcc/ranges.ts';
 import type { TxnRequest } from '../../mvcc/requests.ts';
 import type { StepEnd, Steps } from '../../mvcc/steps.ts';
-import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
+import { encodeKvs, encodeRange, encodeTxn, maxEncodedBytes } from '../machine/answers.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadSlot, Reads } from './reads.ts';
 
 /** The longest message that etcd sends, in bytes. */
-const maxAnswerBytes = 2 ** 31 - 1;
+const maxResponseBytes = 2 ** 31 - 1;
 
 /** Answers a range request. Returns a promise only if the read must wait. */
 export function answerRange(
@@ -33,7 +33,7 @@ export function answerRange(
 ): void | Promise<void> {
   member.rightsOf(call)?.read(request);
   member.machine.counts.ranges++;
-  if (isOneNewest(request))
+  if (isPointRead(request))
     return reads.run(call, 'oneKey', (slot) => sendKey(member, request, call, slot));
   const parts = request.rangeEnd === '' ? 'oneKey' : 1;
   return reads.run(call, parts, (slot) => sendRange(member, request, call, slot));
@@ -47,7 +47,7 @@ function* sendKey(
 ): Steps<void> {
   const result = yield* readRange(slot.view(member.machine.keys), request);
   const [kv] = result.kvs;
-  if (kv !== undefined && !slot.hold(mostBytes(kv)))
+  if (kv !== undefined && !slot.hold(maxEncodedBytes(kv)))
     return yield* sendRange(member, request, call, slot);
   call.reply(member.header(result.revision), encodeRange(result));
 }
@@ -69,17 +69,17 @@ function* sendRange(
     for (const part of encodeKvs(kvs)) {
       bytes += part.length;
       if (parts !== null && mayStream && !slot.hold(part.length)) {
-        for (const earlier of parts) giveBack(earlier);
+        for (const earlier of parts) releaseBlock(earlier);
         parts = null;
         slot.release();
         if (!slot.beginStreaming()) return null;
       }
-      if (parts === null) giveBack(part);
+      if (parts === null) releaseBlock(part);
       else parts.push(part);
     }
-    if (bytes > maxAnswerBytes) throw tooLong(bytes);
+    if (bytes > maxResponseBytes) throw tooLong(bytes);
   };
-  const { more, count } = yield* takeAnswer(state, request, add);
+  const { more, count } = yield* streamResponse(state, request, add);
   const last = rangeResponse.encode({ more, count });
   if (parts !== null) return call.reply(header, ...parts, last);
   slot.release();
@@ -91,13 +91,13 @@ function* sendRange(
     for (let at = 0; at < kvs.length; ) {
       const from = at;
       for (let size = 0; at < kvs.length && size < stepBytes; at++) {
-        size += mostBytes(kvs[at] as KeyValue);
+        size += maxEncodedBytes(kvs[at] as KeyValue);
       }
       for (const part of encodeKvs(kvs.slice(from, at))) reply.add(part);
       await slot.untilRead();
     }
   };
-  yield* takeAnswer(state, request, send);
+  yield* streamResponse(state, request, send);
   reply.add(last);
   reply.end();
 }
@@ -145,7 +145,7 @@ export function viewFor(member: Member, call: UnaryCall, slot: ReadSlot): RangeS
 const tooLong = (bytes: number): GrpcError =>
   new GrpcError(
     codes.resourceExhausted,
-    `grpc: trying to send message larger than max (${bytes} vs. ${maxAnswerBytes})`,
+    `grpc: trying to send message larger than max (${bytes} vs. ${maxResponseBytes})`,
   );
 
 const tooLarge = (maxBytes: number): GrpcError =>

@@ -5,12 +5,17 @@
 
 import { defaultTickMs } from '../../../replica/index.ts';
 import { callBytes, unlimited } from '../../../rpc/shares.ts';
-import { type Answering, type Member, requestTimeoutMs, slowRequestMs } from '../member/member.ts';
+import {
+  type Member,
+  type RequestContext,
+  requestTimeoutMs,
+  slowRequestMs,
+} from '../member/member.ts';
 import { attempt } from '../net/unary.ts';
 
 interface Read {
   readonly read: () => void;
-  readonly call: Answering;
+  readonly call: RequestContext;
   /** The bytes that are charged to the caller's account. */
   readonly bytes: number;
 }
@@ -32,7 +37,7 @@ export class ReadBatches {
   }
 
   /** Like `Member.query`. Refuses the read if its connection has too many open. */
-  add(read: () => void, call: Answering, requestBytes: number): void {
+  add(read: () => void, call: RequestContext, requestBytes: number): void {
     const { account = unlimited } = call;
     const bytes = callBytes + requestBytes;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());

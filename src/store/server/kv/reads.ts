@@ -36,7 +36,7 @@ const abandonedMs = 5 * 60_000;
 /** The kinds of slots. */
 type Slots = { readonly [kind in 'oneKey' | 'quick' | 'long' | 'streaming']: ReadSlots };
 
-interface Setting {
+interface ReadContext {
   readonly slots: Slots;
   readonly thresholds: Thresholds;
   readonly clock: Pick<Clock, 'after' | 'now'>;
@@ -47,7 +47,7 @@ interface Setting {
 type Read = (slot: ReadSlot) => Steps<void>;
 
 export class Reads {
-  readonly #setting: Setting;
+  readonly #context: ReadContext;
 
   constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
     const slotsOf = (bytes: number): ReadSlots =>
@@ -59,7 +59,7 @@ export class Reads {
       long: new ReadSlots(longSlots, clock, true),
       streaming: slotsOf(rangeBytes),
     };
-    this.#setting = { slots, thresholds, clock, pause: sharedPauses(loop) };
+    this.#context = { slots, thresholds, clock, pause: sharedPauses(loop) };
   }
 
   /**
@@ -72,11 +72,11 @@ export class Reads {
   }
 
   *#attempts(call: UnaryCall, parts: number | 'oneKey', read: Read): Steps<void> {
-    const { slots, thresholds } = this.#setting;
+    const { slots, thresholds } = this.#context;
     const quickSteps = thresholds.quickSteps * (2 + (parts === 'oneKey' ? 1 : parts));
     for (let first = parts === 'oneKey' ? slots.oneKey : slots.quick; ; ) {
       const release = first.tryAcquire(call) ?? (yield* awaited(first.acquire(call)));
-      const slot = new ReadSlot(this.#setting, call, first, release, quickSteps);
+      const slot = new ReadSlot(this.#context, call, first, release, quickSteps);
       try {
         if (call.isOver) return;
         const steps = until(read(slot), () => slot.lacking !== null);
@@ -99,7 +99,7 @@ export class ReadSlot {
    * The kind of slot that the read needs and could not get. The read ends with its step, and restarts in such a slot.
    */
   lacking: 'long' | 'streaming' | null = null;
-  readonly #setting: Setting;
+  readonly #context: ReadContext;
   readonly #call: UnaryCall;
   #slots: ReadSlots;
   #releaseSlot: Release;
@@ -109,13 +109,13 @@ export class ReadSlot {
   #view: KeyspaceView | null = null;
 
   constructor(
-    setting: Setting,
+    context: ReadContext,
     call: UnaryCall,
     slots: ReadSlots,
     release: Release,
     quickSteps: number,
   ) {
-    this.#setting = setting;
+    this.#context = context;
     this.#call = call;
     this.#slots = slots;
     this.#releaseSlot = release;
@@ -136,9 +136,9 @@ export class ReadSlot {
   /** @throws GrpcError when the client is gone */
   pause(): Promise<void> | null {
     if (this.lacking !== null) return null;
-    if (this.#call.isOver) throw gone();
+    if (this.#call.isOver) throw disconnectedError();
     if (--this.#quickSteps < 0 && !this.#moveTo('long')) return null;
-    return this.#setting.pause();
+    return this.#context.pause();
   }
 
   /**
@@ -147,7 +147,7 @@ export class ReadSlot {
   hold(bytes: number): boolean {
     const { account } = this.#call;
     const wholeBytes = this.#heldBytes + bytes;
-    if (bytes > 0 && !mayHold(account, bytes, wholeBytes, this.#setting.thresholds)) return false;
+    if (bytes > 0 && !mayHold(account, bytes, wholeBytes, this.#context.thresholds)) return false;
     account.answers.add(bytes);
     this.#heldBytes = wholeBytes;
     return true;
@@ -164,7 +164,7 @@ export class ReadSlot {
   }
 
   #moveTo(kind: 'long' | 'streaming'): boolean {
-    const { slots } = this.#setting;
+    const { slots } = this.#context;
     if (this.#slots === slots[kind] || this.#slots === slots.streaming) return true;
     const release = slots[kind].tryAcquire(this.#call);
     if (release !== null) {
@@ -180,7 +180,7 @@ export class ReadSlot {
    * to a waiting one.
    */
   async untilRead(): Promise<void> {
-    const { slots, thresholds, clock } = this.#setting;
+    const { slots, thresholds, clock } = this.#context;
     const call = this.#call;
     let sinceMs = clock.now();
     let waitingBytes = call.waitingBytes;
@@ -195,7 +195,7 @@ export class ReadSlot {
         throw call.account.refuse();
       await wait(clock, nextCheckMs(waitedMs));
     }
-    if (call.isOver) throw gone();
+    if (call.isOver) throw disconnectedError();
   }
 
   end(): void {
@@ -216,4 +216,5 @@ export function mayHold(
   return wholeBytes <= smallAnswerBytes ? answers.hasRoomForSmall(bytes) : answers.hasRoom(bytes);
 }
 
-const gone = (): GrpcError => new GrpcError(codes.cancelled, 'the client has disconnected');
+const disconnectedError = (): GrpcError =>
+  new GrpcError(codes.cancelled, 'the client has disconnected');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import { damageOf, type FileDamage } from '../../../persistence/file-damage.ts';
 import { samplesFile } from '../directory/files.ts';
-import { sealed, unsealed } from '../directory/sealed-json.ts';
+import { parseWithChecksum, stringifyWithChecksum } from '../directory/sealed-json.ts';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';
 
 export interface Sample {
@@ -37,7 +37,7 @@ export class SampleFile {
   load(): readonly Sample[] {
     try {
       const text = this.#files.read(this.#path);
-      const { cluster, samples } = text === null ? {} : unsealed(this.#path, text);
+      const { cluster, samples } = text === null ? {} : parseWithChecksum(this.#path, text);
       const isUsable = cluster === this.#cluster() && Array.isArray(samples);
       return isUsable && samples.every(isSample) ? samples : [];
     } catch (error) {
@@ -55,7 +55,10 @@ export class SampleFile {
     if (this.#isSaving) return;
     this.#isSaving = true;
     try {
-      await this.#files.replaceSoon(this.#path, sealed({ cluster: this.#cluster(), samples }));
+      await this.#files.replaceSoon(
+        this.#path,
+        stringifyWithChecksum({ cluster: this.#cluster(), samples }),
+      );
     } catch (error) {
       // The next sample tries again, and the member reports its full disk anyway.
       if (!isDiskFull(error)) throw error;

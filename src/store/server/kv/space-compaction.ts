@@ -23,7 +23,7 @@ export interface SpaceCompactionOptions {
   readonly log: Log;
 }
 
-const lookMs = 1000;
+const pollMs = 1000;
 
 /** The share of the quota at which steps begin. The rest is headroom for writes that arrive meanwhile. */
 export const compactedShare = 0.95;
@@ -39,7 +39,7 @@ export class SpaceCompaction {
 
   constructor(options: SpaceCompactionOptions) {
     this.#options = options;
-    options.clock.every(lookMs, () => {
+    options.clock.every(pollMs, () => {
       if (this.#isNearlyFull) void this.#begin(stepShares.early);
     });
   }
@@ -50,7 +50,7 @@ export class SpaceCompaction {
   }
 
   /** Compacts for a write that does not fit. Resolves after a step. Null if no compaction can help. */
-  makeRoom(): Promise<void> | null {
+  reclaimSpace(): Promise<void> | null {
     return this.#begin(stepShares.urgent);
   }
 

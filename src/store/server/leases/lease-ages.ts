@@ -25,7 +25,7 @@ export class LeaseAges {
   /** When each lease was granted or renewed, in `#countedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
   /** The time of renewal for leases that `#renewedMs` lacks. */
-  #othersMs = 0;
+  #defaultRenewedMs = 0;
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;
   /** The leases whose age should be fetched from the leader. Null until `unsure` is first read. */
@@ -40,13 +40,13 @@ export class LeaseAges {
   readonly isLong = (lease: Lease): boolean => 1000 * lease.ttl > this.#thresholds.longLeaseMs;
 
   /** Advances all ages. Call it only for time during which there was a leader. */
-  pass(ms: number): void {
+  advance(ms: number): void {
     this.#countedMs += ms;
   }
 
   /** The time that a new leader must give a lease, in milliseconds. */
   leftMs(lease: Lease): number {
-    const ageMs = this.#countedMs - (this.#renewedMs.get(lease) ?? this.#othersMs);
+    const ageMs = this.#countedMs - (this.#renewedMs.get(lease) ?? this.#defaultRenewedMs);
     const ttlMs = 1000 * lease.ttl;
     return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs);
   }
@@ -68,7 +68,7 @@ export class LeaseAges {
     if (term > this.leases.term && this.#loggedTerm !== this.leases.term) {
       this.#renewedMs.clear();
       this.#unsure?.clear();
-      this.#othersMs = this.#countedMs;
+      this.#defaultRenewedMs = this.#countedMs;
     }
     if (logsRenewals && term >= this.leases.term) this.#loggedTerm = term;
     for (const id of renewed) {
@@ -94,7 +94,7 @@ export class LeaseAges {
     this.#thresholds.onMode?.('a member learns the age of a lease');
     if (loggedTerm === this.leases.term) this.#loggedTerm = loggedTerm;
     const renewedMs = this.#countedMs - 1000 * (lease.ttl - seconds - 1);
-    const ownMs = this.#renewedMs.get(lease) ?? this.#othersMs;
+    const ownMs = this.#renewedMs.get(lease) ?? this.#defaultRenewedMs;
     this.#renewedMs.set(lease, Math.min(renewedMs, ownMs));
   }
 }

@@ -10,9 +10,9 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs, roundTripMs } from '../member/waits.ts';
 import type { LeaseClock } from './lease-clock.ts';
-import { type LeaseNote, leaseNote } from './lease-note.ts';
+import { type LeaseMessage, leaseMessage } from './lease-note.ts';
 
-export interface LeaseAnswersOptions {
+export interface LeaseResponderOptions {
   readonly member: Member;
   readonly leaseClock: LeaseClock;
   readonly clock: Clock;
@@ -21,43 +21,43 @@ export interface LeaseAnswersOptions {
 /** How long a renewal waits for its log entry, in milliseconds; raised to two round trips on slow networks. */
 const loggingMs = 1000;
 
-export class LeaseAnswers {
-  readonly #options: LeaseAnswersOptions;
+export class LeaseResponder {
+  readonly #options: LeaseResponderOptions;
   /** The requests in progress, keyed by number and sender. */
   readonly #open = new Set<string>();
   renewedCount = 0;
 
-  constructor(options: LeaseAnswersOptions) {
+  constructor(options: LeaseResponderOptions) {
     this.#options = options;
   }
 
   /** Resolves to the response, or to null if this member is not the leader or the request is a duplicate. */
-  async answer(from: string, question: LeaseNote): Promise<LeaseNote | null> {
+  async answer(from: string, request: LeaseMessage): Promise<LeaseMessage | null> {
     const { leaseClock } = this.#options;
-    const key = `${question.number} ${from}`;
+    const key = `${request.number} ${from}`;
     if (this.#open.has(key)) return null;
     this.#open.add(key);
     if (!leaseClock.isCounting) await leaseClock.announcement;
-    const release = leaseClock.hold(question.isRenewal ? question.ids : []);
+    const release = leaseClock.hold(request.isRenewal ? request.ids : []);
     try {
-      return leaseClock.isCounting ? await this.#answerAsLeader(from, question) : null;
+      return leaseClock.isCounting ? await this.#answerAsLeader(from, request) : null;
     } finally {
       release();
       this.#open.delete(key);
     }
   }
 
-  async #answerAsLeader(from: string, question: LeaseNote): Promise<LeaseNote | null> {
+  async #answerAsLeader(from: string, request: LeaseMessage): Promise<LeaseMessage | null> {
     const { member, leaseClock, clock } = this.#options;
     const { term } = leaseClock;
-    const logging = question.isRenewal ? leaseClock.logRenewals(question.ids) : null;
+    const logging = request.isRenewal ? leaseClock.logRenewals(request.ids) : null;
     // Committing an entry that was proposed after the request also confirms leadership.
     const isLogged = logging !== null && (await this.#awaitLog(logging));
-    const read = (): LeaseNote | null => (leaseClock.term === term ? this.#read(question) : null);
-    if (isLogged || this.#isConfirmedBy(from, question.term)) return read();
+    const read = (): LeaseMessage | null => (leaseClock.term === term ? this.#read(request) : null);
+    if (isLogged || this.#isConfirmedBy(from, request.term)) return read();
     for (let limitMs = quorumWaitMs(member); leaseClock.term === term; limitMs *= 2) {
       const startMs = clock.now();
-      const answer = await new Promise<LeaseNote | null>((resolve) => {
+      const answer = await new Promise<LeaseMessage | null>((resolve) => {
         member.query(() => resolve(read()), {
           timeoutMs: Number.POSITIVE_INFINITY,
           fail: () => resolve(null),
@@ -98,12 +98,12 @@ export class LeaseAnswers {
     return hasQuorum(membership, (voter) => voter === node || voter === from);
   }
 
-  #read({ number, isRenewal, ids }: LeaseNote): LeaseNote {
+  #read({ number, isRenewal, ids }: LeaseMessage): LeaseMessage {
     const { member, leaseClock } = this.#options;
     const { leases } = member.machine;
     const { revision } = member.machine.keys;
     if (isRenewal) this.renewedCount += ids.length;
-    return leaseNote.create({
+    return leaseMessage.create({
       number,
       isAnswer: true,
       term: leaseClock.term,

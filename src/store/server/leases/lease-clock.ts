@@ -29,7 +29,7 @@ export interface LeaseClockOptions {
 }
 
 /** How often to check for expired leases, in milliseconds. */
-const lookMs = 250;
+const pollMs = 250;
 
 /**
  * The maximum delay between two batches of expiries, in milliseconds. This matches etcd's rate of 1000 leases per
@@ -41,7 +41,7 @@ const expiryPauseMs = 100;
  * The deadline of a lease whose expiry has been proposed. Even if the outcome is unknown, the command may be applied at
  * any time, so this leader no longer renews the lease.
  */
-const ending = Number.NEGATIVE_INFINITY;
+const expiring = Number.NEGATIVE_INFINITY;
 
 interface Timing {
   readonly lease: Lease;
@@ -65,7 +65,7 @@ export class LeaseClock {
   #isCounting = false;
   /** The time that has passed without stalls. */
   #passedMs = 0;
-  #lookedMs: number;
+  #polledMs: number;
   readonly #timings = new Map<Lease, Timing>();
   /**
    * A timer wheel: the leases that may expire in each `pollMs` period. A renewed lease is moved only when its old
@@ -80,8 +80,8 @@ export class LeaseClock {
 
   constructor(options: LeaseClockOptions) {
     this.#options = options;
-    this.#lookedMs = options.clock.now();
-    options.clock.every(lookMs, () => this.#look());
+    this.#polledMs = options.clock.now();
+    options.clock.every(pollMs, () => this.#poll());
   }
 
   get isCounting(): boolean {
@@ -113,7 +113,7 @@ export class LeaseClock {
   async #announce(term: number): Promise<void> {
     while (!(await this.#submit(term, {}))) {
       if (this.#leading !== term) return;
-      await wait(this.#options.clock, lookMs);
+      await wait(this.#options.clock, pollMs);
     }
     if (this.#leading !== term) return;
     this.#isCounting = true;
@@ -153,7 +153,7 @@ export class LeaseClock {
     const due: Timing[] = [];
     for (const id of ids) {
       const timing = this.#timingOf(id);
-      if (timing === undefined || timing.isLogging || timing.endMs === ending) continue;
+      if (timing === undefined || timing.isLogging || timing.endMs === expiring) continue;
       if (!this.#isUnlogged(timing, longLeaseMs / 2)) continue;
       timing.isLogging = true;
       due.push(timing);
@@ -182,7 +182,7 @@ export class LeaseClock {
    */
   renew(id: bigint): number {
     const timing = this.#timingOf(id);
-    if (timing === undefined || timing.endMs === ending) return 0;
+    if (timing === undefined || timing.endMs === expiring) return 0;
     this.#extend(timing);
     const { longLeaseMs } = this.#options.thresholds;
     if (this.#isUnlogged(timing, longLeaseMs)) return Math.floor(longLeaseMs / 1000);
@@ -190,7 +190,7 @@ export class LeaseClock {
   }
 
   #extend(timing: Timing): void {
-    if (timing.endMs !== ending) timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
+    if (timing.endMs !== expiring) timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
   }
 
   /** The time that a lease has left, in whole seconds; -1 if there is no such lease. */
@@ -207,8 +207,8 @@ export class LeaseClock {
   }
 
   get #nowMs(): number {
-    const sinceMs = this.#options.clock.now() - this.#lookedMs;
-    return this.#passedMs + Math.min(sinceMs, 2 * lookMs);
+    const sinceMs = this.#options.clock.now() - this.#polledMs;
+    return this.#passedMs + Math.min(sinceMs, 2 * pollMs);
   }
 
   #begin(lease: Lease, leftMs: number): void {
@@ -219,7 +219,7 @@ export class LeaseClock {
   }
 
   #schedule(timing: Timing): void {
-    timing.period = Math.max(this.#period + 1, Math.ceil(timing.endMs / lookMs));
+    timing.period = Math.max(this.#period + 1, Math.ceil(timing.endMs / pollMs));
     const known = this.#periods.get(timing.period);
     if (known === undefined) this.#periods.set(timing.period, new Set([timing]));
     else known.add(timing);
@@ -235,17 +235,17 @@ export class LeaseClock {
   }
 
   /** Advances the timer wheel. Returns a promise if any leases are due. */
-  #look(): Promise<void> | null {
+  #poll(): Promise<void> | null {
     const nowMs = this.#nowMs;
-    if (this.#options.hasLeader()) this.ages.pass(nowMs - this.#passedMs);
+    if (this.#options.hasLeader()) this.ages.advance(nowMs - this.#passedMs);
     this.#passedMs = nowMs;
-    this.#lookedMs = this.#options.clock.now();
+    this.#polledMs = this.#options.clock.now();
     const expired: Timing[] = [];
-    while (this.#period < Math.floor(nowMs / lookMs)) {
+    while (this.#period < Math.floor(nowMs / pollMs)) {
       this.#period++;
-      const met = this.#periods.get(this.#period) ?? [];
+      const candidates = this.#periods.get(this.#period) ?? [];
       this.#periods.delete(this.#period);
-      for (const timing of met) {
+      for (const timing of candidates) {
         if (timing.endMs > nowMs) this.#schedule(timing);
         else expired.push(timing);
       }
@@ -270,13 +270,13 @@ export class LeaseClock {
   /** Proposes the expiry of the leases that are still due, and reschedules the rest. */
   async #expireSome(term: number, timings: readonly Timing[]): Promise<void> {
     const limitMs = this.#passedMs - this.#options.roundTripMs();
-    const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);
+    const isTracked = ({ lease }: Timing): boolean => this.#timings.has(lease);
     // Meanwhile, the leases may have been renewed, or revoked and granted again with the same id.
-    const due = timings.filter((it) => isThere(it) && it.holds === 0 && it.endMs <= limitMs);
+    const due = timings.filter((it) => isTracked(it) && it.holds === 0 && it.endMs <= limitMs);
     const ids = due.map(({ lease }) => lease.id);
-    for (const timing of due) timing.endMs = ending;
+    for (const timing of due) timing.endMs = expiring;
     if (ids.length > 0 && (await this.#submit(term, { ids }))) this.expiredCount += ids.length;
     if (term !== this.#leading) return;
-    for (const timing of timings) if (isThere(timing)) this.#schedule(timing);
+    for (const timing of timings) if (isTracked(timing)) this.#schedule(timing);
   }
 }

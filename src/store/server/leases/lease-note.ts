@@ -4,7 +4,7 @@ import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
 /** A request to the leader, or the response, which echoes the request's `number`. */
-export interface LeaseNote {
+export interface LeaseMessage {
   readonly number: number;
   readonly isAnswer: boolean;
   readonly isRenewal: boolean;
@@ -19,7 +19,7 @@ export interface LeaseNote {
   readonly revision: number;
 }
 
-export const leaseNote: MessageType<LeaseNote> = new MessageType({
+export const leaseMessage: MessageType<LeaseMessage> = new MessageType({
   number: int(1),
   isAnswer: bool(2),
   isRenewal: bool(3),

@@ -7,7 +7,7 @@ import type { Leases } from '../../mvcc/leases.ts';
 import type { Problems } from '../log/problems.ts';
 
 /** Returns a check for requests that add a lease, or a key with a lease. It throws if the limit is exceeded. */
-export function leaseRoom(
+export function leaseMemoryCheck(
   leases: () => Pick<Leases, 'bytes' | 'size'>,
   maxBytes: number,
   problems: Pick<Problems, 'note'>,

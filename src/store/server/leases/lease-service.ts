@@ -30,14 +30,14 @@ const maxOpenRenewals = 100_000;
  * A lease lasts at least this many round trips. A renewal may take two, and clients wait a third of the TTL between
  * renewals.
  */
-const leastRoundTrips = 4.5;
+const minRoundTrips = 4.5;
 
 /** The minimum TTL, in seconds. As in etcd, a lease outlasts 1.5 times the configured election timeout. */
-function leastTtl(member: Member, times: MemberFlags['electionTimes']): number {
+function minTtl(member: Member, times: MemberFlags['electionTimes']): number {
   const { heartbeatMs = 1, electionMs = 0 } = times ?? {};
   const byFlags = heartbeatMs * Math.floor(1.5 * Math.floor(electionMs / heartbeatMs));
-  const leastMs = Math.max(byFlags, leastRoundTrips * roundTripMs(member));
-  return Math.max(ttls.least, Math.ceil(leastMs / 1000));
+  const minMs = Math.max(byFlags, minRoundTrips * roundTripMs(member));
+  return Math.max(ttls.least, Math.ceil(minMs / 1000));
 }
 
 type LeaseLimits = Pick<KvLimits, 'admission' | 'checkLeases'> & Pick<MemberFlags, 'electionTimes'>;
@@ -54,8 +54,8 @@ export function leaseService(
       admission.admit(bytes, call, { hasPut: true }, () => {
         checkLeases();
         if (TTL > ttls.most) throw apiError('ttlTooLarge');
-        const least = leastTtl(member, electionTimes);
-        const request = { TTL: Math.max(TTL, least), ID: ID || newLeaseId() };
+        const minSeconds = minTtl(member, electionTimes);
+        const request = { TTL: Math.max(TTL, minSeconds), ID: ID || newLeaseId() };
         member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
       });
     }),
@@ -77,10 +77,10 @@ export function leaseService(
         lease: Pick<Lease, 'ttl' | 'keys'> | undefined,
         revision: number,
       ): void => {
-        const isThere = lease !== undefined && seconds >= 0;
-        const known = isThere && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
-        const response = { ID, TTL: isThere ? seconds : -1, ...known };
-        replyIfRoom(member, call, revision, leaseTimeToLiveResponse.encode(response));
+        const exists = lease !== undefined && seconds >= 0;
+        const known = exists && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
+        const response = { ID, TTL: exists ? seconds : -1, ...known };
+        replyWithinLimit(member, call, revision, leaseTimeToLiveResponse.encode(response));
       };
       const read = ({ seconds, ttl, revision }: LeaseTime): void => {
         // This member may be far behind, so it uses its own copy only if the leader's answer is not enough.
@@ -99,14 +99,24 @@ export function leaseService(
         const rights = member.rightsOf(call);
         const leases = [...machine.leases.all()].map(({ id }) => ({ ID: id }));
         for (const { ID } of leases) rights?.readLease(ID);
-        replyIfRoom(member, call, machine.keys.revision, leaseLeasesResponse.encode({ leases }));
+        replyWithinLimit(
+          member,
+          call,
+          machine.keys.revision,
+          leaseLeasesResponse.encode({ leases }),
+        );
       }, call),
     ),
   };
 }
 
 /** Sends a potentially long list, unless it exceeds the client's memory limit. */
-function replyIfRoom(member: Member, call: UnaryCall, revision: number, body: Uint8Array): void {
+function replyWithinLimit(
+  member: Member,
+  call: UnaryCall,
+  revision: number,
+  body: Uint8Array,
+): void {
   const { account } = call;
   if (!mayHold(account, body.length, body.length, member.thresholds)) throw account.refuse();
   call.reply(member.header(revision), body);

@@ -4,10 +4,10 @@
  */
 
 import { apiError } from '../../api/errors.ts';
-import { LeaseAnswers, type LeaseAnswersOptions } from './lease-answers.ts';
-import { type LeaseNote, leaseNote } from './lease-note.ts';
+import { LeaseResponder, type LeaseResponderOptions } from './lease-answers.ts';
+import { type LeaseMessage, leaseMessage } from './lease-note.ts';
 
-export interface LeaseTimesOptions extends LeaseAnswersOptions {
+export interface LeaseTimesOptions extends LeaseResponderOptions {
   /** Sends bytes to another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
   /** The first request number. It is random, so that a response from before a restart matches no new request. */
@@ -25,7 +25,7 @@ export interface LeaseTime {
   readonly revision: number;
 }
 
-interface Question {
+interface PendingRequest {
   readonly id: bigint;
   readonly isRenewal: boolean;
   readonly answer: (time: LeaseTime) => void;
@@ -38,7 +38,7 @@ export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
 }
 
 /** How often to check for a new leader while a request is pending, in milliseconds. */
-const lookMs = 100;
+const pollMs = 100;
 
 /** The minimum interval before a request is resent to the same leader, in milliseconds. */
 const repeatMs = 500;
@@ -48,24 +48,24 @@ const agesMs = 250;
 
 export class LeaseTimes {
   readonly #options: LeaseTimesOptions;
-  #waiting: Question[] = [];
+  #waiting: PendingRequest[] = [];
   #isFlushDue = false;
   #nextNumber: number;
   /** The response callback of each pending request, keyed by request number. */
-  readonly #asked = new Map<number, (answer: LeaseNote) => void>();
-  readonly #answers: LeaseAnswers;
+  readonly #asked = new Map<number, (answer: LeaseMessage) => void>();
+  readonly #responder: LeaseResponder;
   /** The number of pending requests made for `LeaseAges`. */
   #openAges = 0;
 
   constructor(options: LeaseTimesOptions) {
     this.#options = options;
     this.#nextNumber = options.firstNumber;
-    this.#answers = new LeaseAnswers(options);
+    this.#responder = new LeaseResponder(options);
     options.clock.every(agesMs, () => this.#learnAges());
   }
 
   get renewedCount(): number {
-    return this.#answers.renewedCount;
+    return this.#responder.renewedCount;
   }
 
   /** A member that has restarted asks the leader how old the long leases are. */
@@ -87,7 +87,12 @@ export class LeaseTimes {
   }
 
   /** Renews a lease, or asks for its remaining time: see `LeaseClock`. */
-  ask(isRenewal: boolean, id: bigint, answer: Question['answer'], fail: Question['fail']): void {
+  ask(
+    isRenewal: boolean,
+    id: bigint,
+    answer: PendingRequest['answer'],
+    fail: PendingRequest['fail'],
+  ): void {
     this.#waiting.push({ id, isRenewal, answer, fail });
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
@@ -100,18 +105,18 @@ export class LeaseTimes {
     this.#waiting = [];
     const { member, leaseClock } = this.#options;
     const { leases, thresholds } = member.machine;
-    const short: Question[] = [];
-    const long: Question[] = [];
-    const others: Question[] = [];
-    for (const question of waiting) {
-      const lease = leases.get(question.id);
-      if (!question.isRenewal) others.push(question);
+    const short: PendingRequest[] = [];
+    const long: PendingRequest[] = [];
+    const others: PendingRequest[] = [];
+    for (const request of waiting) {
+      const lease = leases.get(request.id);
+      if (!request.isRenewal) others.push(request);
       // Short leases must not wait while the renewals of long ones are written.
-      else (lease !== undefined && leaseClock.ages.isLong(lease) ? long : short).push(question);
+      else (lease !== undefined && leaseClock.ages.isLong(lease) ? long : short).push(request);
     }
-    for (const questions of [short, long, others]) {
-      for (let at = 0; at < questions.length; at += thresholds.askedLeases) {
-        this.#askLeader(questions !== others, questions.slice(at, at + thresholds.askedLeases));
+    for (const requests of [short, long, others]) {
+      for (let at = 0; at < requests.length; at += thresholds.askedLeases) {
+        this.#askLeader(requests !== others, requests.slice(at, at + thresholds.askedLeases));
       }
     }
   }
@@ -120,29 +125,29 @@ export class LeaseTimes {
    * Sends a request to the leader. It is resent immediately after a leader change, and otherwise after a timeout. The
    * first response wins.
    */
-  #askLeader(isRenewal: boolean, questions: readonly Question[]): void {
+  #askLeader(isRenewal: boolean, requests: readonly PendingRequest[]): void {
     const { member, clock } = this.#options;
-    const ids = questions.map(({ id }) => id);
+    const ids = requests.map(({ id }) => id);
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
     // Fallback if the leader sends no revision. As in etcd, a lease reported as alive had not expired at this revision.
     const { revision: known } = member;
     let last = { term: 0, againMs: 0 };
-    const look = (): void => {
+    const poll = (): void => {
       const { leader, currentTerm: term } = member.replica.status();
       const nowMs = clock.now();
       if (nowMs >= untilMs) {
         end();
-        for (const { fail } of questions) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
+        for (const { fail } of requests) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
       } else if (leader !== null && (term !== last.term || nowMs >= last.againMs)) {
         // Allow for the leader's own quorum round trip, but resend a lost request well before its deadline.
         const patienceMs = member.replica.measures(leader)?.patienceMs ?? 0;
         const waitMs = Math.min(2 * patienceMs, member.timeoutMs / 3);
         last = { term, againMs: nowMs + Math.max(repeatMs, waitMs) };
-        this.#send(leader, leaseNote.create({ number, isRenewal, ids, term }));
+        this.#send(leader, leaseMessage.create({ number, isRenewal, ids, term }));
       }
     };
-    const cancel = clock.every(lookMs, look);
+    const cancel = clock.every(pollMs, poll);
     const end = (): void => {
       cancel();
       this.#asked.delete(number);
@@ -151,26 +156,26 @@ export class LeaseTimes {
       // A deposed leader may answer after a long stall.
       if (term !== 0 && term < member.raftTerm) return;
       end();
-      for (const [at, { answer }] of questions.entries()) {
+      for (const [at, { answer }] of requests.entries()) {
         answer({ seconds: times[at] ?? 0, term, ttl: ttls[at], revision: revision || known });
       }
     });
-    look();
+    poll();
   }
 
-  #send(to: string, note: LeaseNote): void {
+  #send(to: string, message: LeaseMessage): void {
     const { member, tell } = this.#options;
-    if (to === member.node) this.#take(to, note);
-    else tell(to, leaseNote.encode(note));
+    if (to === member.node) this.#handle(to, message);
+    else tell(to, leaseMessage.encode(message));
   }
 
   /** Handles a lease request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
-    this.#take(from, leaseNote.decode(bytes));
+    this.#handle(from, leaseMessage.decode(bytes));
   }
 
-  #take(from: string, note: LeaseNote): void {
-    if (note.isAnswer) return this.#asked.get(note.number)?.(note);
-    void this.#answers.answer(from, note).then((answer) => answer && this.#send(from, answer));
+  #handle(from: string, message: LeaseMessage): void {
+    if (message.isAnswer) return this.#asked.get(message.number)?.(message);
+    void this.#responder.answer(from, message).then((answer) => answer && this.#send(from, answer));
   }
 }

@@ -18,7 +18,7 @@ import type { Admission } from '../kv/admission.ts';
 import type { Member } from '../member/member.ts';
 import { interrupted } from '../member/outage.ts';
 import { grpcErrorOf, type Methods, unary } from '../net/unary.ts';
-import { type Candidacy, fault, type Locks } from './locks.ts';
+import { type Candidacy, type Locks, unknownError } from './locks.ts';
 
 export function concurrencyServices(member: Member, all: Locks, admission: Admission): Methods {
   const run = (handle: Handler, request: Buffer, call: UnaryCall): void => {
@@ -35,7 +35,7 @@ export function concurrencyServices(member: Member, all: Locks, admission: Admis
   return {
     '/v3lockpb.Lock/Lock': putting(async (bytes, locks, signal) => {
       const { name, lease } = lockRequest.decode(bytes);
-      const { key, wonAt } = await locks.win(name, lease, '', signal);
+      const { key, wonAt } = await locks.acquire(name, lease, '', signal);
       return [member.header(wonAt), lockResponse.encode({ key })];
     }),
     '/v3lockpb.Lock/Unlock': waiting(async (bytes, locks) => {
@@ -44,7 +44,7 @@ export function concurrencyServices(member: Member, all: Locks, admission: Admis
     }),
     '/v3electionpb.Election/Campaign': putting(async (bytes, locks, signal) => {
       const { name, lease, value } = campaignRequest.decode(bytes);
-      const won = await locks.win(name, lease, value, signal);
+      const won = await locks.acquire(name, lease, value, signal);
       const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
       // As in etcd, the header has the revision of the write, however long the call has waited.
       return [member.header(won.enteredAt), campaignResponse.encode({ leader })];
@@ -60,7 +60,7 @@ export function concurrencyServices(member: Member, all: Locks, admission: Admis
     }),
     '/v3electionpb.Election/Leader': waiting(async (bytes, locks) => {
       const { kv, revision } = await locks.first(leaderRequest.decode(bytes).name);
-      if (kv === undefined) throw fault('election: no leader');
+      if (kv === undefined) throw unknownError('election: no leader');
       return [member.header(revision), leaderResponse.encode({ kv })];
     }),
     '/v3electionpb.Election/Observe': {
@@ -98,7 +98,7 @@ function signalOf(member: Member, call: UnaryCall): AbortSignal {
 function clientErrorOf(error: unknown): GrpcError {
   const { code, message } = grpcErrorOf(error);
   const isOwn = code === codes.notFound || code === codes.invalidArgument;
-  return isOwn ? fault(message) : new GrpcError(code, message);
+  return isOwn ? unknownError(message) : new GrpcError(code, message);
 }
 
 /** Streams the current leader of an election, and each change of leader. */
@@ -106,13 +106,13 @@ function observe(member: Member, locks: Locks, call: StreamCall): MessageReceive
   const controller = new AbortController();
   call.onCancel = () => controller.abort(new Error('the client has stopped waiting'));
   const follow = async (name: string): Promise<void> => {
-    let told: KeyValue | undefined;
+    let lastSent: KeyValue | undefined;
     while (!call.isOver) {
       const { kv, revision } = await locks.first(name);
-      const isNew = kv?.modRevision !== told?.modRevision || kv?.key !== told?.key;
+      const isNew = kv?.modRevision !== lastSent?.modRevision || kv?.key !== lastSent?.key;
       if (kv !== undefined && isNew)
         call.send(member.header(revision), leaderResponse.encode({ kv }));
-      told = kv;
+      lastSent = kv;
       await locks.changed(name, revision + 1, controller.signal);
     }
   };

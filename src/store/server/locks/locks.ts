@@ -30,7 +30,7 @@ import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/req
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
-import type { Answering, Member } from '../member/member.ts';
+import type { Member, RequestContext } from '../member/member.ts';
 import { interrupted } from '../member/outage.ts';
 import { sharedPauses } from '../pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';
@@ -58,7 +58,7 @@ export interface Candidacy {
 }
 
 /** A candidacy that has won the lock or the election. */
-export interface Victory extends Candidacy {
+export interface Acquisition extends Candidacy {
   /** The revision of the call's last write. */
   readonly enteredAt: number;
   /** A revision at which this key was first in the queue. */
@@ -66,7 +66,7 @@ export interface Victory extends Candidacy {
 }
 
 /** The TTL of the lease that the server grants when the client gives none, in seconds. */
-const ownTtl = 60;
+const defaultTtlSeconds = 60;
 
 export class Locks {
   readonly #options: LocksOptions;
@@ -76,7 +76,7 @@ export class Locks {
   }
 
   /** Returns locks that act for a call, with the permissions of its user. */
-  as(client: Pick<Answering, 'identity' | 'account'>): Locks {
+  as(client: Pick<RequestContext, 'identity' | 'account'>): Locks {
     return new Locks({
       ...this.#options,
       identity: client.identity,
@@ -92,12 +92,17 @@ export class Locks {
    * If the member goes out of service, a key with a client's lease is kept, as after a crash. By the time a deletion
    * arrived, the client might have acquired the lock with that key on another member.
    */
-  async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Victory> {
+  async acquire(
+    name: string,
+    lease: bigint,
+    value: string,
+    signal: AbortSignal,
+  ): Promise<Acquisition> {
     const granted = lease === 0n ? await this.#grant() : lease;
     const stopRenewing = lease === 0n ? this.#keepAlive(granted) : () => {};
-    let candidacy: Omit<Victory, 'wonAt'> | null = null;
+    let candidacy: Omit<Acquisition, 'wonAt'> | null = null;
     try {
-      candidacy = await this.#enter(name, granted, value);
+      candidacy = await this.#enqueue(name, granted, value);
       return { wonAt: await this.#waitUntilFirst(name, candidacy, signal), ...candidacy };
     } catch (error) {
       // Without a sender, the cleanup is not shed under overload. A key that stays would block all other clients.
@@ -112,7 +117,7 @@ export class Locks {
     }
   }
 
-  async #enter(name: string, lease: bigint, value: string): Promise<Omit<Victory, 'wonAt'>> {
+  async #enqueue(name: string, lease: bigint, value: string): Promise<Omit<Acquisition, 'wonAt'>> {
     const key = `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
     const { succeeded, revision, found } = await this.#ifCreatedAt(
       key,
@@ -141,7 +146,7 @@ export class Locks {
         }),
         this.#read(key, { rangeEnd: '' }),
       ]);
-      if (own.kvs[0]?.createRevision !== revision) throw fault('mutex: session is expired');
+      if (own.kvs[0]?.createRevision !== revision) throw unknownError('mutex: session is expired');
       // This client's key must still exist after the earlier ones are gone.
       if (own.revision < before.revision) continue;
       const [last] = before.kvs;
@@ -166,7 +171,7 @@ export class Locks {
   async proclaim({ key, lease, revision }: Candidacy, value: string): Promise<number> {
     const requestPut = putRequest.create({ key, value, lease });
     const result = await this.#ifCreatedAt(key, revision, { requestPut });
-    if (!result.succeeded) throw fault('election: not leader');
+    if (!result.succeeded) throw unknownError('election: not leader');
     return result.revision;
   }
 
@@ -281,7 +286,10 @@ export class Locks {
   }
 
   async #grant(): Promise<bigint> {
-    const request = leaseGrantRequest.encode({ TTL: ownTtl, ID: this.#options.newLeaseId() });
+    const request = leaseGrantRequest.encode({
+      TTL: defaultTtlSeconds,
+      ID: this.#options.newLeaseId(),
+    });
     const { body } = await this.#command(commandKinds.leaseGrant, request);
     return leaseGrantResponse.decode(body).ID;
   }
@@ -299,9 +307,9 @@ export class Locks {
         () => {},
         () => {},
       );
-    return clock.every((ownTtl * 1000) / 3, renew);
+    return clock.every((defaultTtlSeconds * 1000) / 3, renew);
   }
 }
 
 /** An error with the code UNKNOWN, which etcd uses for lock and election errors. */
-export const fault = (message: string): GrpcError => new GrpcError(codes.unknown, message);
+export const unknownError = (message: string): GrpcError => new GrpcError(codes.unknown, message);

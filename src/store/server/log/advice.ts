@@ -21,12 +21,12 @@ const codes: { readonly [Problem in StoreProblem | 'closed']?: FailureCode } = {
   inUse: 'DIRECTORY_IN_USE',
 };
 
-const isOfFiles = (error: unknown): error is StoreRefusal | EngineFault =>
+const isStorageError = (error: unknown): error is StoreRefusal | EngineFault =>
   error instanceof StoreRefusal || error instanceof EngineFault;
 
 function codeOf(error: unknown): string {
-  const ofFiles = isOfFiles(error) ? codes[error.problem] : null;
-  const own = error instanceof PhrasedError ? error.failureCode : ofFiles;
+  const storageCode = isStorageError(error) ? codes[error.problem] : null;
+  const own = error instanceof PhrasedError ? error.failureCode : storageCode;
   return own ?? systemCodeOf(error) ?? 'FAILED';
 }
 
@@ -34,7 +34,7 @@ function codeOf(error: unknown): string {
 export function failureOf(error: unknown, directory: string): Failure {
   const code = codeOf(error);
   // The operator needs the same advice for a damaged table as for a damaged log.
-  if (isOfFiles(error) && error.problem !== 'closed') {
+  if (isStorageError(error) && error.problem !== 'closed') {
     const { problem, where, what, cause } = error;
     return { code, text: refusalText(problem, where, what, directory, cause) };
   }
@@ -43,6 +43,6 @@ export function failureOf(error: unknown, directory: string): Failure {
 
 /** Explains why a running member has halted. Only an unknown error keeps the stack trace of `reason`. */
 export function failureOfHalt(reason: string, cause: unknown, directory: string): Failure {
-  if (isOfFiles(cause) || cause instanceof PhrasedError) return failureOf(cause, directory);
+  if (isStorageError(cause) || cause instanceof PhrasedError) return failureOf(cause, directory);
   return { code: codeOf(cause), text: withRemedy(reason, cause) };
 }

@@ -17,7 +17,7 @@ import type { Problems } from './problems.ts';
  * A clock whose actions may throw, or return a promise that rejects. The error becomes a problem, and a periodic
  * action runs again at its next time.
  */
-export function surviving(clock: Clock, problems: Pick<Problems, 'note'>): Clock {
+export function catchingClock(clock: Clock, problems: Pick<Problems, 'note'>): Clock {
   const note = (error: unknown): void => noteFailedTask(problems, error);
   const guarded = (action: () => unknown) => (): void => {
     try {

@@ -8,13 +8,13 @@ import { randomBytes } from 'node:crypto';
 import { constants, type Stats, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { Hanging, SideVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume, Hanging } from '../../../common/side-volume.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Clock } from '../../../replica/index.ts';
 
 /** An open file and its identity (device and inode). */
 export interface OpenFile {
-  readonly volume: SideVolume;
+  readonly volume: AuxiliaryVolume;
   /** The permissions with which it is created. */
   readonly mode: number;
   readonly makesDirectory?: boolean;
@@ -45,7 +45,7 @@ export interface LineFileOptions {
 export const maxWaitingBytes: number = 4 * 1024 * 1024;
 
 /** How often the file is synced, or tried again after a failure, in milliseconds. */
-const lookMs = 1000;
+const pollMs = 1000;
 
 /** How soon a pipe that was full is tried again, in milliseconds. */
 const pipeMs = 10;
@@ -76,11 +76,11 @@ export async function openFile(
   mode: number,
   makesDirectory = false,
 ): Promise<OpenFile> {
-  const volume = new SideVolume(path, { limitMs: stallMs });
+  const volume = new AuxiliaryVolume(path, { limitMs: stallMs });
   const file = { volume, mode, makesDirectory, ...unopened };
   const opening = volume.run(() => openNow(file));
   try {
-    return await volume.inTime(() => opening);
+    return await volume.withDeadline(() => opening);
   } catch (error) {
     if (!(error instanceof Hanging) && !isDiskFull(error)) throw error;
     opening.then(closeLater, () => {});
@@ -131,7 +131,7 @@ export class LineFile {
   /** When the current write began, or last made progress. */
   #progressMs = 0;
   #failure: Error | null = null;
-  #looksWithoutThread = 0;
+  #pollsWithoutThread = 0;
   #isPipeFull = false;
   #isSynced = true;
   #isSyncDue = false;
@@ -142,7 +142,7 @@ export class LineFile {
     this.#clock = clock;
     this.#report = report;
     this.#beforeGrowth = beforeGrowth;
-    clock.every(lookMs, () => this.#look());
+    clock.every(pollMs, () => this.#poll());
     if (file.isCutOff) this.add('');
   }
 
@@ -185,7 +185,7 @@ export class LineFile {
     closeLater(this.#file);
   }
 
-  #look(): void {
+  #poll(): void {
     const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
     const isStarved = this.#writing !== null && this.#isPoolFull();
     const isFlushed = isStarved && this.#file.isLastResort;
@@ -197,8 +197,8 @@ export class LineFile {
 
   /** Whether a trivial task has waited for a pool thread during two checks. */
   #isPoolFull(): boolean {
-    if (this.#looksWithoutThread === 0) randomBytes(1, () => (this.#looksWithoutThread = 0));
-    return this.#looksWithoutThread++ >= 2;
+    if (this.#pollsWithoutThread === 0) randomBytes(1, () => (this.#pollsWithoutThread = 0));
+    return this.#pollsWithoutThread++ >= 2;
   }
 
   #stall(isStarved: boolean): Error {
@@ -208,7 +208,7 @@ export class LineFile {
       );
     return this.#isPipeFull
       ? new Error('the file does not accept data')
-      : this.#file.volume.hanging();
+      : this.#file.volume.timeoutError();
   }
 
   #write(): Promise<void> {
@@ -223,7 +223,7 @@ export class LineFile {
       do {
         await this.#file.volume.run(async () => {
           await this.#announceGrowth();
-          await this.#followName();
+          await this.#reopenIfRotated();
           await this.#writeSome();
           if (this.#isSyncDue) await this.#sync();
         });
@@ -245,7 +245,7 @@ export class LineFile {
   }
 
   /** Opens the file again if it was renamed or deleted. */
-  async #followName(): Promise<void> {
+  async #reopenIfRotated(): Promise<void> {
     const { volume, stats, handle } = this.#file;
     const named = await stat(volume.path).catch(() => null);
     const isSame = named?.ino === stats.ino && named.dev === stats.dev;

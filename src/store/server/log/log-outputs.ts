@@ -3,7 +3,7 @@
 import { existsSync, fstatSync, write } from 'node:fs';
 import { promisify } from 'node:util';
 import { messageOf } from '../../../common/message-of.ts';
-import { SideVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume } from '../../../common/side-volume.ts';
 import { type Clock, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { LineFile, type OpenFile, openFile, unopened } from './line-file.ts';
@@ -109,7 +109,7 @@ function redirected(fd: number): OpenFile | null {
     write: (bytes, offset) => promisify(write)(fd, bytes, offset),
   };
   return {
-    volume: new SideVolume(path),
+    volume: new AuxiliaryVolume(path),
     mode: 0,
     handle,
     stats,

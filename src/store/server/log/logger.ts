@@ -14,12 +14,12 @@ export type Log = (level: LogLevel, msg: string, fields?: Fields) => void;
 
 /** @param minLevel the lowest level that is written */
 export function logAbove(
-  least: LogLevel,
+  minLevel: LogLevel,
   output: { write(line: string, level: LogLevel): void },
   format: LogFormat = 'json',
 ): Log {
   return (level, msg, fields = {}) => {
-    if (logLevels.indexOf(level) < logLevels.indexOf(least)) return;
+    if (logLevels.indexOf(level) < logLevels.indexOf(minLevel)) return;
     output.write(lineOf(format, level, msg, fields), level);
   };
 }

@@ -6,7 +6,7 @@
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { messageOf } from '../../../common/message-of.ts';
-import { ifStillRunning } from '../../../common/timers.ts';
+import { afterUnref } from '../../../common/timers.ts';
 
 export interface OutputOptions {
   /** Returns how many of the bytes it has written, or throws. */
@@ -99,7 +99,7 @@ export function standardOutput(
   const own = withoutBlocking(fd);
   return new Output({
     write: (bytes) => writeSync(own, bytes),
-    later: (retry) => ifStillRunning(retryMs, retry),
+    later: (retry) => afterUnref(retryMs, retry),
     lossLine,
   });
 }

@@ -5,7 +5,7 @@ import { join, parse } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { messageOf } from '../../../common/message-of.ts';
-import { SideVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume } from '../../../common/side-volume.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 
 export interface Rotation {
@@ -25,7 +25,7 @@ const stampPattern = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
 
 export class Rotator {
   readonly #path: string;
-  readonly #volume: SideVolume;
+  readonly #volume: AuxiliaryVolume;
   readonly #rotation: Rotation;
   readonly #nowMs: () => number;
   #rotatedMs = 0;
@@ -37,7 +37,7 @@ export class Rotator {
   /** @param nowMs the time of day */
   constructor(path: string, rotation: Rotation, nowMs: () => number = timeOfDayMs) {
     this.#path = path;
-    this.#volume = new SideVolume(path);
+    this.#volume = new AuxiliaryVolume(path);
     this.#rotation = rotation;
     this.#nowMs = nowMs;
     this.#tidyLater();
@@ -96,7 +96,7 @@ export class Rotator {
 }
 
 /** Replaces a file with its gzip. If a crash leaves both files, the next start repeats the compression. */
-async function compress(volume: SideVolume, path: string): Promise<void> {
+async function compress(volume: AuxiliaryVolume, path: string): Promise<void> {
   const { mode } = await volume.run(() => stat(path));
   await volume.run(() => writeFile(`${path}.gz`, '', { mode }));
   await pipeline(partsOf(volume, path), createGzip({ chunkSize: partBytes }), async (packed) => {
@@ -106,7 +106,7 @@ async function compress(volume: SideVolume, path: string): Promise<void> {
 }
 
 /** Each read is queued separately, so that new lines do not wait for the whole file. */
-async function* partsOf(volume: SideVolume, path: string): AsyncIterable<Buffer> {
+async function* partsOf(volume: AuxiliaryVolume, path: string): AsyncIterable<Buffer> {
   const file = await volume.run(() => open(path));
   const read = () => volume.run(() => file.read(Buffer.allocUnsafe(partBytes), 0, partBytes));
   try {

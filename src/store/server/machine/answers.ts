@@ -1,6 +1,6 @@
 /** Encodes the keyspace's results as etcd's response messages. */
 
-import { blockBytes, takeBlock } from '../../../rpc/blocks.ts';
+import { acquireBlock, blockBytes } from '../../../rpc/blocks.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
 import {
@@ -68,15 +68,15 @@ export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number
 
 /** Encodes the response to a single-key read, without its header. The buffer may be reused once it is sent. */
 export function encodeRange({ kvs, count }: RangeResult): Uint8Array {
-  return rangeResponse.encode({ kvs, count }, memoryOf(kvs[0] ? mostBytes(kvs[0]) + 8 : 0));
+  return rangeResponse.encode({ kvs, count }, allocate(kvs[0] ? maxEncodedBytes(kvs[0]) + 8 : 0));
 }
 
 /** An upper bound on a pair's bytes besides its key and value: five numbers, and seven tags and lengths. */
-const otherBytes = 64;
+const pairOverheadBytes = 64;
 
 /** An upper bound on the encoded size of a pair. */
-export const mostBytes = ({ key, value }: KeyValue): number =>
-  key.length + value.length + otherBytes;
+export const maxEncodedBytes = ({ key, value }: KeyValue): number =>
+  key.length + value.length + pairOverheadBytes;
 
 /**
  * Encodes the key-value pairs of a range response in parts that each fit a pooled block. A larger pair gets its own
@@ -87,12 +87,12 @@ export function encodeKvs(kvs: readonly KeyValue[]): Uint8Array[] {
   let from = 0;
   let bytes = 0;
   const finish = (to: number): void => {
-    if (to > from) parts.push(rangeResponse.encode({ kvs: kvs.slice(from, to) }, memoryOf(bytes)));
+    if (to > from) parts.push(rangeResponse.encode({ kvs: kvs.slice(from, to) }, allocate(bytes)));
     from = to;
     bytes = 0;
   };
   for (const [at, kv] of kvs.entries()) {
-    const more = mostBytes(kv);
+    const more = maxEncodedBytes(kv);
     if (bytes + more > blockBytes) finish(at);
     bytes += more;
   }
@@ -100,9 +100,9 @@ export function encodeKvs(kvs: readonly KeyValue[]): Uint8Array[] {
   return parts;
 }
 
-function memoryOf(bytes: number): Buffer {
+function allocate(bytes: number): Buffer {
   const isBlock = bytes > blockBytes / 4 && bytes <= blockBytes;
-  return isBlock ? takeBlock() : Buffer.allocUnsafe(bytes);
+  return isBlock ? acquireBlock() : Buffer.allocUnsafe(bytes);
 }
 
 /** Encodes a transaction response without its header. @param stepPairs the number of pairs to encode per step */

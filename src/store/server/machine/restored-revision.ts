@@ -52,6 +52,6 @@ export function finishRestore(
 ): void {
   const above = (present: number): number =>
     revision > present ? revision : present + fallbackBump;
-  access.endLogins(above(access.revision));
+  access.invalidateLogins(above(access.revision));
   if (raisesRevision) keyspace.restore(above(keyspace.revision), above(keyspace.revision));
 }

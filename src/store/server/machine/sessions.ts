@@ -4,18 +4,18 @@ import { SessionMachine } from '../../../machine/sessions.ts';
 import { sessionFormat } from '../../../transport/index.ts';
 import type { StoreMachine, StoreQuery } from './store-machine.ts';
 
-const asTheyAre = {
+const identityCodec = {
   encode: (bytes: Uint8Array): Uint8Array => bytes,
   decode: (bytes: Uint8Array): Uint8Array => bytes,
 };
 
 export const storedFormat: ReturnType<typeof sessionFormat<Uint8Array, Uint8Array>> = sessionFormat(
-  { command: asTheyAre, result: asTheyAre },
+  { command: identityCodec, result: identityCodec },
 );
 
 /** The machine as it is replicated: a retried command takes effect only once. */
 export function withSessions(
   machine: StoreMachine,
 ): SessionMachine<Uint8Array, StoreQuery, Uint8Array> {
-  return new SessionMachine(machine, { sizeOf: ({ length }) => length, results: asTheyAre });
+  return new SessionMachine(machine, { sizeOf: ({ length }) => length, results: identityCodec });
 }

@@ -5,7 +5,7 @@
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
-import type { Remaining } from '../../mvcc/deferred-views.ts';
+import type { DeletionProgress } from '../../mvcc/deferred-views.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
@@ -13,7 +13,7 @@ import type { KeyValue } from '../../mvcc/requests.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
 /** The format names. 0.3.0 and older write `mvcc1` at feature level 0; it contains all versions and changes inline. */
-const forms = ['mvcc1', 'mvcc2'] as const;
+const formats = ['mvcc1', 'mvcc2'] as const;
 
 /** The entry tags. The first three occur only in `mvcc1`. `kept` holds the size of the versions in the tables. */
 const tags = {
@@ -28,7 +28,7 @@ const tags = {
 } as const;
 
 /** The flags of a change, combined into one number. */
-const marks = { isDeletion: 1, hasHidden: 2 } as const;
+const changeFlags = { isDeletion: 1, hasHidden: 2 } as const;
 
 /** The snapshot of the state at the time of the call, part by part. */
 export function snapshotParts(keyspace: Keyspace): Iterable<Uint8Array> {
@@ -58,7 +58,7 @@ export function leaseParts(
 }
 
 function* deferredParts(
-  { revision, position, awaitsCompaction, rest, rewritten }: Remaining,
+  { revision, position, awaitsCompaction, rest, rewritten }: DeletionProgress,
   thresholds: Thresholds,
 ): Iterable<Uint8Array> {
   thresholds.onMode?.('a snapshot has a deferred deletion');
@@ -82,7 +82,7 @@ function* deferredParts(
 
 function headerOf(keyspace: Keyspace): Uint8Array {
   const writer = new Writer();
-  writer.byteString(forms[1]);
+  writer.byteString(formats[1]);
   writer.varint(keyspace.revision);
   writer.varint(keyspace.compactRevision);
   writer.varint(tags.leaseTerm);
@@ -121,7 +121,7 @@ export class SnapshotReader {
     const reader = new Reader(Buffer.concat([this.#rest, part]));
     let complete = 0;
     try {
-      for (; reader.at < reader.bytes.length; complete = reader.at) this.#takeOne(reader);
+      for (; reader.at < reader.bytes.length; complete = reader.at) this.#readEntry(reader);
     } catch (error) {
       // The end of this entry is in the next part.
       if (!(error instanceof ProtobufFault)) throw error;
@@ -138,12 +138,12 @@ export class SnapshotReader {
   }
 
   /** @throws ProtobufFault when the entry is truncated. Nothing has changed in that case */
-  #takeOne(reader: Reader): void {
+  #readEntry(reader: Reader): void {
     const { leases, versions, sizes } = this.#keyspace;
     if (!this.#hasBegun) {
       const found = text(reader);
       const [revision, compactRevision] = [number(reader), number(reader)];
-      if (!forms.some((form) => form === found))
+      if (!formats.some((format) => format === found))
         throw new Error('this is not a snapshot of a store, or a newer version has written it');
       this.#hasBegun = true;
       return this.#keyspace.restore(revision, compactRevision);
@@ -163,9 +163,9 @@ export class SnapshotReader {
       }
       case tags.changes: {
         const [at, key, replaced] = [text(reader), text(reader), number(reader)];
-        const marked = number(reader);
-        const change = { key, replaced, isDeletion: (marked & marks.isDeletion) !== 0 };
-        if ((marked & marks.hasHidden) === 0) return versions.changes.set(at, change);
+        const flags = number(reader);
+        const change = { key, replaced, isDeletion: (flags & changeFlags.isDeletion) !== 0 };
+        if ((flags & changeFlags.hasHidden) === 0) return versions.changes.set(at, change);
         const hidden = keyValue(reader);
         versions.changes.set(at, { ...change, hidden });
         return sizes.add(hidden);

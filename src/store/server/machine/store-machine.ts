@@ -10,8 +10,8 @@ import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { LeaseReader } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
-import { Rights } from '../../mvcc/rights.ts';
-import { atOnce, runSteps, type Steps } from '../../mvcc/steps.ts';
+import { Authorizer } from '../../mvcc/rights.ts';
+import { runSteps, runSync, type Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { newFormsLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
@@ -49,7 +49,7 @@ export interface KeyStorage {
   pause(): Promise<void> | null;
 }
 
-const nothing = new Uint8Array(0);
+const emptyBody = new Uint8Array(0);
 
 export class StoreMachine
   implements MachineReader, SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
@@ -129,7 +129,7 @@ export class StoreMachine
 
   /** Only for a keyspace that never waits for a disk. A member calls `applyInSteps`. */
   apply(command: Uint8Array): Uint8Array {
-    return atOnce(this.#applyBatch(command));
+    return runSync(this.#applyBatch(command));
   }
 
   /** Applies a command. Returns a promise only if it must wait for the disk, or yield to other work. */
@@ -168,7 +168,7 @@ export class StoreMachine
     const kind = command[0] ?? 0;
     if (kind === commandKinds.asUser) {
       const { identity, command: inner } = decodeUserCommand(command.subarray(1));
-      this.#checkRights(new Rights(this.#access, this.#keyspace.leases, identity), inner);
+      this.#checkRights(new Authorizer(this.#access, this.#keyspace.leases, identity), inner);
       return inner;
     }
     // The command was sent before authentication was enabled.
@@ -191,7 +191,7 @@ export class StoreMachine
       case commandKinds.put: {
         const { revision, prevKv } = yield* keyspace.put(receivedPut.decode(request));
         this.counts.puts++;
-        return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
+        return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : emptyBody);
       }
       case commandKinds.delete: {
         const result = yield* keyspace.delete(deleteRangeRequest.decode(request));
@@ -221,7 +221,7 @@ export class StoreMachine
       }
       default:
         this.#administer(command[0], request);
-        return encodeResult(keyspace.revision, nothing);
+        return encodeResult(keyspace.revision, emptyBody);
     }
   }
 
@@ -276,13 +276,13 @@ export class StoreMachine
       if (lease.keys.size > 0) revision++;
       this.#announce({ kind: 'leaseEnding', lease, revision, term });
     }
-    const result = encodeResult(yield* end, nothing);
+    const result = encodeResult(yield* end, emptyBody);
     for (const lease of leases) this.#announce({ kind: 'leaseEnded', lease });
     return result;
   }
 
   /** @throws RefusedRequest when the user lacks the rights */
-  #checkRights(rights: Rights, command: Uint8Array): void {
+  #checkRights(rights: Authorizer, command: Uint8Array): void {
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put:
@@ -296,13 +296,13 @@ export class StoreMachine
       case commandKinds.leaseRevoke:
         return rights.writeLease(leaseRequest.decode(request).ID);
       default:
-        rights.demandRoot();
+        rights.requireRoot();
     }
   }
 
   query(query: StoreQuery): Uint8Array {
     query(this);
-    return nothing;
+    return emptyBody;
   }
 
   snapshot(): Uint8Array {

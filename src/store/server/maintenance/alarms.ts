@@ -66,7 +66,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       const waitMs = Math.min(timeoutMs / 2, quorumWaitMs(member));
       return member.query(listExact, { timeoutMs: waitMs, fail: list });
     }
-    member.rightsOf(call)?.demandRoot();
+    member.rightsOf(call)?.requireRoot();
     if (type === 0) return reply([]);
     if (action !== actions.deactivate) {
       throw new GrpcError(codes.unimplemented, 'clients cannot raise alarms');

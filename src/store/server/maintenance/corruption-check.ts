@@ -17,13 +17,13 @@ import { quorumWaitMs } from '../member/waits.ts';
 import { type Pace, pauses, wait } from '../pauses.ts';
 import { hashOf } from './hash.ts';
 
-interface HashNote {
+interface HashMessage {
   readonly revision: number;
   readonly isAnswer: boolean;
   readonly hash: number;
 }
 
-const hashNote: MessageType<HashNote> = new MessageType({
+const hashMessage: MessageType<HashMessage> = new MessageType({
   revision: int(1),
   isAnswer: bool(2),
   hash: int(3),
@@ -40,7 +40,7 @@ export interface CorruptionCheckOptions {
 }
 
 /** How often a member checks whether it has reached the revision, or has a leader, in milliseconds. */
-const lookMs = 200;
+const pollMs = 200;
 
 /** How long to wait for the revision if there is no periodic check, in milliseconds. */
 const behindMs = 600_000;
@@ -51,7 +51,7 @@ const behindMs = 600_000;
 const afterStartMs = 600_000;
 
 /** How often a leader checks whether a comparison is due, in milliseconds. */
-const dueLookMs = 1000;
+const duePollMs = 1000;
 
 /** Hashing a large state takes minutes and is not urgent, so it gets a small share of the event loop. */
 const pace: Pace = { workMs: 3, restMs: 15 };
@@ -71,7 +71,7 @@ export class CorruptionCheck {
     const { clock, intervalMs, isFirst } = options;
     this.#dueMs = clock.now() + Math.min(intervalMs, afterStartMs);
     if (intervalMs > 0) {
-      clock.every(Math.min(intervalMs, dueLookMs), () => {
+      clock.every(Math.min(intervalMs, duePollMs), () => {
         const nowMs = clock.now();
         const isOver = this.#awaited.nodes.size === 0 || nowMs >= this.#awaited.untilMs;
         if (nowMs >= this.#dueMs && this.#runningHashes === 0 && isOver) this.compare();
@@ -88,10 +88,10 @@ export class CorruptionCheck {
   /** Asks the leader to compare, as soon as there is one. Revision 0 marks this request, because no keyspace has it. */
   async #askLeader(): Promise<void> {
     const { member, clock, tell } = this.#options;
-    do await wait(clock, lookMs);
+    do await wait(clock, pollMs);
     while (member.replica.leader === null);
     if (member.replica.leader === member.node) this.compare();
-    else tell(member.replica.leader, hashNote.encode({ revision: 0 }));
+    else tell(member.replica.leader, hashMessage.encode({ revision: 0 }));
   }
 
   compare(): void {
@@ -101,20 +101,20 @@ export class CorruptionCheck {
     if (voters.length + learners.length === 1) return;
     this.#revision = member.machine.keys.revision;
     this.#hashes = new Map();
-    const question = hashNote.encode({ revision: this.#revision });
+    const request = hashMessage.encode({ revision: this.#revision });
     const others = [...voters, ...learners].filter((node) => node !== member.node);
     this.#awaited = { nodes: new Set(others), untilMs: clock.now() + quorumWaitMs(member) };
-    for (const node of others) tell(node, question);
+    for (const node of others) tell(node, request);
     this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
   /** Handles a hash request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
-    const { revision, isAnswer, hash } = hashNote.decode(bytes);
+    const { revision, isAnswer, hash } = hashMessage.decode(bytes);
     if (isAnswer) return this.#add(from, revision, hash);
     if (revision === 0) return this.compare();
     this.#answer(revision, (own) =>
-      this.#options.tell(from, hashNote.encode({ revision, isAnswer: true, hash: own })),
+      this.#options.tell(from, hashMessage.encode({ revision, isAnswer: true, hash: own })),
     );
   }
 
@@ -130,7 +130,7 @@ export class CorruptionCheck {
     const untilMs = clock.now() + Math.max(intervalMs || behindMs, quorumWaitMs(member));
     while (member.machine.keys.revision < revision) {
       if (clock.now() > untilMs) return;
-      await wait(clock, lookMs);
+      await wait(clock, pollMs);
     }
     try {
       const pause = pauses(member.loop, () => pace);

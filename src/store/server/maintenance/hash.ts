@@ -1,5 +1,5 @@
 import { crc32c } from '../../../persistence/crc32c.ts';
-import { type RangeState, takeRange } from '../../mvcc/ranges.ts';
+import { type RangeState, streamRange } from '../../mvcc/ranges.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 
 /**
@@ -12,7 +12,7 @@ export async function hashOf(
   pause: () => Promise<void> | null,
 ): Promise<number> {
   let hash = 0;
-  const all = takeRange(state, { from: '', to: null }, revision, {
+  const all = streamRange(state, { from: '', to: null }, revision, {
     limit: Number.POSITIVE_INFINITY,
     take(kvs) {
       let text = '';

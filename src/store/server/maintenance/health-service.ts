@@ -4,7 +4,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { healthCheckRequest, healthCheckResponse } from '../../api/maintenance.ts';
-import { lookMs } from '../health/log-disk.ts';
+import { pollMs } from '../health/log-disk.ts';
 import type { Member } from '../member/member.ts';
 import { type Methods, streaming, unary } from '../net/unary.ts';
 
@@ -22,7 +22,7 @@ export function healthService(member: Member, clock: Clock): Methods {
     lastSent.set(call, status());
     call.send(responseOf(status()));
   };
-  clock.every(lookMs, () => {
+  clock.every(pollMs, () => {
     for (const [call, sent] of lastSent) {
       if (call.isOver) lastSent.delete(call);
       else if (sent !== status()) send(call);

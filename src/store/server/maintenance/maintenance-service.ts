@@ -37,7 +37,7 @@ export interface MaintenanceOptions extends AlarmOptions {
 const cancelDowngrade = 2;
 
 /** How often to look for the next leader, in milliseconds. */
-const lookMs = 10;
+const pollMs = 10;
 
 export function maintenanceServices(member: Member, options: MaintenanceOptions): Methods {
   const { machine, replica } = member;
@@ -117,7 +117,7 @@ async function moveLeader(member: Member, target: NodeId, clock: Clock): Promise
   const { replica } = member;
   if ((await replica.transferLeadership(target)).kind !== 'done') return false;
   const untilMs = clock.now() + 2 * quorumWaitMs(member);
-  while (replica.leader === null && clock.now() < untilMs) await wait(clock, lookMs);
+  while (replica.leader === null && clock.now() < untilMs) await wait(clock, pollMs);
   return replica.leader === target;
 }
 

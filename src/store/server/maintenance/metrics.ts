@@ -231,11 +231,11 @@ interface Calls {
 }
 
 /** The bidirectional streams. On all others, a client sends only one message. */
-const bothWays = ['/etcdserverpb.Watch/Watch', '/etcdserverpb.Lease/LeaseKeepAlive'];
+const bidiStreams = ['/etcdserverpb.Watch/Watch', '/etcdserverpb.Lease/LeaseKeepAlive'];
 
 function labelsOf(path: string, { kind }: Method): CallLabels {
   const [, service = '', method = ''] = path.split('/');
-  const streamType = bothWays.includes(path) ? 'bidi_stream' : 'server_stream';
+  const streamType = bidiStreams.includes(path) ? 'bidi_stream' : 'server_stream';
   return [method, service, kind === 'unary' ? kind : streamType];
 }
 

@@ -9,23 +9,23 @@ import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
 import { whyClockIsBehind } from './late-clock.ts';
-import type { Answering, Member } from './member.ts';
+import type { Member, RequestContext } from './member.ts';
 
 /** How long a member whose clock is behind waits for another member to propose the command, in milliseconds. */
 const deferredMs = 3000;
 
-const lookMs = 100;
+const pollMs = 100;
 
 /** Like `Member.query`, but finishes a pending restore before it calls `read`. */
-export function queryAfterRestore(member: Member, read: () => void, call: Answering): void {
+export function queryAfterRestore(member: Member, read: () => void, call: RequestContext): void {
   // After a restart, the command may be in the log already.
   member.query(() => {
     if (!member.machine.isRestorePending) return read();
     if (member.defersRestore)
-      return void member.loop.after(lookMs, () => queryAfterRestore(member, read, call));
+      return void member.loop.after(pollMs, () => queryAfterRestore(member, read, call));
     const request = restoreEnd.encode({ revision: revisionAt(timeOfDayMs()) });
     // The command belongs to this member, and not to the client's user.
-    const own: Answering = { timeoutMs: call.timeoutMs, fail: (error) => call.fail(error) };
+    const own: RequestContext = { timeoutMs: call.timeoutMs, fail: (error) => call.fail(error) };
     member.command(commandKinds.finishRestore, request, own, () => member.query(read, call));
   }, call);
 }
@@ -44,8 +44,8 @@ export function watchRestoreClock(
   if (!machine.isRaisePending || behind() === null) return;
   member.defersRestore = true;
   let waitsMs = replica.status().membership.voters.length > 1 ? deferredMs : 0;
-  const cancel = clock.every(lookMs, () => {
-    if (member.hasCaughtUp) waitsMs -= lookMs;
+  const cancel = clock.every(pollMs, () => {
+    if (member.hasCaughtUp) waitsMs -= pollMs;
     const cause = behind();
     const isSettled = cause === null || (member.defersRestore && !machine.isRaisePending);
     if (!isSettled && waitsMs >= 0) return;

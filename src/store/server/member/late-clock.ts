@@ -23,7 +23,7 @@ const dayOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0
 
 let programMs: number | undefined;
 
-function ofProgram(): PastTime {
+function programDate(): PastTime {
   programMs ??= statSync(fileURLToPath(import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   return { timeMs: Math.max(writtenMs, programMs), event: 'the date of this program' };
 }
@@ -38,7 +38,7 @@ export function whyClockIsBehind(
   revision: number,
   past: readonly PastTime[] = [],
 ): string | null {
-  const later = [...past, ofProgram()].find(({ timeMs }) => timeMs > nowMs + toleranceMs);
+  const later = [...past, programDate()].find(({ timeMs }) => timeMs > nowMs + toleranceMs);
   const shown = `it shows ${dayOf(nowMs)}`;
   if (later !== undefined)
     return `${shown}, which is before ${later.event}, ${dayOf(later.timeMs)}`;

@@ -10,7 +10,7 @@ import { type Account, callBytes, unlimited } from '../../../rpc/shares.ts';
 import { apiError } from '../../api/errors.ts';
 import { responseHeader } from '../../api/kv.ts';
 import type { Identity } from '../../mvcc/access.ts';
-import { Rights } from '../../mvcc/rights.ts';
+import { Authorizer } from '../../mvcc/rights.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { type Wait, WriteBatches } from '../batching/write-batches.ts';
 import { encodeHeader } from '../machine/answers.ts';
@@ -63,7 +63,7 @@ export interface MemberOptions {
 }
 
 /** The context of a request: its timeout, its client, and a callback for failures. */
-export interface Answering {
+export interface RequestContext {
   readonly timeoutMs: number;
   /** How much of that time has passed. Default: none. */
   readonly elapsedMs?: number;
@@ -88,7 +88,7 @@ export interface Answering {
 }
 
 /** The outcome of a command. `body` is its response without the header. */
-export type CommandEnd =
+export type CommandOutcome =
   | { readonly outcome: 'done'; readonly revision: number; readonly body: Uint8Array }
   | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
 
@@ -98,8 +98,8 @@ export type CommandEnd =
 export type OnCommand = (
   kind: CommandKind,
   request: Uint8Array,
-  call: Answering,
-) => ((end: CommandEnd) => void) | null;
+  call: RequestContext,
+) => ((end: CommandOutcome) => void) | null;
 
 export class Member {
   readonly #name: string;
@@ -167,7 +167,7 @@ export class Member {
     return Math.max(requestTimeoutMs, workMs + 2 * this.replica.patienceMs());
   }
 
-  #waitOf({ timeoutMs, elapsedMs = 0 }: Answering): Wait {
+  #waitOf({ timeoutMs, elapsedMs = 0 }: RequestContext): Wait {
     const clientMs = timeoutMs - elapsedMs;
     return {
       timeoutMs: Math.min(clientMs, this.timeoutMs),
@@ -239,7 +239,7 @@ export class Member {
   command(
     kind: CommandKind,
     request: Uint8Array,
-    call: Answering,
+    call: RequestContext,
     done: (body: Uint8Array, revision: number, index: number) => void,
   ): void {
     const isTooLong =
@@ -313,10 +313,10 @@ export class Member {
    *
    * @throws GrpcError when the user is not known
    */
-  rightsOf(call: Pick<Answering, 'identity' | 'metadata'>): Rights | null {
+  rightsOf(call: Pick<RequestContext, 'identity' | 'metadata'>): Authorizer | null {
     const { access, leases } = this.machine;
     if (!access.isEnabled) return null;
-    if (call.identity !== undefined) return new Rights(access, leases, call.identity);
+    if (call.identity !== undefined) return new Authorizer(access, leases, call.identity);
     const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
   }
@@ -338,13 +338,13 @@ export class Member {
    *
    * @param fail is called instead if there is a leader, and the copy does not catch up in time. Default: `read`
    */
-  queryOwn(read: () => void, timeoutMs: number, fail: Answering['fail'] = read): void {
+  queryOwn(read: () => void, timeoutMs: number, fail: RequestContext['fail'] = read): void {
     if (this.replica.leader === null || this.hasAcknowledged) return read();
     const once = (): void => {
       if (this.#ownReads.delete(once)) read();
     };
     this.#ownReads.add(once);
-    const giveUp: Answering['fail'] = (error) => {
+    const giveUp: RequestContext['fail'] = (error) => {
       if (this.#ownReads.delete(once)) fail(error);
     };
     this.query(once, { timeoutMs, fail: giveUp });
@@ -354,7 +354,7 @@ export class Member {
    * A linearizable read: calls `read` once the local state includes all previously acknowledged writes. Errors go to
    * `call.fail`.
    */
-  query(read: StoreQuery, call: Answering): void {
+  query(read: StoreQuery, call: RequestContext): void {
     const { timeoutMs, limitMs } = this.#waitOf(call);
     let isOver = false;
     const query: StoreQuery = (machine) => {
@@ -377,7 +377,7 @@ export class Member {
 }
 
 /** @throws TypeError when the result is malformed */
-function endOf(outcome: Outcome<Uint8Array>): CommandEnd {
+function endOf(outcome: Outcome<Uint8Array>): CommandOutcome {
   if (outcome.kind !== 'done') return { outcome: outcome.kind, error: errorOf(outcome).message };
   const { refusal, revision, body } = decodeResult(outcome.result);
   if (refusal === null) return { outcome: 'done', revision, body };

@@ -8,5 +8,5 @@ export function addressOf(socket: Socket): string | undefined {
 }
 
 /** The TCP socket underlying a TLS socket, or the socket itself. Node.js has no public API for it. */
-export const carrierOf = (socket: Socket & { readonly _parent?: Socket | null }): Socket =>
+export const underlyingSocketOf = (socket: Socket & { readonly _parent?: Socket | null }): Socket =>
   socket._parent ?? socket;

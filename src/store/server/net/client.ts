@@ -14,16 +14,16 @@ export type ClientSocket = Pick<
 /** The purpose of a listener. Each kind has its own reserved connections, so clients cannot lock out metrics. */
 export type ListenerKind = 'clients' | 'metrics';
 
-interface Handled {
+interface SocketInternals {
   readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
-  readonly _parent?: Handled | null;
+  readonly _parent?: SocketInternals | null;
 }
 
 /**
  * The number of bytes that the kernel has accepted. `writableLength` only falls when a whole write completes, which
  * takes seconds on a slow link. The TCP handle has a finer count, which Node.js uses internally for its own timeouts.
  */
-function takenBytesOf(socket: ClientSocket & Handled): number {
+function takenBytesOf(socket: ClientSocket & SocketInternals): number {
   const handle = (socket._parent ?? socket)._handle;
   const takenBytes = handle ? handle.bytesWritten - handle.writeQueueSize : Number.NaN;
   return Number.isNaN(takenBytes) ? socket.bytesWritten - socket.writableLength : takenBytes;
@@ -55,7 +55,7 @@ const stallMs = { first: 2000, slow: 20_000 };
 const stallRoundTrips = 4;
 
 /** Progress in this many checks may only be the kernel's buffers filling up. */
-const fillingLooks = 2;
+const bufferFillPolls = 2;
 
 /** The limit on a connection's pending requests, because other clients' requests queue behind them. */
 const maxRequests = 10_000;
@@ -76,7 +76,7 @@ class RequestShare extends Share {
 }
 
 /** Accounts for response memory lazily, only when it is short, so that socket writes need no callback. */
-class AnswerShare extends Share {
+class ResponseShare extends Share {
   readonly #recount: () => void;
 
   constructor(pool: Pool, recount: () => void) {
@@ -114,10 +114,10 @@ export class Client implements Account {
   #takenBytes = 0;
   #unreadBytes = 0;
   /** The number of consecutive checks at which the member was waiting for this client. */
-  #waitingLooks = 0;
+  #waitingPolls = 0;
   #isSlow = false;
-  #signOfLife = 0;
-  #silentLooks = 0;
+  #activityCount = 0;
+  #silentPolls = 0;
   #isClosed = false;
 
   constructor(socket: ClientSocket, pools: Pools, nowMs: number, events: ClientEvents) {
@@ -125,7 +125,7 @@ export class Client implements Account {
     this.calls = new Share(pools.calls);
     this.arriving = new Share(pools.requests);
     this.requests = new RequestShare(pools.requests);
-    this.answers = new AnswerShare(pools.answers, () => {
+    this.answers = new ResponseShare(pools.answers, () => {
       this.countUnread();
       events.recount();
     });
@@ -156,16 +156,16 @@ export class Client implements Account {
   }
 
   /** Updates `activeMs` and `progressMs`. Must be called periodically. */
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     if (this.calls.heldBytes > 0 || this.#unreadBytes > 0) this.activeMs = nowMs;
     this.countUnread();
     const { bytesRead } = this.socket;
     const takenBytes = takenBytesOf(this.socket);
     const isWaitedFor = this.#unreadBytes > 0 || this.arriving.heldBytes > 0;
-    this.#waitingLooks = isWaitedFor ? this.#waitingLooks + 1 : 0;
+    this.#waitingPolls = isWaitedFor ? this.#waitingPolls + 1 : 0;
     if (this.#unreadBytes > 0 && takenBytes - this.#takenBytes < progressBytes) return;
     if (this.arriving.heldBytes > 0 && bytesRead - this.#readBytes < progressBytes) return;
-    this.#isSlow ||= this.#waitingLooks > fillingLooks;
+    this.#isSlow ||= this.#waitingPolls > bufferFillPolls;
     this.#takenBytes = takenBytes;
     this.#readBytes = bytesRead;
     this.progressMs = nowMs;
@@ -176,10 +176,11 @@ export class Client implements Account {
    * as activity, because the member stops reading from a client with a large backlog.
    */
   countSilence(): number {
-    const sign = this.socket.bytesRead + Math.floor(takenBytesOf(this.socket) / progressBytes);
-    this.#silentLooks = sign === this.#signOfLife ? this.#silentLooks + 1 : 0;
-    this.#signOfLife = sign;
-    return this.#silentLooks;
+    const activityCount =
+      this.socket.bytesRead + Math.floor(takenBytesOf(this.socket) / progressBytes);
+    this.#silentPolls = activityCount === this.#activityCount ? this.#silentPolls + 1 : 0;
+    this.#activityCount = activityCount;
+    return this.#silentPolls;
   }
 
   /** Sends GOAWAY, so that the client can retry the calls that the member has not accepted. */

@@ -17,10 +17,10 @@ import { Reserve } from './reserve.ts';
 /** The memory budgeted for each connection, including its guaranteed minimum. */
 const connectionBytes = 2 * guaranteedBytes;
 
-const lookMs = 500;
+const pollMs = 500;
 
 /** Limits the handshakes that an outage causes, because round-robin clients come back at once. */
-const maxReconnectsPerLook = 50;
+const maxReconnectsPerPoll = 50;
 
 /**
  * Idle times after which a connection may be evicted for a new one: `silentMs` if it has sent nothing, `unusedMs` if it
@@ -30,7 +30,7 @@ const silentMs = 1000;
 const unusedMs = 3000;
 const idleMs = 30_000;
 
-function patienceMsFor({ hasCalled, socket }: Client): number {
+function idleTimeoutMsFor({ hasCalled, socket }: Client): number {
   if (hasCalled) return idleMs;
   return socket.bytesRead === 0 ? silentMs : unusedMs;
 }
@@ -72,7 +72,7 @@ export class Clients {
       clients: new Reserve({ partSize, clock, close }),
       metrics: new Reserve({ partSize, clock, close }),
     };
-    clock.every(lookMs, () => this.#look());
+    clock.every(pollMs, () => this.#poll());
   }
 
   /** Admits a connection. Returns null if the limit is reached and no connection can be evicted. */
@@ -91,9 +91,9 @@ export class Clients {
   /**
    * Calls `sendPreface` when an HTTP/2 connection may get the server preface. A reserved connection may have to wait.
    */
-  greetInTurn(client: Client, greet: () => void): void {
-    if (client.reserve === null) greet();
-    else this.#reserves[client.reserve].greetInTurn(client, greet);
+  schedulePreface(client: Client, sendPreface: () => void): void {
+    if (client.reserve === null) sendPreface();
+    else this.#reserves[client.reserve].schedulePreface(client, sendPreface);
   }
 
   /**
@@ -106,7 +106,7 @@ export class Clients {
     if (isProbe) reserve.serve(client);
     else if (this.#makeRoom(client.socket)) this.#leaveReserve(client);
     else {
-      reserve.takeTurns();
+      reserve.startThrottling();
       return false;
     }
     return true;
@@ -158,17 +158,17 @@ export class Clients {
   #closeIdle(socket: ClientSocket): boolean {
     const { clock, descriptors, problems } = this.#options;
     const limit = this.#maxConnections;
-    const isOfFiles = limit === descriptors();
+    const isFileLimit = limit === descriptors();
     problems.note('connections', {
       what: 'clients have too many connections',
-      cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones only serve probes`,
-      remedy: `find the client that leaks connections, or raise ${isOfFiles ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
+      cause: `${isFileLimit ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones only serve probes`,
+      remedy: `find the client that leaks connections, or raise ${isFileLimit ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
       details: { address: remoteHostOf(socket) },
     });
     const nowMs = clock.now();
     for (const client of this.#open) {
       if (client.reserve !== null || client.calls.heldBytes > 0) continue;
-      if (nowMs - client.activeMs < patienceMsFor(client)) continue;
+      if (nowMs - client.activeMs < idleTimeoutMsFor(client)) continue;
       this.#close(client);
       return true;
     }
@@ -194,9 +194,9 @@ export class Clients {
     for (const client of this.#open) client.countUnread();
   }
 
-  #look(): void {
+  #poll(): void {
     const nowMs = this.#options.clock.now();
-    for (const client of this.#open) client.look(nowMs);
+    for (const client of this.#open) client.poll(nowMs);
     this.#closeSilent();
     this.#requestReconnects();
     const { requests, answers } = this.#pools;
@@ -217,7 +217,7 @@ export class Clients {
       if (!client.mustReconnect || client.http2 === null) continue;
       client.mustReconnect = false;
       client.http2.close();
-      if (++count === maxReconnectsPerLook) return;
+      if (++count === maxReconnectsPerPoll) return;
     }
   }
 
@@ -227,14 +227,14 @@ export class Clients {
   #closeSilent(): void {
     const { keepalive } = this.#options;
     if (!keepalive) return;
-    const looksOf = (ms: number): number => Math.max(2, Math.ceil(ms / lookMs));
-    const pingLooks = looksOf(keepalive.intervalMs);
-    const closeLooks = pingLooks + looksOf(keepalive.timeoutMs);
+    const pollsIn = (ms: number): number => Math.max(2, Math.ceil(ms / pollMs));
+    const pingPolls = pollsIn(keepalive.intervalMs);
+    const closePolls = pingPolls + pollsIn(keepalive.timeoutMs);
     for (const client of this.#open) {
       if (client.http2 === null) continue;
-      const looks = client.countSilence();
-      if (looks === pingLooks) client.http2.ping();
-      else if (looks >= closeLooks) this.#close(client);
+      const polls = client.countSilence();
+      if (polls === pingPolls) client.http2.ping();
+      else if (polls >= closePolls) this.#close(client);
     }
   }
 

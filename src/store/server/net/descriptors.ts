@@ -6,7 +6,7 @@ import { isWindows } from '../../../common/is-windows.ts';
 const reserved = 80;
 
 /** This many clients are accepted, however low the limit is. */
-const fewest = 16;
+const minClients = 16;
 
 interface Report {
   readonly userLimits?: { readonly open_files?: { readonly soft: number | 'unlimited' } };
@@ -33,6 +33,6 @@ export const reservePartSize = (limit: number): number =>
 /** @param tables the number of SSTables. Each stays open, and a merge or snapshot may replace all */
 export const descriptorsForClients = (limit: number, tables: number): number =>
   Math.max(
-    fewest,
+    minClients,
     limit - reserved - peerConnections(limit) - 4 * reservePartSize(limit) - 2 * tables,
   );

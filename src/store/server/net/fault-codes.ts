@@ -44,7 +44,7 @@ export type FaultCode =
   | 'removed';
 
 /** An expired or not yet valid CA gets the same code as the certificate itself would. */
-const orAuthority = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )?';
+const orCa = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )?';
 
 const certificate = (fault: string): RegExp =>
   RegExp(`^(?:its certificate|the certificate of the caller) (?:${fault})`);
@@ -58,8 +58,8 @@ const refusals: readonly (readonly [FaultCode, RegExp])[] = [
   ['allowedHost', certificate('is for no host that is allowed')],
   ['callerAddress', certificate('is not for the address')],
   ['calledHost', certificate('is not for the host')],
-  ['expired', certificate(`${orAuthority}has expired`)],
-  ['notValidYet', certificate(`${orAuthority}is not valid yet`)],
+  ['expired', certificate(`${orCa}has expired`)],
+  ['notValidYet', certificate(`${orCa}is not valid yet`)],
   ['unacceptable', certificate('is not acceptable')],
   ['authority', certificate('is signed by an authority that is not trusted|cannot be verified')],
   ['purpose', certificate('does not allow (?:client|server)Auth')],
@@ -83,7 +83,7 @@ export function codeOf({ reason, cause }: Fault): FaultCode | null {
   return refusals.find(([, pattern]) => pattern.test(reason))?.[0] ?? null;
 }
 
-export const isOfCertificate = (code: FaultCode | null): boolean =>
+export const isCertificateFault = (code: FaultCode | null): boolean =>
   certificateCodes.some((known) => known === code);
 
 /** The reason, with a name in place of "the caller" if it begins with that or its certificate. */

@@ -6,7 +6,7 @@ import { either, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import { handshakeFault } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
-import { carrierOf } from './address.ts';
+import { underlyingSocketOf } from './address.ts';
 import { codeOf, type Fault, type FaultCode } from './fault-codes.ts';
 
 const tool = either({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
@@ -87,4 +87,5 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault)
 }
 
 /** Node.js closes the socket before it reports a failure. Only the TCP socket below it still has the host. */
-const hostOf = (socket: TLSSocket): string => remoteHostOf(carrierOf(socket)) ?? 'an unknown host';
+const hostOf = (socket: TLSSocket): string =>
+  remoteHostOf(underlyingSocketOf(socket)) ?? 'an unknown host';

@@ -9,7 +9,7 @@ import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
 import { addressOf } from './address.ts';
 
 /** Response headers. */
-export type Fields = { readonly [name: string]: string };
+export type ResponseHeaders = { readonly [name: string]: string };
 
 export interface HttpExchange {
   readonly verb: string;
@@ -24,7 +24,7 @@ export interface HttpExchange {
   readonly body: AsyncIterable<Uint8Array>;
   /** Accepts a WebSocket upgrade. Only present on WebSocket requests. */
   upgrade?(): void;
-  begin(status: number, fields: Fields): void;
+  begin(status: number, fields: ResponseHeaders): void;
   /** Writes one chunk or message, or a part of an announced one. */
   write(text: string): void;
   /**
@@ -44,13 +44,13 @@ export interface HttpExchange {
 }
 
 /** A complete HTTP response. */
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
-  readonly fields: Fields;
+  readonly fields: ResponseHeaders;
   readonly body: string;
 }
 
-export const textAnswer = (status: number, body: string, type = 'text/plain'): Answer => ({
+export const textResponse = (status: number, body: string, type = 'text/plain'): HttpResponse => ({
   status,
   fields: { 'Content-Type': `${type}; charset=utf-8`, 'X-Content-Type-Options': 'nosniff' },
   body,
@@ -59,8 +59,8 @@ export const textAnswer = (status: number, body: string, type = 'text/plain'): A
 /** @param more further headers */
 export function send(
   exchange: HttpExchange,
-  { status, fields, body }: Answer,
-  more?: Fields,
+  { status, fields, body }: HttpResponse,
+  more?: ResponseHeaders,
 ): void {
   exchange.begin(status, { 'Content-Length': `${Buffer.byteLength(body)}`, ...fields, ...more });
   if (exchange.verb !== 'HEAD') exchange.write(body);

@@ -23,10 +23,10 @@ import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
 import type { Account } from '../../../rpc/shares.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { addressOf, carrierOf } from './address.ts';
+import { addressOf, underlyingSocketOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
-import { type Fields, type HttpExchange, http2Exchange } from './http-exchange.ts';
+import { type HttpExchange, http2Exchange, type ResponseHeaders } from './http-exchange.ts';
 import { Http1Server } from './http1-server.ts';
 import { examineCall } from './probes.ts';
 import { SecureServer } from './secure-server.ts';
@@ -76,7 +76,7 @@ const tlsHandshake = 0x16;
 const stopped = new GrpcError(codes.unavailable, 'this member no longer serves clients');
 
 /** Like a refused connection, this error makes a client use another member. */
-const crowded = new GrpcError(codes.unavailable, 'this member has too many connections');
+const tooManyConnections = new GrpcError(codes.unavailable, 'this member has too many connections');
 
 /** @throws Error when the address cannot be used */
 export async function listen(options: ListenerOptions): Promise<Listener> {
@@ -105,7 +105,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       const isProbe = client.reserve !== null && options.isProbeTarget?.(exchange.target) === true;
       if (options.clients.admitCall(client, isProbe)) {
         serveHttp(exchange, { ...options, openStreams: streams }, client);
-      } else refuse(exchange, 503, crowded, { Connection: 'close' });
+      } else refuse(exchange, 503, tooManyConnections, { Connection: 'close' });
     },
     onBusy: endIdle,
     onIdle: (socket) => void (isClosing ? socket.end() : idle.set(socket, () => {})),
@@ -119,7 +119,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     delete: (call: StreamCall) => openStreams.delete(call),
   };
   const onConnection = (socket: Socket): void => {
-    const client = clients.get(carrierOf(socket));
+    const client = clients.get(underlyingSocketOf(socket));
     if (client === undefined) return void socket.destroy();
     client.socket = socket;
     socket.setKeepAlive(true, 60_000);
@@ -188,9 +188,9 @@ function certificateNameOf(socket: Socket): string | undefined {
   return [name].flat().at(-1);
 }
 
-type Serving = ListenerOptions & { readonly openStreams: OpenStreams };
+type ServeOptions = ListenerOptions & { readonly openStreams: OpenStreams };
 
-function serveHttp(exchange: HttpExchange, options: Serving, client: Client): void {
+function serveHttp(exchange: HttpExchange, options: ServeOptions, client: Client): void {
   client.hasCalled = true;
   client.countUnread();
   if (client.calls.hasRoom(0) && !client.answers.isOverdrawn) {
@@ -203,7 +203,7 @@ function refuse(
   exchange: HttpExchange,
   status: number,
   { code, message }: GrpcError,
-  more?: Fields,
+  more?: ResponseHeaders,
 ): void {
   exchange.begin(status, { 'Content-Type': 'application/json', ...more });
   exchange.write(JSON.stringify({ code, message }));
@@ -212,7 +212,7 @@ function refuse(
 
 function serveHttp2(
   socket: Socket,
-  options: Serving,
+  options: ServeOptions,
   client: Client,
   onClose: () => void,
 ): Connection {
@@ -250,7 +250,7 @@ function serveHttp2(
     return begin(options.isProbeTarget?.(path) === true);
   };
   socket.cork();
-  options.clients.greetInTurn(client, () => socket.uncork());
+  options.clients.schedulePreface(client, () => socket.uncork());
   const connection: Connection = new Connection(socket, {
     isServer: true,
     streams: client.calls,

@@ -30,8 +30,8 @@ export class Reserve {
   readonly #arrived = new Set<Client>();
   readonly #served = new Set<Client>();
   /** The `sendPreface` callback of each client that is waiting for the rate limit. */
-  readonly #greetings = new Map<Client, () => void>();
-  #isTakingTurns = false;
+  readonly #pendingPrefaces = new Map<Client, () => void>();
+  #isThrottling = false;
 
   constructor(options: ReserveOptions) {
     this.#options = options;
@@ -42,20 +42,20 @@ export class Reserve {
   }
 
   add(client: Client): void {
-    this.#makeRoom(this.#arrived);
+    this.#evictIfFull(this.#arrived);
     this.#arrived.add(client);
   }
 
   delete(client: Client): void {
     this.#arrived.delete(client);
     this.#served.delete(client);
-    this.#greetings.delete(client);
+    this.#pendingPrefaces.delete(client);
   }
 
   /** Marks a connection as active. Must be called for each probe call. */
   serve(client: Client): void {
     this.delete(client);
-    this.#makeRoom(this.#served);
+    this.#evictIfFull(this.#served);
     this.#served.add(client);
   }
 
@@ -66,49 +66,49 @@ export class Reserve {
    * immediately, without a backoff. The rate limit slows that loop, and the client uses other members meanwhile. The
    * newest clients are served first, so a probe overtakes those that have reconnected.
    */
-  greetInTurn(client: Client, greet: () => void): void {
-    this.#greetings.set(client, greet);
-    if (!this.#isTakingTurns) this.#greet(client);
+  schedulePreface(client: Client, sendPreface: () => void): void {
+    this.#pendingPrefaces.set(client, sendPreface);
+    if (!this.#isThrottling) this.#sendPreface(client);
   }
 
   /** Starts to rate-limit server prefaces. Must be called when a client is rejected. */
-  takeTurns(): void {
-    if (this.#isTakingTurns) return;
-    this.#isTakingTurns = true;
+  startThrottling(): void {
+    if (this.#isThrottling) return;
+    this.#isThrottling = true;
     this.#options.clock.after(turnMs, () => this.#nextTurn());
   }
 
   #nextTurn(): void {
     const { clock, close } = this.#options;
-    this.#isTakingTurns = false;
-    const waiting = [...this.#arrived].filter((client) => this.#greetings.has(client));
-    if (waiting.length > 0) this.takeTurns();
-    for (const [place, client] of byCrowdOfHost(waiting).reverse().entries()) {
-      if (place < clientsPerTurn) this.#greet(client);
+    this.#isThrottling = false;
+    const waiting = [...this.#arrived].filter((client) => this.#pendingPrefaces.has(client));
+    if (waiting.length > 0) this.startThrottling();
+    for (const [place, client] of sortByHostConnections(waiting).reverse().entries()) {
+      if (place < clientsPerTurn) this.#sendPreface(client);
       else if (clock.now() - client.activeMs >= longestWaitMs) close(client);
     }
   }
 
-  #greet(client: Client): void {
-    const greet = this.#greetings.get(client);
+  #sendPreface(client: Client): void {
+    const sendPreface = this.#pendingPrefaces.get(client);
     this.serve(client);
-    greet?.();
+    sendPreface?.();
   }
 
   /** If a part is full, evicts the oldest connection of the host with the most, or an old one that has sent nothing. */
-  #makeRoom(part: ReadonlySet<Client>): void {
+  #evictIfFull(part: ReadonlySet<Client>): void {
     const { partSize, close } = this.#options;
     if (part.size < partSize) return;
-    const older = byCrowdOfHost([...part]).slice(0, partSize / 2);
-    const leaving = older.find(({ socket }) => socket.bytesRead === 0) ?? older[0];
-    if (leaving === undefined) return;
-    if (leaving.http2 !== null) this.takeTurns();
-    close(leaving);
+    const older = sortByHostConnections([...part]).slice(0, partSize / 2);
+    const victim = older.find(({ socket }) => socket.bytesRead === 0) ?? older[0];
+    if (victim === undefined) return;
+    if (victim.http2 !== null) this.startThrottling();
+    close(victim);
   }
 }
 
 /** Sorts clients by the number of connections from their host, highest first. The sort is stable. */
-function byCrowdOfHost(clients: readonly Client[]): Client[] {
+function sortByHostConnections(clients: readonly Client[]): Client[] {
   const counts = new Map<string | undefined, number>();
   const countOf = ({ socket }: Client): number => counts.get(socket.remoteAddress) ?? 0;
   for (const client of clients) counts.set(client.socket.remoteAddress, countOf(client) + 1);

@@ -1,7 +1,7 @@
 /** The TLS side of a listener for clients. */
 
 import { Server, type TLSSocket, type TlsOptions } from 'node:tls';
-import { judgeCallers } from '../../../transport/index.ts';
+import { createClientVerifier } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { noteRefusal, watchHandshakes } from './handshakes.ts';
@@ -21,12 +21,12 @@ export class SecureServer extends Server {
     super(optionsOf(tls));
     this.#tls = tls;
     if (problems) watchHandshakes(this, problems);
-    if (tls.requestCert) this.#verifyCallers(problems, onAccepted);
+    if (tls.requestCert) this.#verifyClients(problems, onAccepted);
     else this.on('secureConnection', onAccepted);
   }
 
-  #verifyCallers(problems: Problems | undefined, onAccepted: (socket: TLSSocket) => void): void {
-    const verdictOf = judgeCallers(this, () => this.#tls);
+  #verifyClients(problems: Problems | undefined, onAccepted: (socket: TLSSocket) => void): void {
+    const verdictOf = createClientVerifier(this, () => this.#tls);
     // `rejectUnauthorized` both sends an alert to a client without a certificate, and enforces OpenSSL's verification.
     // Only this private field separates the two. The verifier enforces OpenSSL's verdict instead, because it knows the
     // exceptions and reports the cause.

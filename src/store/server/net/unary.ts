@@ -43,9 +43,9 @@ export function grpcErrorOf(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   if (error instanceof RefusedRequest) return apiError(error.refusal);
   const damage = damageOf(error);
-  const ofFiles = damage === null ? readFailureOf(error)?.message : damageText(damage);
+  const fileError = damage === null ? readFailureOf(error)?.message : damageText(damage);
   // Clients try another member after this code.
-  if (ofFiles) return new GrpcError(codes.unavailable, `${ofFiles}; ask another member`);
+  if (fileError) return new GrpcError(codes.unavailable, `${fileError}; ask another member`);
   const isMalformed = error instanceof ProtobufFault;
   const what = isMalformed ? 'grpc: error unmarshalling request' : 'internal error';
   return new GrpcError(codes.internal, `${what}: ${messageOf(error)}`);

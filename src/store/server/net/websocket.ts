@@ -8,7 +8,7 @@ import { type IncomingHttpHeaders, type IncomingMessage, STATUS_CODES } from 'no
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { addressOf } from './address.ts';
-import type { Fields, HttpExchange } from './http-exchange.ts';
+import type { HttpExchange, ResponseHeaders } from './http-exchange.ts';
 import { FrameReader, frameHead, opcodes } from './websocket-frames.ts';
 
 export const hasBody = (headers: IncomingHttpHeaders): boolean =>
@@ -52,7 +52,7 @@ export class WebSocketExchange implements HttpExchange {
     this.target = request.url ?? '/';
     this.address = addressOf(socket);
     this.isEncrypted = socket instanceof TLSSocket;
-    socket.on('close', () => this.#lose());
+    socket.on('close', () => this.#onDisconnect());
   }
 
   get waitingBytes(): number {
@@ -80,11 +80,11 @@ export class WebSocketExchange implements HttpExchange {
     this.#isUpgraded = true;
   }
 
-  begin(status: number, fields: Fields): void {
+  begin(status: number, fields: ResponseHeaders): void {
     if (!this.#isUpgraded) this.#writeHead(status, { Connection: 'close', ...fields });
   }
 
-  #writeHead(status: number, fields: Fields): void {
+  #writeHead(status: number, fields: ResponseHeaders): void {
     const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}\r\n`);
     this.#send(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
   }
@@ -134,7 +134,7 @@ export class WebSocketExchange implements HttpExchange {
   }
 
   /** Handles a client that has disconnected, or accepts no more messages. */
-  #lose(code: number = closeCodes.normal): void {
+  #onDisconnect(code: number = closeCodes.normal): void {
     if (this.#hasEnded) return;
     this.#close(code);
     this.onClose?.();
@@ -163,11 +163,11 @@ export class WebSocketExchange implements HttpExchange {
         const isValid = frames.push(chunk);
         this.#answerPing();
         yield Buffer.concat(parts.splice(0));
-        if (!isValid) this.#lose(closeCodes.protocolError);
-        else if (isClosed) this.#lose();
+        if (!isValid) this.#onDisconnect(closeCodes.protocolError);
+        else if (isClosed) this.#onDisconnect();
       }
     } finally {
-      this.#lose();
+      this.#onDisconnect();
     }
   }
 }

@@ -11,14 +11,14 @@ import { Blowfish } from './blowfish.ts';
 const pattern = /^\$2[aby]\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/;
 
 /** A check with more rounds would take minutes. */
-export const mostCost = 16;
+export const maxCost = 16;
 
 /** Called between the steps of a long hash. It may throw to end the work. */
 export type OnStep = () => void;
 
 export function isBcrypt(hash: string): boolean {
   const cost = Number(pattern.exec(hash)?.[1]);
-  return cost >= 4 && cost <= mostCost;
+  return cost >= 4 && cost <= maxCost;
 }
 
 /** Verifies a password against a bcrypt hash. Takes about 100 ms for etcd's hashes, and yields regularly. */

@@ -1,7 +1,7 @@
 /** Password hashing with scrypt. A hash has the format `scrypt:COST:SALT:KEY`. */
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { briefLane, sideWork } from '../../../common/side-work.ts';
+import { backgroundIo, shortTaskLane } from '../../../common/side-work.ts';
 import { bcryptHash, isBcrypt, isBcryptPassword, type OnStep } from './bcrypt.ts';
 
 const method = 'scrypt';
@@ -19,7 +19,7 @@ function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
         else resolve(key);
       });
     });
-  return sideWork.run(briefLane, hash);
+  return backgroundIo.run(shortTaskLane, hash);
 }
 
 /** @param bcryptCost above 10, bcrypt takes longer than this scrypt, and is used instead */

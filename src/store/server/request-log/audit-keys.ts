@@ -36,14 +36,14 @@ interface Txn {
   readonly failure: readonly Operation[];
 }
 
-interface OperationAnswer {
+interface OperationResponse {
   readonly deletion: { readonly deleted: number } | undefined;
-  readonly txn: TxnAnswer | undefined;
+  readonly txn: TxnResponse | undefined;
 }
 
-interface TxnAnswer {
+interface TxnResponse {
   readonly succeeded: boolean;
-  readonly responses: readonly OperationAnswer[];
+  readonly responses: readonly OperationResponse[];
 }
 
 const put: MessageType<Put> = new MessageType({ key: bytes(1), lease: long(3) });
@@ -60,16 +60,16 @@ const txn: MessageType<Txn> = new MessageType({
   failure: repeated(message(3, () => operation)),
 });
 
-const deletionAnswer = new MessageType<{ readonly deleted: number }>({ deleted: int(2) });
+const deletionResponse = new MessageType<{ readonly deleted: number }>({ deleted: int(2) });
 
-const operationAnswer: MessageType<OperationAnswer> = new MessageType({
-  deletion: message(3, () => deletionAnswer),
-  txn: message(4, () => txnAnswer),
+const operationResponse: MessageType<OperationResponse> = new MessageType({
+  deletion: message(3, () => deletionResponse),
+  txn: message(4, () => txnResponse),
 });
 
-const txnAnswer: MessageType<TxnAnswer> = new MessageType({
+const txnResponse: MessageType<TxnResponse> = new MessageType({
   succeeded: bool(2),
-  responses: repeated(message(3, () => operationAnswer)),
+  responses: repeated(message(3, () => operationResponse)),
 });
 
 /**
@@ -78,32 +78,33 @@ const txnAnswer: MessageType<TxnAnswer> = new MessageType({
  *
  * @throws ProtobufFault
  */
-export type ChangesOf = (request: Uint8Array, answer: Uint8Array | null) => readonly KeyChange[];
+export type ChangesOf = (request: Uint8Array, response: Uint8Array | null) => readonly KeyChange[];
 
 export const changesOfPut: ChangesOf = (request) => [putOf(put.decode(request))];
 
-export const changesOfDeletion: ChangesOf = (request, answer) => [
-  deletionOf(deleteRangeRequest.decode(request), answer && deletionAnswer.decode(answer)),
+export const changesOfDeletion: ChangesOf = (request, response) => [
+  deletionOf(deleteRangeRequest.decode(request), response && deletionResponse.decode(response)),
 ];
 
-export const changesOfTxn: ChangesOf = (request, answer) =>
-  changesIn(txn.decode(request), answer && txnAnswer.decode(answer));
+export const changesOfTxn: ChangesOf = (request, response) =>
+  changesIn(txn.decode(request), response && txnResponse.decode(response));
 
 const putOf = ({ key, lease }: Put): KeyChange => ({ action: 'put', key, lease });
 
 function deletionOf(
   { key, rangeEnd }: DeleteRangeRequest,
-  answer: OperationAnswer['deletion'] | null,
+  response: OperationResponse['deletion'] | null,
 ): KeyChange {
-  return { action: 'delete', key, rangeEnd, deleted: answer?.deleted };
+  return { action: 'delete', key, rangeEnd, deleted: response?.deleted };
 }
 
-function changesIn({ success, failure }: Txn, answer: TxnAnswer | null): KeyChange[] {
-  const branch = answer === null ? [...success, ...failure] : answer.succeeded ? success : failure;
+function changesIn({ success, failure }: Txn, response: TxnResponse | null): KeyChange[] {
+  const branch =
+    response === null ? [...success, ...failure] : response.succeeded ? success : failure;
   return branch.flatMap(({ read, put, deletion, txn }, at) => {
     // If an operation has several kinds, the keyspace runs the first.
     if (read) return [];
-    const own = answer?.responses[at];
+    const own = response?.responses[at];
     if (put) return putOf(put);
     if (deletion) return deletionOf(deletion, own?.deletion);
     return txn ? changesIn(txn, own?.txn ?? null) : [];

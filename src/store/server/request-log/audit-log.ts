@@ -16,9 +16,9 @@ import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { LeaseEnding } from '../machine/events.ts';
 import { leaseExpiry } from '../machine/lease-expiry.ts';
 import {
-  type Answering,
-  type CommandEnd,
+  type CommandOutcome,
   type Member,
+  type RequestContext,
   requestTimeoutMs,
 } from '../member/member.ts';
 import { AuditFile, type AuditFileOptions } from './audit-file.ts';
@@ -52,7 +52,7 @@ interface OpenRequest extends Origin {
   commands: number;
 }
 
-interface Ending {
+interface AuditOutcome {
   readonly outcome: 'done' | 'refused' | 'unknown';
   readonly revision?: number;
   readonly error?: string;
@@ -70,7 +70,7 @@ const keyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as c
 const maxRefusals = 100;
 
 /** How often a summary of omitted lines is written, in milliseconds. */
-const lookMs = 1000;
+const pollMs = 1000;
 
 /**
  * How many of its own leader terms a member remembers, because an expiry may be applied several terms after it was
@@ -96,7 +96,7 @@ export class AuditLog {
   constructor(options: AuditLogOptions) {
     this.#options = options;
     this.#file = new AuditFile(options);
-    options.clock.every(lookMs, () => this.#look());
+    options.clock.every(pollMs, () => this.#poll());
   }
 
   /** Wraps the methods so that their changes are audited. */
@@ -106,7 +106,7 @@ export class AuditLog {
 
   /** Writes the last lines. Never rejects. */
   async close(): Promise<void> {
-    this.#look();
+    this.#poll();
     await this.#file.close();
     const lines = this.#lostLines + this.#file.waitingLines;
     if (lines > 0)
@@ -144,8 +144,8 @@ export class AuditLog {
   onCommand(
     kind: CommandKind,
     bytes: Uint8Array,
-    call: Answering,
-  ): ((end: CommandEnd) => void) | null {
+    call: RequestContext,
+  ): ((end: CommandOutcome) => void) | null {
     if (kind === commandKinds.leaseExpire) this.#noteOwnTerm(leaseExpiry.decode(bytes).term);
     const own = ownOperations.get(kind);
     const request =
@@ -168,7 +168,7 @@ export class AuditLog {
   }
 
   /** A revoke response does not list the deleted keys, so they are read from the local state. */
-  #onRevocation(request: OpenRequest, id: bigint): (end: CommandEnd) => void {
+  #onRevocation(request: OpenRequest, id: bigint): (end: CommandOutcome) => void {
     const revocation: Revocation = new Map();
     const all = this.#revocations.get(id) ?? new Set();
     this.#revocations.set(id, all.add(revocation));
@@ -219,7 +219,7 @@ export class AuditLog {
     this.#write(ownOrigin(has ? 'AlarmClear' : 'AlarmRaise'), ending, subject);
   }
 
-  #look(): void {
+  #poll(): void {
     this.#checkSpace();
     const count = this.#refusals - maxRefusals;
     this.#refusals = 0;
@@ -244,7 +244,7 @@ export class AuditLog {
     this.#add(ownOrigin('LinesLost'), { count });
   }
 
-  #write(origin: Origin, ending: Ending, { changes, ...fields }: Subject): void {
+  #write(origin: Origin, ending: AuditOutcome, { changes, ...fields }: Subject): void {
     const { outcome, error, revision = null } = ending;
     if (outcome === 'refused' && ++this.#refusals > maxRefusals) return;
     const keys = changes && keyList(changes, changes.length, keyBytes[outcome]);

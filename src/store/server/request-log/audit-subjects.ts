@@ -55,8 +55,8 @@ const ofKeys =
     return changes.length === 0 ? null : { changes };
   };
 
-const cut = (name: string): string => name.slice(0, maxNameLength);
-const urlsOf = (urls: readonly string[]): string => cut(urls.join());
+const truncate = (name: string): string => name.slice(0, maxNameLength);
+const urlsOf = (urls: readonly string[]): string => truncate(urls.join());
 const leaseOf = (id: bigint): string | undefined => (id === 0n ? undefined : hexOf(id));
 
 const ofPut = ofKeys(changesOfPut);
@@ -69,11 +69,11 @@ const ofNothing: SubjectOf = () => ({});
 const ofMember = of(memberUpdateRequest, ({ ID }) => ({ targetMember: hexOf(ID) }));
 
 // Each of these decodes several request types, whose leading fields are identical.
-const ofUser = of(nameRequest, ({ name }) => ({ targetUser: cut(name) }));
-const ofRole = of(nameRequest, ({ name }) => ({ role: cut(name) }));
+const ofUser = of(nameRequest, ({ name }) => ({ targetUser: truncate(name) }));
+const ofRole = of(nameRequest, ({ name }) => ({ role: truncate(name) }));
 const ofUserRole = of(userGrantRoleRequest, ({ user, role }) => ({
-  targetUser: cut(user),
-  role: cut(role),
+  targetUser: truncate(user),
+  role: truncate(role),
 }));
 const ofLock = of(lockRequest, ({ name, lease }) => ({
   changes: [{ action: 'put', key: `${name}/${hexOf(lease)}`, lease }],
@@ -105,14 +105,14 @@ export const requestSubjects: { readonly [method: string]: SubjectOf } = {
   RoleAdd: ofRole,
   RoleDelete: ofRole,
   RoleGrantPermission: of(grantPermissionRequest, ({ name, perm }) => ({
-    role: cut(name),
+    role: truncate(name),
     permission: perm && {
       type: ['READ', 'WRITE', 'READWRITE'][perm.permType],
       ...keyFields(perm.key, perm.range_end),
     },
   })),
   RoleRevokePermission: of(revokePermissionRequest, ({ role, key, rangeEnd }) => ({
-    role: cut(role),
+    role: truncate(role),
     permission: keyFields(key, rangeEnd),
   })),
   MemberAdd: of(memberAddRequest, ({ peerURLs, isLearner }) => ({

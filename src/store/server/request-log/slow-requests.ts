@@ -23,7 +23,7 @@ export interface SlowRequestsOptions {
 }
 
 /** Methods that block by design, waiting for other clients or members. They are never logged as slow. */
-const waiting = [
+const blockingMethods = [
   'Lock',
   'Campaign',
   'MemberRemove',
@@ -48,7 +48,7 @@ const largeBytes = 512 * 1024;
 const manyRequests = 500;
 
 /** A delay of up to this many round trips is attributed to the network. A request at a follower needs two. */
-const explainingRoundTrips = 3;
+const networkRoundTrips = 3;
 
 const causes = {
   leader: {
@@ -102,7 +102,9 @@ export function withSlowRequests(
   methods: ReadonlyMap<string, Method>,
   options: SlowRequestsOptions,
 ): ReadonlyMap<string, Method> {
-  return watchCalls(methods, (name) => (waiting.includes(name) ? null : watcherOf(name, options)));
+  return watchCalls(methods, (name) =>
+    blockingMethods.includes(name) ? null : watcherOf(name, options),
+  );
 }
 
 function watcherOf(
@@ -126,7 +128,7 @@ function watcherOf(
         if (['Authenticate', 'UserAdd', 'UserChangePassword'].includes(method)) return 'password';
         if (['Hash', 'HashKV', 'Compact'].includes(method)) return 'everything';
         if (member.replica.openRequests >= manyRequests) return 'load';
-        if (durationMs <= explainingRoundTrips * roundTripMs()) return 'distance';
+        if (durationMs <= networkRoundTrips * roundTripMs()) return 'distance';
         return 'rangeEnd' in keys || 'rangeEndBase64' in keys ? 'range' : 'machine';
       };
       const cause = causeOf();

@@ -1,12 +1,12 @@
 /** Interceptors through which the audit log and the slow request log observe calls. */
 
-import type { Method, OnOver, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { Method, OnCallEnd, UnaryCall } from '../../../rpc/grpc/server.ts';
 
 /**
  * Called with each request before its handler. Returns a callback for the end of the call. The bytes are valid only
  * until this function returns.
  */
-export type Watcher = (request: Buffer, call: UnaryCall) => OnOver | null;
+export type Watcher = (request: Buffer, call: UnaryCall) => OnCallEnd | null;
 
 /** @param watcherOf gets the name of each unary method, such as `Put`. Null: its calls are not watched */
 export function watchCalls(
@@ -27,7 +27,7 @@ export function watchCalls(
   return watched;
 }
 
-function both(first: OnOver | null, second: OnOver | null): OnOver | null {
+function both(first: OnCallEnd | null, second: OnCallEnd | null): OnCallEnd | null {
   if (first === null || second === null) return first ?? second;
   return (error, durationMs, sentBytes) => {
     first(error, durationMs, sentBytes);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { escapeControls } from '../../../common/escape-controls.ts';
 import { BadBackup } from '../backup/bad-backup.ts';
 import { isRestoredTag, type NamedBackup, newestFirst, parseBackupName } from '../backup/names.ts';
-import { type BackupReading, peekAtBackup } from '../backup/read-backup.ts';
+import { peekAtBackup, type ReadBackupOptions } from '../backup/read-backup.ts';
 import { DataFault } from '../directory/data-fault.ts';
 
 export interface Candidate {
@@ -19,7 +19,7 @@ export interface Candidate {
 export type OnSkipped = (reason: string) => void;
 
 /** A backup that was not made by a schedule. Only its member list identifies its cluster. */
-interface Other extends Candidate {
+interface ManualBackup extends Candidate {
   readonly members: readonly string[];
 }
 
@@ -40,11 +40,11 @@ const emptyRevision = 1;
  */
 export async function backupsIn(
   directory: string,
-  reading: BackupReading,
+  reading: ReadBackupOptions,
   onSkipped: OnSkipped,
 ): Promise<Cluster['backups'] | null> {
   const scheduled: (NamedBackup & Candidate)[] = [];
-  const others: Other[] = [];
+  const others: ManualBackup[] = [];
   for (const name of readdirSync(directory).sort()) {
     const path = join(directory, name);
     const file = statSync(path, { throwIfNoEntry: false });
@@ -65,9 +65,9 @@ export async function backupsIn(
     for (const member of found?.members ?? []) cluster.members.add(member);
   }
   for (const other of others.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs)) {
-    place(clusters, other);
+    assignToCluster(clusters, other);
   }
-  return chosenOf([...clusters.values()], directory, onSkipped)?.backups ?? null;
+  return chooseCluster([...clusters.values()], directory, onSkipped)?.backups ?? null;
 }
 
 /**
@@ -98,7 +98,7 @@ function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): 
  * Puts a file among the backups of the cluster that shares a member with it. The file's time only breaks ties, because
  * copying changes it.
  */
-function place(clusters: Map<string, Cluster>, other: Other): void {
+function assignToCluster(clusters: Map<string, Cluster>, other: ManualBackup): void {
   const { revision, timeMs, members } = other;
   const known = [...clusters.values()].find((it) => members.some((id) => it.members.has(id)));
   const cluster = known ?? addTo(clusters, `file ${clusters.size}`, other);
@@ -113,14 +113,14 @@ function place(clusters: Map<string, Cluster>, other: Other): void {
 const hasReplaced = ({ isRestored, backups }: Cluster, { backups: [last] }: Cluster): boolean =>
   isRestored && backups.every((it) => it.timeMs > last.timeMs && it.revision >= last.revision);
 
-function chosenOf(
+function chooseCluster(
   clusters: readonly Cluster[],
   directory: string,
   onSkipped: OnSkipped,
 ): Cluster | undefined {
   const used = clusters.filter(({ backups }) => backups.some((it) => it.revision > emptyRevision));
-  const rivals = used.length > 0 ? used : clusters;
-  const current = rivals.filter((one) => !rivals.some((other) => hasReplaced(other, one)));
+  const candidates = used.length > 0 ? used : clusters;
+  const current = candidates.filter((one) => !candidates.some((other) => hasReplaced(other, one)));
   if (current.length > 1) {
     const lines = current.map(({ backups: [newest] }) => `\n  ${described(newest)}`);
     throw new DataFault(
@@ -128,7 +128,9 @@ function chosenOf(
     );
   }
   for (const cluster of clusters.filter((one) => !current.includes(one))) {
-    const which = rivals.includes(cluster) ? 'a restored one has replaced' : 'has never had a key';
+    const which = candidates.includes(cluster)
+      ? 'a restored one has replaced'
+      : 'has never had a key';
     onSkipped(`${cluster.backups[0].path} is the newest backup of another cluster, which ${which}`);
   }
   return current[0];

@@ -5,14 +5,14 @@
 import { sizeText } from '../../../common/size-text.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import type { RestoredState } from '../backup/restoring.ts';
-import { spareOnDisk } from '../backup/room.ts';
-import { type Survey, surveyOf } from '../backup/survey.ts';
+import { availableOnDisk } from '../backup/room.ts';
+import { type BackupSummary, summarizeBackup } from '../backup/survey.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { DataFault } from '../directory/data-fault.ts';
-import { isOfEtcd } from '../directory/etcd-files.ts';
+import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import type { Problem } from '../log/problems.ts';
 import { type EtcdFacts, readEtcdDirectory } from '../takeover/etcd-directory.ts';
-import { surveyState } from '../takeover/etcd-state.ts';
+import { summarizeState } from '../takeover/etcd-state.ts';
 import { type Finding, finding, lossFindings, quotaFinding, userFindings } from './findings.ts';
 import { addressFindings, flagFindings } from './flag-findings.ts';
 import { checkHasOnlyEtcd, checkIsNew } from './new-directory.ts';
@@ -22,13 +22,13 @@ import {
   listOf,
   nearestExisting,
   type Plan,
+  planFromFlags,
   type RestoreOptions,
-  statedPlan,
   takeoverPlan,
   withNewestBackup,
 } from './plan.ts';
 
-export type JudgeCertificates = (
+export type CheckCertificates = (
   flags: MemberFlags,
 ) => readonly (Problem & { readonly isFatal: boolean })[];
 
@@ -42,7 +42,7 @@ export interface DryRunReport {
   };
 }
 
-interface Source extends Survey, Pick<RestoredState, 'access' | 'wasEnabledInStore'> {
+interface Source extends BackupSummary, Pick<RestoredState, 'access' | 'wasEnabledInStore'> {
   readonly etcd?: EtcdFacts & { readonly isRunning: boolean };
   readonly choice?: Choice;
 }
@@ -55,7 +55,7 @@ interface Source extends Survey, Pick<RestoredState, 'access' | 'wasEnabledInSto
 export async function dryRun(
   options: RestoreOptions,
   flags: MemberFlags,
-  judgeCertificates: JudgeCertificates,
+  checkCertificates: CheckCertificates,
 ): Promise<DryRunReport> {
   const findings: Finding[] = [];
   const attempt = async <Result>(topic: Finding['topic'], work: () => Result | Promise<Result>) => {
@@ -67,20 +67,20 @@ export async function dryRun(
       return null;
     }
   };
-  const source = await attempt('data', () => surveySource(options, flags));
+  const source = await attempt('data', () => summarizeSource(options, flags));
   const etcd = source?.etcd;
   if (source !== null) findings.push(dataFinding(source));
   const plan =
     source &&
     (await attempt('members', () =>
-      etcd ? takeoverPlan(options, flags, etcd) : statedPlan(options, flags),
+      etcd ? takeoverPlan(options, flags, etcd) : planFromFlags(options, flags),
     ));
   if (plan !== null) findings.push(...memberFindings(plan, etcd), ...addressFindings(plan, flags));
   if (source !== null) {
     const { databaseBytes } = source;
     await attempt('directory', async () => {
-      (etcd && isOfEtcd(flags.dataDir) ? checkHasOnlyEtcd : checkIsNew)(flags.dataDir);
-      findings.push(await roomFinding(flags.dataDir, databaseBytes));
+      (etcd && isEtcdDirectory(flags.dataDir) ? checkHasOnlyEtcd : checkIsNew)(flags.dataDir);
+      findings.push(await spaceFinding(flags.dataDir, databaseBytes));
     });
     findings.push(
       quotaFinding(databaseBytes, plan ?? { bumpRevision: 0 }, flags),
@@ -88,7 +88,7 @@ export async function dryRun(
     );
   }
   findings.push(
-    ...certificateFindings(judgeCertificates, plan, flags),
+    ...certificateFindings(checkCertificates, plan, flags),
     ...(await flagFindings(flags)),
   );
   if (source === null || plan === null) return { findings };
@@ -98,24 +98,27 @@ export async function dryRun(
   };
 }
 
-function surveySource(options: RestoreOptions, { dataDir, walDir }: MemberFlags): Promise<Source> {
+function summarizeSource(
+  options: RestoreOptions,
+  { dataDir, walDir }: MemberFlags,
+): Promise<Source> {
   const { source, onProgress } = options;
-  const surveyFile = (path: string): Promise<Source> =>
+  const summarizeFile = (path: string): Promise<Source> =>
     readBackup(path, options, async (backup) => {
       const { access, wasEnabledInStore } = backup;
-      return { ...(await surveyOf(backup, onProgress)), access, wasEnabledInStore };
+      return { ...(await summarizeBackup(backup, onProgress)), access, wasEnabledInStore };
     });
-  const surveyEtcd = (): Promise<Source> =>
+  const summarizeEtcd = (): Promise<Source> =>
     readEtcdDirectory(source, { walDir, mayRun: true, onProgress }, async (etcd) => ({
-      ...(await surveyState(etcd.records, etcd.isRunning, onProgress)),
+      ...(await summarizeState(etcd.records, etcd.isRunning, onProgress)),
       wasEnabledInStore: etcd.records.database.wasEnabledInStore,
       etcd: { ...etcd.facts, isRunning: etcd.isRunning() },
     }));
   switch (kindOf(source, dataDir)) {
     case 'file':
-      return surveyFile(source);
+      return summarizeFile(source);
     case 'backups':
-      return withNewestBackup(options, surveyFile);
+      return withNewestBackup(options, summarizeFile);
     case 'member':
       throw new DataFault(
         `${source} is the directory of a member of the store, which --dry-run cannot read: ` +
@@ -123,9 +126,9 @@ function surveySource(options: RestoreOptions, { dataDir, walDir }: MemberFlags)
       );
     case 'etcd':
       // A running etcd deletes old segments every 30 s.
-      return surveyEtcd().catch((error: unknown) => {
+      return summarizeEtcd().catch((error: unknown) => {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-        return surveyEtcd();
+        return summarizeEtcd();
       });
   }
 }
@@ -162,8 +165,8 @@ function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Find
  * Checks free space against an upper bound for the result and the temporary files. The exact need depends on
  * compression.
  */
-async function roomFinding(dataDir: string, bytes: number): Promise<Finding> {
-  const spareBytes = Math.max(0, await spareOnDisk(nearestExisting(dataDir)));
+async function spaceFinding(dataDir: string, bytes: number): Promise<Finding> {
+  const spareBytes = Math.max(0, await availableOnDisk(nearestExisting(dataDir)));
   if (spareBytes > 3 * bytes) return finding('directory', 'ok', `${dataDir} has enough free space`);
   const text =
     `the disk of ${dataDir} has ${sizeText(spareBytes)} to spare, and the restore needs up to ` +
@@ -172,15 +175,15 @@ async function roomFinding(dataDir: string, bytes: number): Promise<Finding> {
 }
 
 function certificateFindings(
-  judge: JudgeCertificates,
+  check: CheckCertificates,
   plan: Plan | null,
   flags: MemberFlags,
 ): Finding[] {
   // The others check this member's certificate against the address that they dial.
   const advertisePeerUrls = plan?.initialCluster.get(flags.name) ?? flags.advertisePeerUrls;
   const problems = [
-    ...judge({ ...flags, advertisePeerUrls }),
-    ...[...flags.undoneChecks.values()].map((problem) => ({ ...problem, isFatal: false })),
+    ...check({ ...flags, advertisePeerUrls }),
+    ...[...flags.disabledChecks.values()].map((problem) => ({ ...problem, isFatal: false })),
   ];
   if (problems.length === 0) {
     const hasAny = flags.clientTls !== null || flags.peerTls !== null;

@@ -4,7 +4,7 @@ import { sizeText } from '../../../common/size-text.ts';
 import { root } from '../../mvcc/access.ts';
 import type { RestoredState } from '../backup/restoring.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { makeRoom, quotaShares } from '../health/conditions.ts';
+import { quotaRemedy, quotaShares } from '../health/conditions.ts';
 import { canCheck } from '../passwords/passwords.ts';
 import type { EtcdFacts } from '../takeover/etcd-directory.ts';
 import type { Plan } from './plan.ts';
@@ -52,8 +52,8 @@ export function quotaFinding(
   if (bytes < quotaShares.begin * quotaBytes) return finding('quota', 'ok', size);
   const cause = `${size}, and the quota is ${sizeText(quotaBytes)}`;
   return bytes > quotaBytes && plan.bumpRevision === 0
-    ? finding('quota', 'failure', `${cause}, so puts will be refused: ${makeRoom}`)
-    : finding('quota', 'warning', `${cause}, so puts may be refused: ${makeRoom}`);
+    ? finding('quota', 'failure', `${cause}, so puts will be refused: ${quotaRemedy}`)
+    : finding('quota', 'warning', `${cause}, so puts may be refused: ${quotaRemedy}`);
 }
 
 export function* userFindings(

@@ -25,7 +25,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
   const [url = ''] = initialCluster.get(name) ?? [];
   const { host, port } = socketAddressOf(url);
   const isAdvertised = advertisePeerUrls.map(hostOf).includes(hostOf(url));
-  const isHeard = bindingsOf(listenPeerUrls).some(
+  const isListening = bindingsOf(listenPeerUrls).some(
     ({ address, hasPlain, hasTls }) =>
       address.port === port &&
       (isSecure(url) ? hasTls : hasPlain) &&
@@ -33,7 +33,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
         isIP(host) === 0 ||
         isIP(address.host) === 0),
   );
-  if (isHeard) return;
+  if (isListening) return;
   const text =
     `the address of ${name} is ${url}, but it listens at ${listenPeerUrls.join()}. Unless something ` +
     'forwards the connections, correct --listen-peer-urls, or run etcdctl member update, before or after the move';

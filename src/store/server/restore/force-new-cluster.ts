@@ -25,7 +25,7 @@ import {
 import { logStoreDisk, removeLogDirectory } from '../directory/log-directory.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import type { Log } from '../log/logger.ts';
-import { found } from './restore.ts';
+import { writeInitialState } from './restore.ts';
 
 /** The last two are named like snapshots, so that no version mistakes the directory for an empty one meanwhile. */
 const progressNames = {
@@ -54,7 +54,7 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
       const state = await readDirectory(disk, join(parts, stateDirectory), () => {});
       const bumpRevision = state.isRaisePending ? null : 0;
       const alone = { initialCluster: clusterOfOne(flags), bumpRevision };
-      const { cluster, from } = await found(parts, state, alone, flags);
+      const { cluster, from } = await writeInitialState(parts, state, alone, flags);
       replaceFile(join(parts, forcedMark), '');
       advance(dataDir, 'writing', 'complete');
       const remedy = 'restart all clients: if the other members had more writes, revisions repeat';

@@ -27,7 +27,7 @@ import type { RestoredState } from '../backup/restoring.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { hasStore, namesIn, removeAll, storeFilesIn, whileLocked } from '../directory/files.ts';
-import { barrier, checkNotInterrupted } from '../directory/interrupted.ts';
+import { checkNotInterrupted, interruptedMarker } from '../directory/interrupted.ts';
 import { memberFiles } from '../directory/log-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
@@ -56,7 +56,8 @@ export async function writeNewDirectory<Result>(
   return writeFiles(path, fill);
 }
 
-const isInterrupted = (path: string): boolean => existsSync(join(path, barrier)) && !hasStore(path);
+const isInterrupted = (path: string): boolean =>
+  existsSync(join(path, interruptedMarker)) && !hasStore(path);
 
 /** @throws DataFault when etcd's directory already contains files of this store */
 export function checkHasOnlyEtcd(path: string): void {
@@ -75,7 +76,8 @@ export function writeBesideEtcd<Result>(
 ): Promise<Result> {
   return whileLocked(path, () => {
     checkHasOnlyEtcd(path);
-    if (isInterrupted(path)) removeAll(path, [...storeFilesIn(path), 'restoring', barrier]);
+    if (isInterrupted(path))
+      removeAll(path, [...storeFilesIn(path), 'restoring', interruptedMarker]);
     return writeFiles(path, async (parts) => {
       const result = await fill(parts);
       // The member will run as etcd's user.
@@ -95,7 +97,7 @@ async function writeFiles<Result>(
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) created.push(at);
   await createDirectory(resolve(path));
   // If two restores write to one directory, only one passes this point.
-  writeFileSync(join(path, barrier), '', { flag: 'wx' });
+  writeFileSync(join(path, interruptedMarker), '', { flag: 'wx' });
   const [disk, parts] = [nodeDisk(path), join(path, 'restoring')];
   const moved: string[] = [];
   const remove = (name: string): void => rmSync(join(path, name), { recursive: true, force: true });
@@ -110,11 +112,11 @@ async function writeFiles<Result>(
       moved.unshift(name);
     }
     await disk.syncNames();
-    for (const name of ['restoring', barrier]) remove(name);
+    for (const name of ['restoring', interruptedMarker]) remove(name);
     return result;
   } catch (error) {
     // Delete the identity file first and the marker last.
-    for (const name of [...moved, 'restoring', barrier]) remove(name);
+    for (const name of [...moved, 'restoring', interruptedMarker]) remove(name);
     for (const directory of created) if (readdirSync(directory).length === 0) rmdirSync(directory);
     throw error;
   }

@@ -7,7 +7,7 @@ import type { OnProgress } from '../backup/restoring.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { DataFault } from '../directory/data-fault.ts';
-import { isOfEtcd } from '../directory/etcd-files.ts';
+import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import { hasStore, isSameDirectory, membersFile, storeFilesIn } from '../directory/files.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
@@ -62,7 +62,8 @@ export interface Choice {
 export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'member' | 'backups' {
   if (source === '-' || !statSync(source).isDirectory()) return 'file';
   // After a takeover, the files of the store are the newer ones.
-  if (isOfEtcd(source) && (isSameDirectory(source, dataDir) || !hasStore(source))) return 'etcd';
+  if (isEtcdDirectory(source) && (isSameDirectory(source, dataDir) || !hasStore(source)))
+    return 'etcd';
   checkNotInterrupted(source);
   const files = storeFilesIn(source);
   if (hasStore(source) && !files.includes(membersFile) && !files.includes(stateDirectory)) {
@@ -83,7 +84,7 @@ export function nearestExisting(path: string): string {
 }
 
 /** A plan that takes the members from the flags. @throws DataFault */
-export function statedPlan({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
+export function planFromFlags({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
   if (flags.forcesNewCluster) return { initialCluster: clusterOfOne(flags), bumpRevision };
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
   // Each member would become a cluster of its own.
@@ -95,7 +96,10 @@ export function statedPlan({ bumpRevision = null }: RestoreOptions, flags: Membe
 /** @throws DataFault */
 export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: EtcdFacts): Plan {
   const { dataDir, etcdDataDir, forcesNewCluster } = flags;
-  if (!forcesNewCluster && (isOfEtcd(dataDir) || isSameDirectory(options.source, etcdDataDir))) {
+  if (
+    !forcesNewCluster &&
+    (isEtcdDirectory(dataDir) || isSameDirectory(options.source, etcdDataDir))
+  ) {
     const cluster = continuedCluster(etcd, flags);
     const { bumpRevision = 0 } = options;
     const initialCluster = cluster ?? clusterOfOne(flags);
@@ -106,7 +110,7 @@ export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: 
       hasAddressesOfEtcd: cluster !== null,
     };
   }
-  const { initialCluster } = statedPlan(options, flags);
+  const { initialCluster } = planFromFlags(options, flags);
   const { voters, isOfLearner } = etcd;
   const isComplete =
     !isOfLearner && (voters.length === 1 || voters.every((it) => initialCluster.has(it.name)));

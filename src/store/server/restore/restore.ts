@@ -7,13 +7,13 @@ import { loadBackup } from '../backup/load-backup.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from '../backup/read-directory.ts';
 import type { OnProgress, RestoredState } from '../backup/restoring.ts';
-import { checkRoom } from '../backup/room.ts';
-import { statedAddresses } from '../cluster/bootstrap.ts';
+import { checkFreeSpace } from '../backup/room.ts';
+import { configuredAddresses } from '../cluster/bootstrap.ts';
 import { restoredCluster } from '../cluster/cluster-name.ts';
 import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { isSecure } from '../config/urls.ts';
-import { isOfEtcd } from '../directory/etcd-files.ts';
+import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { type EtcdFacts, readEtcdDirectory } from '../takeover/etcd-directory.ts';
@@ -26,8 +26,8 @@ import {
   kindOf,
   nearestExisting,
   type Plan,
+  planFromFlags,
   type RestoreOptions,
-  statedPlan,
   takeoverPlan,
   withNewestBackup,
 } from './plan.ts';
@@ -47,20 +47,23 @@ export interface RestoreReport extends Plan {
 }
 
 /** @throws DataFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
-export async function restore(asked: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
+export async function restore(
+  requested: RestoreOptions,
+  flags: MemberFlags,
+): Promise<RestoreReport> {
   const { dataDir } = flags;
   // The system's directory for temporary files may be in memory.
   const scratchDirectory = nearestExisting(dataDir);
-  const onProgress = watchingRoom(scratchDirectory, asked.onProgress);
-  const options = { ...asked, scratchDirectory, onProgress };
+  const onProgress = withSpaceCheck(scratchDirectory, requested.onProgress);
+  const options = { ...requested, scratchDirectory, onProgress };
   const { source } = options;
   const kind = kindOf(source, dataDir);
   if (kind === 'etcd') return takeOver(options, flags);
   checkIsNew(dataDir);
-  const plan = statedPlan(options, flags);
+  const plan = planFromFlags(options, flags);
   const write = (read: (directory: string) => Promise<RestoredState>): Promise<RestoreReport> =>
     writeNewDirectory(dataDir, async (path) =>
-      found(path, await read(join(path, stateDirectory)), plan, flags),
+      writeInitialState(path, await read(join(path, stateDirectory)), plan, flags),
     );
   if (kind === 'member') {
     await checkIsDataDirectory(source);
@@ -76,16 +79,16 @@ export async function restore(asked: RestoreOptions, flags: MemberFlags): Promis
 }
 
 /** How often a restore checks the free space, in milliseconds. */
-const roomMs = 5;
+const spaceCheckMs = 5;
 
 /** Wraps `onProgress` to abort the restore before it fills the disk, which the old member may still be using. */
-function watchingRoom(directory: string, onProgress: OnProgress): OnProgress {
+function withSpaceCheck(directory: string, onProgress: OnProgress): OnProgress {
   let checkedMs = Number.NEGATIVE_INFINITY;
   return (...progress) => {
     onProgress(...progress);
-    if (realLoop.now() - checkedMs < roomMs) return;
+    if (realLoop.now() - checkedMs < spaceCheckMs) return;
     checkedMs = realLoop.now();
-    checkRoom(directory, 0);
+    checkFreeSpace(directory, 0);
   };
 }
 
@@ -96,7 +99,7 @@ function watchingRoom(directory: string, onProgress: OnProgress): OnProgress {
 function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
   const { source, onProgress } = options;
   const { dataDir, walDir } = flags;
-  const isBeside = isOfEtcd(dataDir);
+  const isBeside = isEtcdDirectory(dataDir);
   if (!isBeside) checkIsNew(dataDir);
   const reading = { walDir, mayRun: false, onProgress };
   return readEtcdDirectory(source, reading, ({ facts, records, checkIsStopped }) => {
@@ -105,7 +108,7 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
     return (isBeside ? writeBesideEtcd : writeNewDirectory)(dataDir, async (path) => {
       const directory = join(path, stateDirectory);
       const state = await loadState(records, { directory, sortBytes, onProgress });
-      const report = await found(path, state, plan, flags);
+      const report = await writeInitialState(path, state, plan, flags);
       checkIsStopped();
       // Skip the address check for default flags, because the restore command that `serve` suggests omits addresses.
       const hasAddresses = flags.listenPeerUrls.join() !== defaults['listen-peer-urls'];
@@ -120,7 +123,7 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
 }
 
 /** Stores a state as the initial state of a new cluster, and closes its files. */
-export async function found(
+export async function writeInitialState(
   path: string,
   state: RestoredState & Partial<Pick<EtcdState, 'etcdLog'>>,
   plan: Plan,
@@ -143,7 +146,7 @@ export async function found(
     cluster,
     node: flags.name,
     first: members,
-    addresses: statedAddresses(initialCluster),
+    addresses: configuredAddresses(initialCluster),
     ...(hasAddressesOfEtcd && {
       etcdPeerURLs: urls,
       etcdLog: state.etcdLog,

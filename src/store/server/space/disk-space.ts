@@ -31,19 +31,19 @@ export class DiskSpace implements Owner {
   readonly volumes: readonly Volume[];
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
-  #looking: Promise<void> | null = null;
+  #polling: Promise<void> | null = null;
   /** Cancels the wait between two checks. Null during a check. */
-  #cancelRest: Cancel | null = () => {};
+  #cancelTimer: Cancel | null = () => {};
   readonly #running = new Set<Action | 'merge'>();
   #workedMs = Number.NEGATIVE_INFINITY;
   /** The snapshot that a new one should replace, and when that was first and last asked for. */
-  #asked = { index: -1, firstMs: 0, lastMs: 0 };
+  #snapshotRequest = { index: -1, firstMs: 0, lastMs: 0 };
   /** The revision of the last compaction whose garbage was removed from the tables. */
   #thinnedRevision = -1;
   /** The size of the files that the next flush and the next snapshot write again. */
   #renewedBytes = 0;
   #releaseCollector: (() => void) | null = null;
-  #told = { text: 'null', atMs: 0 };
+  #lastSent = { text: 'null', atMs: 0 };
   isClosed = false;
 
   constructor(options: DiskSpaceOptions) {
@@ -56,7 +56,7 @@ export class DiskSpace implements Owner {
   /** Starts to check the volumes. This object must already be their owner. */
   begin(): void {
     this.#step();
-    this.lookSoon();
+    this.pollSoon();
   }
 
   ownBytes(volume: Volume): number {
@@ -107,35 +107,35 @@ export class DiskSpace implements Owner {
   /** Stops the checks, and ends the waits of stalled writes. */
   async close(): Promise<void> {
     this.isClosed = true;
-    await this.#looking?.catch(() => {});
+    await this.#polling?.catch(() => {});
   }
 
   /** Requests a check. Checks never overlap, because they would pile up on a stalled disk. */
-  readonly lookSoon = (): void => {
-    if (this.#cancelRest === null) return;
-    this.#cancelRest();
-    this.#cancelRest = null;
+  readonly pollSoon = (): void => {
+    if (this.#cancelTimer === null) return;
+    this.#cancelTimer();
+    this.#cancelTimer = null;
     this.#options.clock.after(0, () => {
-      this.#looking = this.#look();
-      return this.#looking;
+      this.#polling = this.#poll();
+      return this.#polling;
     });
   };
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { clock, member } = this.#options;
-    let restMs = member.thresholds.spaceLookMs;
+    let delayMs = member.thresholds.spaceLookMs;
     try {
       for (const volume of this.volumes) await volume.measure();
       if (this.isClosed) return;
       this.#step();
-      if (this.#isCalm) restMs = repeatMs;
-      for (const volume of this.volumes) if (await volume.adjustReserve()) restMs = 0;
+      if (this.#hasNoPressure) delayMs = repeatMs;
+      for (const volume of this.volumes) if (await volume.adjustReserve()) delayMs = 0;
     } finally {
-      this.#cancelRest = clock.after(restMs, this.lookSoon);
+      this.#cancelTimer = clock.after(delayMs, this.pollSoon);
     }
   }
 
-  get #isCalm(): boolean {
+  get #hasNoPressure(): boolean {
     return this.volumes.every(({ decision }) => decision.pressure === 'none');
   }
 
@@ -171,22 +171,23 @@ export class DiskSpace implements Owner {
   #measure(volume: Volume): Measurements {
     const { member, state, garbage, volumes, logStore, snapshotBytes } = this.#options;
     const { segments = 0, bytes = 0 } = (volume === volumes.log && logStore.logUsage) || {};
-    const ofLog = {
+    const logMeasurements = {
       ...volume.measurements,
       dataBytes: bytes,
       // The current segment and the next one always stay.
       releasableBytes: segments > 2 ? (bytes * (segments - 2)) / segments : 0,
       wasShort: volume.decision.pressure === 'short' && this.#options.reports.isShort,
     };
-    if (volume !== volumes.data) return ofLog;
+    if (volume !== volumes.data) return logMeasurements;
     const isThinned = member.machine.keys.compactRevision === this.#thinnedRevision;
     return {
-      ...ofLog,
+      ...logMeasurements,
       dataBytes: state.diskBytes + snapshotBytes(),
       largestTableBytes: state.tables?.largestTableBytes ?? 0,
       leasedBytes: state.leasedBytes,
       boundsBytes: (state.tables?.manifestBytes ?? 0) / Math.max(1, state.tableCount),
-      releasableBytes: ofLog.releasableBytes + (state.tables?.replacedInSnapshotsBytes ?? 0),
+      releasableBytes:
+        logMeasurements.releasableBytes + (state.tables?.replacedInSnapshotsBytes ?? 0),
       unwrittenBytes: this.#unwrittenBytes,
       dirtyBytes: state.dirtyBytes,
       hasReplacedTables: state.replacedBytes > 0,
@@ -199,8 +200,8 @@ export class DiskSpace implements Owner {
   get #behind(): Measurements['behind'] {
     const { member, reports } = this.#options;
     if (member.replica.leader !== member.node) return this.intake.lack && 'self';
-    const rooms = Array.from(reports.known.values(), ({ tableBytes = 0 }) => tableBytes);
-    return Math.max(...rooms) > member.databaseBytes ? 'follower' : null;
+    const available = Array.from(reports.known.values(), ({ tableBytes = 0 }) => tableBytes);
+    return Math.max(...available) > member.databaseBytes ? 'follower' : null;
   }
 
   /**
@@ -221,10 +222,11 @@ export class DiskSpace implements Owner {
     const nowMs = clock.now();
     // Followers still get these entries from memory.
     logStore.compact(index);
-    if (index !== this.#asked.index) this.#asked = { index, firstMs: nowMs, lastMs: -repeatMs };
-    if (nowMs - this.#asked.firstMs < spaceWaitMs) this.#workedMs = nowMs;
-    if (nowMs - this.#asked.lastMs < repeatMs) return;
-    this.#asked.lastMs = nowMs;
+    if (index !== this.#snapshotRequest.index)
+      this.#snapshotRequest = { index, firstMs: nowMs, lastMs: -repeatMs };
+    if (nowMs - this.#snapshotRequest.firstMs < spaceWaitMs) this.#workedMs = nowMs;
+    if (nowMs - this.#snapshotRequest.lastMs < repeatMs) return;
+    this.#snapshotRequest.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
     // Add an entry only if needed: it must be written too, and so would trigger another snapshot.
     if (lastIndex === index && this.intake.lack === null) member.renewSnapshot(true);
@@ -235,7 +237,7 @@ export class DiskSpace implements Owner {
     const { member, state, garbage, clock } = this.#options;
     const { machine, thresholds } = member;
     const compactRevision = garbage.isRunning ? -1 : machine.keys.compactRevision;
-    const look = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
+    const waitForPoll = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
     thresholds.onMode?.('tables are thinned');
     await state.thin();
     // Larger tables may fit once a snapshot has released those that were replaced.
@@ -243,8 +245,9 @@ export class DiskSpace implements Owner {
     while (state.tables?.waitsForSpace && state.diskBytes < beforeBytes) {
       beforeBytes = state.diskBytes;
       const untilMs = clock.now() + thresholds.spaceWaitMs;
-      while (state.tables.replacedInSnapshotsBytes > 0 && clock.now() < untilMs) await look();
-      await look();
+      while (state.tables.replacedInSnapshotsBytes > 0 && clock.now() < untilMs)
+        await waitForPoll();
+      await waitForPoll();
       await state.tables.compacted();
     }
     this.#thinnedRevision = compactRevision;
@@ -271,9 +274,9 @@ export class DiskSpace implements Owner {
     const report = this.#ownReport();
     const text = JSON.stringify(report);
     reports.note(member.node, report);
-    const isRepeated = report !== null && clock.now() - this.#told.atMs >= repeatMs;
-    if (text === this.#told.text && !isRepeated) return;
-    this.#told = { text, atMs: clock.now() };
+    const isRepeated = report !== null && clock.now() - this.#lastSent.atMs >= repeatMs;
+    if (text === this.#lastSent.text && !isRepeated) return;
+    this.#lastSent = { text, atMs: clock.now() };
     for (const node of member.machine.roster.nodesWith(member.replica.status().membership))
       if (node !== member.node) tell(node, Buffer.from(text));
   }
@@ -285,18 +288,18 @@ export class DiskSpace implements Owner {
     const { revision, compactRevision } = member.machine.keys;
     const { isFreeing, intake } = this;
     const isBehind = intake.lack !== null;
-    const least = (work: 'puts' | 'deletions'): number => {
-      const rooms = this.volumes.map((volume) => volume.roomFor(work));
-      return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...rooms));
+    const minAvailable = (work: 'puts' | 'deletions'): number => {
+      const available = this.volumes.map((volume) => volume.roomFor(work));
+      return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...available));
     };
     // A deletion that is not deferred may copy the whole state, with each key several times.
-    if (this.#isCalm && least('puts') > Math.min(copyBytes, 3 * bytes)) return null;
+    if (this.#hasNoPressure && minAvailable('puts') > Math.min(copyBytes, 3 * bytes)) return null;
     // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
     const needsPut = (isDeletionPostponed || databaseBytes === 0) && revision === compactRevision;
-    const takesOne = needsPut && !isBehind && intake.roomFor('entries') > 0;
+    const allowsOnePut = needsPut && !isBehind && intake.roomFor('entries') > 0;
     return {
-      putBytes: takesOne ? Math.max(1, least('puts')) : least('puts'),
-      deletionBytes: least('deletions'),
+      putBytes: allowsOnePut ? Math.max(1, minAvailable('puts')) : minAvailable('puts'),
+      deletionBytes: minAvailable('deletions'),
       copyBytes,
       reserveBytes: Math.floor(volumes.data.decision.marginBytes),
       databaseBytes,

@@ -13,7 +13,7 @@ import { requestCopies } from './price.ts';
 import type { Volumes } from './volume.ts';
 
 /** The kind of data that does not fit, and how many bytes are missing for it. */
-export interface Lack {
+export interface Shortfall {
   readonly kind: 'entries' | 'tables';
   readonly bytes: number;
 }
@@ -42,13 +42,13 @@ export class Intake {
   /** The snapshot that most recently began to arrive, and its size without the tables. */
   #snapshot = { index: 0, bytes: 0 };
   /** The space needed by the last ignored message, and the last log index at that time. */
-  #ignored: (Lack & { readonly lastIndex: number }) | null = null;
+  #ignored: (Shortfall & { readonly lastIndex: number }) | null = null;
 
   constructor(options: IntakeOptions) {
     this.#options = options;
   }
 
-  get lack(): Lack | null {
+  get lack(): Shortfall | null {
     const ignored = this.#ignored;
     if (ignored === null) return null;
     if (ignored.lastIndex !== this.#options.member.replica.status().lastIndex) return null;
@@ -61,7 +61,7 @@ export class Intake {
     return this.#snapshot.index;
   }
 
-  roomFor(kind: Lack['kind']): number {
+  roomFor(kind: Shortfall['kind']): number {
     const { data, log } = this.#options.volumes;
     if (kind === 'tables') return data.roomFor('tables');
     return Math.min(data.roomFor('entries'), log.roomFor('entries'));
@@ -71,31 +71,32 @@ export class Intake {
   hasRoomFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
     // Members running 0.3.0 or older forward commands without checking for space first.
     if (message.kind === 'forwardRequest') return this.#fits('entries', costOf(message.command));
-    if (message.kind === 'snapshotRequest') return this.#takes('tables', this.#restOf(message));
+    if (message.kind === 'snapshotRequest')
+      return this.#admit('tables', this.#remainingSnapshotBytes(message));
     if (message.kind !== 'appendRequest') return true;
     let bytes = 0;
     for (const entry of message.entries)
       if (entry.kind === 'command') bytes += costOf(entry.command);
-    return this.#takes('entries', bytes);
+    return this.#admit('entries', bytes);
   }
 
   /**
    * The space needed for the rest of a snapshot. It starts with its table list, which stays in memory until all tables
    * have arrived.
    */
-  #restOf({ snapshot: { index }, offset, data }: SnapshotChunk): number {
+  #remainingSnapshotBytes({ snapshot: { index }, offset, data }: SnapshotChunk): number {
     const { state } = this.#options;
     if (index !== this.#snapshot.index) state.forgetReceiving();
     if (offset === 0) this.#snapshot = { index, bytes: dataBytesIn(data) ?? 0 };
     return state.missingBytes + manifestCopies * this.#snapshot.bytes;
   }
 
-  #fits(kind: Lack['kind'], bytes: number): boolean {
+  #fits(kind: Shortfall['kind'], bytes: number): boolean {
     const { data, log } = this.#options.volumes;
     return bytes === 0 ? !data.isStalled && !log.isStalled : bytes <= this.roomFor(kind);
   }
 
-  #takes(kind: Lack['kind'], bytes: number): boolean {
+  #admit(kind: Shortfall['kind'], bytes: number): boolean {
     if (this.#fits(kind, bytes)) return true;
     const { thresholds, replica } = this.#options.member;
     thresholds.onMode?.('a message finds no space');

@@ -5,16 +5,16 @@ import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Disk, DiskFile } from '../../../persistence/index.ts';
 import type { Volume } from './volume.ts';
 
-export function patientDisk(disk: Disk, volume: Volume): Disk {
+export function retryingDisk(disk: Disk, volume: Volume): Disk {
   const { link } = disk;
   const own: Partial<Disk> = {
-    acquire: () => repeated(volume, () => disk.acquire()),
-    open: async (name) => patientFile(await repeated(volume, () => disk.open(name)), volume),
-    rename: (from, to) => repeated(volume, () => disk.rename(from, to)),
+    acquire: () => withRetry(volume, () => disk.acquire()),
+    open: async (name) => retryingFile(await withRetry(volume, () => disk.open(name)), volume),
+    rename: (from, to) => withRetry(volume, () => disk.rename(from, to)),
     // Btrfs and ZFS need space for a removal.
-    remove: (name) => repeated(volume, () => disk.remove(name)),
+    remove: (name) => withRetry(volume, () => disk.remove(name)),
     syncNames: () => disk.syncNames().catch((error) => failSync(error, volume)),
-    ...(link && { link: (from, to) => repeated(volume, () => link.call(disk, from, to)) }),
+    ...(link && { link: (from, to) => withRetry(volume, () => link.call(disk, from, to)) }),
   };
   return new Proxy(disk, {
     get(target, name) {
@@ -24,17 +24,17 @@ export function patientDisk(disk: Disk, volume: Volume): Disk {
   });
 }
 
-const repeated = <Result>(volume: Volume, call: () => Promise<Result>): Promise<Result> =>
-  call().catch((error) => repeatAfter(error, volume, call));
+const withRetry = <Result>(volume: Volume, call: () => Promise<Result>): Promise<Result> =>
+  call().catch((error) => retryAfter(error, volume, call));
 
-async function repeatAfter<Result>(
+async function retryAfter<Result>(
   first: unknown,
   volume: Volume,
   call: () => Promise<Result>,
 ): Promise<Result> {
   for (let error = first; ; ) {
     if (/sync/.test((error as NodeJS.ErrnoException).syscall ?? '')) await failSync(error, volume);
-    if (!isDiskFull(error) || !(await volume.makeRoom())) throw error;
+    if (!isDiskFull(error) || !(await volume.freeOrAwaitSpace())) throw error;
     try {
       return await call();
     } catch (next) {
@@ -45,11 +45,11 @@ async function repeatAfter<Result>(
 
 /** A failed fsync may have dropped data, so it is never retried. The member restarts and reopens its files instead. */
 async function failSync(error: unknown, volume: Volume): Promise<never> {
-  if (isDiskFull(error)) await volume.noteRefusal();
+  if (isDiskFull(error)) await volume.noteDiskFull();
   throw error;
 }
 
-function patientFile(file: DiskFile, volume: Volume): DiskFile {
+function retryingFile(file: DiskFile, volume: Volume): DiskFile {
   /** The highest offset that a call of `write` has reached. */
   let allocatedBytes = 0;
   const persistOnce = (data: Uint8Array, position: number): Promise<void> =>
@@ -58,7 +58,7 @@ function patientFile(file: DiskFile, volume: Volume): DiskFile {
     persist(data, position, done) {
       // The log writes into preallocated blocks, but the first batch of a segment may be larger than the segment.
       if (position === 0 && data.length > allocatedBytes) {
-        const write = (): Promise<void> => repeated(volume, () => persistOnce(data, position));
+        const write = (): Promise<void> => withRetry(volume, () => persistOnce(data, position));
         volume.grow(data.length - allocatedBytes, write).then(() => done(null), done);
         volume.noteWritten(allocatedBytes);
         return;
@@ -67,12 +67,12 @@ function patientFile(file: DiskFile, volume: Volume): DiskFile {
         volume.noteWritten(data.length);
         if (failure === null) return done(null);
         const again = (): Promise<void> => persistOnce(data, position);
-        repeatAfter(failure, volume, again).then(() => done(null), done);
+        retryAfter(failure, volume, again).then(() => done(null), done);
       });
     },
     write(data, position) {
       allocatedBytes = Math.max(allocatedBytes, position + data.length);
-      return volume.grow(data.length, () => repeated(volume, () => file.write(data, position)));
+      return volume.grow(data.length, () => withRetry(volume, () => file.write(data, position)));
     },
     sync: () => file.sync().catch((error) => failSync(error, volume)),
     close: () => file.close(),

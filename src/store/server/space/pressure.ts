@@ -160,11 +160,11 @@ const snapshotTrigger = {
 } as const;
 
 /** Computes the pressure level, the floors and the next actions for one file system. */
-export function decide(found: Measurements, thresholds: Thresholds): Decision {
+export function decide(measured: Measurements, thresholds: Thresholds): Decision {
   const { leastFileBytes, reserveBytes, plentyBytes } = thresholds;
-  const { availableBytes, releasableBytes, hasReplacedTables, garbage } = found;
-  const writableBytes = found.freeBytes + found.reserveBytes;
-  const shareBytes = found.ownBytes + writableBytes;
+  const { availableBytes, releasableBytes, hasReplacedTables, garbage } = measured;
+  const writableBytes = measured.freeBytes + measured.reserveBytes;
+  const shareBytes = measured.ownBytes + writableBytes;
   const fileBytes = Math.max(
     leastFileBytes,
     Math.min(shareBytes / fileSize.shareDivisor, writableBytes / fileSize.writableDivisor),
@@ -172,20 +172,20 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   const marginBytes = Math.min(
     reserveBytes,
     shareBytes / marginCap.shareDivisor,
-    found.dataBytes + marginCap.extraFiles * leastFileBytes,
+    measured.dataBytes + marginCap.extraFiles * leastFileBytes,
   );
   // Space-reclaiming compaction writes the new table before it deletes the old one.
-  const stepBytes = Math.min(found.largestTableBytes, shareBytes / rewriteShareDivisor);
-  const deletions = stepBytes + marginBytes / floorMarginDivisor.deletions;
-  const keptBytes = found.leasedBytes + spareManifestLines * found.boundsBytes;
-  const putFraction = found.wasShort ? putMarginFraction.resume : putMarginFraction.stop;
+  const rewriteBytes = Math.min(measured.largestTableBytes, shareBytes / rewriteShareDivisor);
+  const deletions = rewriteBytes + marginBytes / floorMarginDivisor.deletions;
+  const keptBytes = measured.leasedBytes + spareManifestLines * measured.boundsBytes;
+  const putFraction = measured.wasShort ? putMarginFraction.resume : putMarginFraction.stop;
   const puts = deletions + keptBytes + marginBytes * putFraction;
   const floors = {
     merges: puts + marginBytes,
     puts,
     deletions,
     // A snapshot needs a new entry, so the space that the snapshot would release counts as available.
-    entries: Math.max(0, stepBytes + marginBytes / floorMarginDivisor.entries - releasableBytes),
+    entries: Math.max(0, rewriteBytes + marginBytes / floorMarginDivisor.entries - releasableBytes),
     tables: marginBytes / floorMarginDivisor.reclaiming,
     // A rewrite may use the last free space only after previously replaced tables have been deleted.
     thinning: hasReplacedTables ? deletions : marginBytes / floorMarginDivisor.reclaiming,
@@ -193,31 +193,32 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   const pressure = pressureAt(availableBytes, floors, plentyBytes);
 
   const isLacking =
-    found.behind === 'self' || availableBytes < puts + marginBytes * urgentMarginFraction;
-  const isUrgent = isLacking || found.behind === 'follower';
+    measured.behind === 'self' || availableBytes < puts + marginBytes * urgentMarginFraction;
+  const isUrgent = isLacking || measured.behind === 'follower';
   const isTight = isUrgent || pressure === 'tight';
-  const looseBytes = releasableBytes + found.unwrittenBytes;
+  const reclaimableBytes = releasableBytes + measured.unwrittenBytes;
   // Tombstones need space before they free any, so garbage collection alternates with table rewrites.
   const isTurnOver =
-    found.dirtyBytes >
-    Math.max(leastFileBytes, (availableBytes - stepBytes) / collectorTurnDivisor);
+    measured.dirtyBytes >
+    Math.max(leastFileBytes, (availableBytes - rewriteBytes) / collectorTurnDivisor);
   const isThinningDue = isTurnOver && (isUrgent || garbage === 'collecting');
   const cushionBytes = cushion.files * leastFileBytes + marginBytes / cushion.marginDivisor;
   const sizes = { marginBytes, floors, fileBytes: Math.floor(fileBytes), cushionBytes };
-  const wantedBytes = stepBytes + marginBytes + Math.min(found.debtBytes, reserveBytes);
+  const wantedBytes = rewriteBytes + marginBytes + Math.min(measured.debtBytes, reserveBytes);
   return {
     ...sizes,
     pressure,
-    reserve: stepOfReserve(found, wantedBytes, sizes, thresholds),
+    reserve: nextReserveStep(measured, wantedBytes, sizes, thresholds),
     actions: {
       deleteSetAside: isLacking,
       snapshot:
-        isUrgent || found.isThinning
-          ? releasableBytes > 0 || looseBytes >= fileBytes / snapshotTrigger.urgentFileDivisor
-          : looseBytes >= (isTight ? fileBytes : shareBytes / snapshotTrigger.relaxedShareDivisor),
+        isUrgent || measured.isThinning
+          ? releasableBytes > 0 || reclaimableBytes >= fileBytes / snapshotTrigger.urgentFileDivisor
+          : reclaimableBytes >=
+            (isTight ? fileBytes : shareBytes / snapshotTrigger.relaxedShareDivisor),
       thin: isTight && (isThinningDue || garbage === 'collected'),
       holdCollector:
-        isTight && (isTurnOver || found.isThinning || availableBytes < floors.thinning),
+        isTight && (isTurnOver || measured.isThinning || availableBytes < floors.thinning),
     },
   };
 }
@@ -261,26 +262,26 @@ const reserveTuning = {
   freeCushions: 2,
 } as const;
 
-function stepOfReserve(
-  found: Measurements,
+function nextReserveStep(
+  measured: Measurements,
   wantedBytes: number,
   { floors, fileBytes, cushionBytes }: Pick<Decision, 'floors' | 'fileBytes' | 'cushionBytes'>,
   { leastFileBytes, spaceLookMs, spaceWaitMs }: Thresholds,
 ): Decision['reserve'] {
-  const { reserveBytes, freeBytes, allowedBytes } = found;
+  const { reserveBytes, freeBytes, allowedBytes } = measured;
   const { idlePolls, shrinkFactor, pieceTargetDivisor, pieceFileDivisor, freeCushions } =
     reserveTuning;
   const hasLimit = Number.isFinite(allowedBytes);
-  const isIdle = found.idleMs >= idlePolls * spaceLookMs;
+  const isIdle = measured.idleMs >= idlePolls * spaceLookMs;
   if (isIdle && !hasLimit && reserveBytes > shrinkFactor * wantedBytes) return 'shrink';
-  if (found.sinceRefusalMs < spaceWaitMs) return 'keep';
+  if (measured.sinceRefusalMs < spaceWaitMs) return 'keep';
   const pieceBytes = Math.min(wantedBytes / pieceTargetDivisor, fileBytes / pieceFileDivisor);
   const bytes = Math.floor(Math.max(leastFileBytes, pieceBytes));
   const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + freeCushions * cushionBytes;
   // Only a write can show whether a hidden limit was raised. That write competes with others,
   // so a busy member tries only once it refuses puts.
   const floorBytes = isIdle ? floors.merges : floors.puts;
-  const isProbe = allowedBytes < 0 || (hasLimit && found.availableBytes < floorBytes);
+  const isProbe = allowedBytes < 0 || (hasLimit && measured.availableBytes < floorBytes);
   return isDue || isProbe ? bytes : 'keep';
 }
 

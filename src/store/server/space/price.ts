@@ -20,7 +20,7 @@ export interface Write {
   readonly revokedKeys?: Iterable<string> | undefined;
 }
 
-export interface Price {
+export interface SizeEstimate {
   bytes: number;
   /** The extra space that the write's range deletions need on a member that does not defer them. */
   rangeBytes: number;
@@ -34,15 +34,15 @@ export function operationsIn(operation: Partial<Operation> = {}): Partial<Operat
 }
 
 /** Estimates a write's size. @param maxBytes range scans stop once their estimate exceeds this */
-export function* priceOf(
+export function* estimateSize(
   state: VersionsView,
   { operation, revokedKeys = [] }: Write,
   requestBytes: number,
-  mostBytes: number,
-): Steps<Price> {
-  const price = { bytes: requestCopies * requestBytes, rangeBytes: 0 };
+  maxBytes: number,
+): Steps<SizeEstimate> {
+  const estimate = { bytes: requestCopies * requestBytes, rangeBytes: 0 };
   for (const key of revokedKeys) {
-    price.bytes += yield* copyBytesIn(state, oneKey(key));
+    estimate.bytes += yield* copyBytesIn(state, oneKey(key));
     yield;
   }
   for (const { requestPut: put, requestDeleteRange: deletion } of operationsIn(operation)) {
@@ -50,13 +50,13 @@ export function* priceOf(
       const before = yield* valueAt(state.live, put.key);
       // Even a new key may have a version that a deferred deletion has not copied yet.
       const inlineBytes = before === undefined ? state.thresholds.apartBytes : 0;
-      price.bytes += copyBytesOf(before ?? { key: put.key, value: '' }) + inlineBytes;
-      if (put.ignoreValue) price.bytes += lengthOf(before?.value ?? 0);
+      estimate.bytes += copyBytesOf(before ?? { key: put.key, value: '' }) + inlineBytes;
+      if (put.ignoreValue) estimate.bytes += lengthOf(before?.value ?? 0);
     } else if (deletion !== undefined) {
       const range = rangeOf(deletion);
-      if (isOneKey(range)) price.bytes += yield* copyBytesIn(state, range);
-      else price.rangeBytes += yield* copyBytesIn(state, range, mostBytes - price.rangeBytes);
+      if (isOneKey(range)) estimate.bytes += yield* copyBytesIn(state, range);
+      else estimate.rangeBytes += yield* copyBytesIn(state, range, maxBytes - estimate.rangeBytes);
     }
   }
-  return price;
+  return estimate;
 }

@@ -9,7 +9,7 @@ import { quorumValue } from '../../../raft/quorum.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
 import { successorBytes } from './pressure.ts';
-import type { Price } from './price.ts';
+import type { SizeEstimate } from './price.ts';
 
 /** The message, in JSON. 0.4.0 sends and reads the same fields, except the last. Sizes are in bytes. */
 export interface SpaceReport {
@@ -31,7 +31,7 @@ export interface SpaceReport {
 /**
  * A received report. `countedBytes` is the estimated size of this member's writes that had completed when it arrived.
  */
-type Known = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
+type ReceivedReport = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
 
 type Call = { readonly isOver: boolean };
 
@@ -53,7 +53,7 @@ export class SpaceReports {
   hasPlenty = false;
   /** Whether no quorum has space for puts, even after attempts to free some. */
   isShort = false;
-  readonly known: Map<string, Known> = new Map();
+  readonly known: Map<string, ReceivedReport> = new Map();
   readonly #options: ReportsOptions;
   #status: RaftStatus;
   #open: { readonly bytes: number; readonly atMs: number; readonly call: Call }[] = [];
@@ -76,16 +76,17 @@ export class SpaceReports {
     else this.known.set(node, { ...report, countedBytes, atMs });
     for (const [other, it] of this.known) if (atMs - it.atMs > validMs) this.known.delete(other);
     this.hasPlenty = this.ofQuorum(() => 0) > 0 && this.#leader === undefined;
-    const hasRoom = (it: Known): boolean => it.putBytes > 0 || (it.isFreeing && !this.isShort);
-    this.isShort = this.ofQuorum((it) => Number(hasRoom(it))) === 0;
+    const hasSpace = (it: ReceivedReport): boolean =>
+      it.putBytes > 0 || (it.isFreeing && !this.isShort);
+    this.isShort = this.ofQuorum((it) => Number(hasSpace(it))) === 0;
   }
 
-  get #leader(): Known | undefined {
+  get #leader(): ReceivedReport | undefined {
     return this.known.get(this.#options.member.replica.leader ?? '');
   }
 
   /** The highest value that a quorum of voters reaches. A member without disk pressure counts as infinite. */
-  ofQuorum(valueIn: (report: Known) => number): number {
+  ofQuorum(valueIn: (report: ReceivedReport) => number): number {
     const { member, guard } = this.#options;
     const { membership } = this.#status;
     const ofVoters = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
@@ -104,32 +105,31 @@ export class SpaceReports {
   /** The voters to which a leader that is short of space should transfer leadership. */
   get successors(): NodeId[] {
     const leader = this.#leader;
-    const leastBytes = leader && successorBytes(leader, this.#options.member.thresholds);
-    if (leastBytes === undefined || this.ofQuorum(({ putBytes }) => putBytes) < leastBytes)
-      return [];
+    const minBytes = leader && successorBytes(leader, this.#options.member.thresholds);
+    if (minBytes === undefined || this.ofQuorum(({ putBytes }) => putBytes) < minBytes) return [];
     if (this.ofQuorum(({ deletionBytes }) => deletionBytes) <= 0) return [];
     const hasMore = (voter: NodeId): boolean =>
-      (this.known.get(voter)?.putBytes ?? leastBytes) >= leastBytes;
+      (this.known.get(voter)?.putBytes ?? minBytes) >= minBytes;
     return this.#status.membership.voters.filter(hasMore);
   }
 
   /**
    * Decides whether to admit a write. On `pass`, its estimated size is reserved until the reports include the write.
    */
-  ask(price: Price, hasPut: boolean, call: Call): number {
+  ask(estimate: SizeEstimate, hasPut: boolean, call: Call): number {
     let bytes = 0;
-    const verdictAt = (report: Known, roomBytes: number): number => {
-      const neededBytes = price.bytes + Math.min(price.rangeBytes, report.copyBytes);
-      if (neededBytes > roomBytes) return report.isFreeing ? verdicts.wait : verdicts.refuse;
+    const verdictAt = (report: ReceivedReport, availableBytes: number): number => {
+      const neededBytes = estimate.bytes + Math.min(estimate.rangeBytes, report.copyBytes);
+      if (neededBytes > availableBytes) return report.isFreeing ? verdicts.wait : verdicts.refuse;
       bytes = Math.max(bytes, neededBytes);
       // Each other voter may have admitted as many bytes as this member.
       const uncountedBytes = this.#passedBytes - report.countedBytes;
       const fits =
-        this.#status.membership.voters.length * uncountedBytes + neededBytes <= roomBytes;
+        this.#status.membership.voters.length * uncountedBytes + neededBytes <= availableBytes;
       return fits ? verdicts.pass : verdicts.wait;
     };
     // Let the last put overshoot the floor, so that all members see the shortage for which the next put is rejected.
-    const forPuts = (it: Known): number =>
+    const forPuts = (it: ReceivedReport): number =>
       it.putBytes > 0 ? it.putBytes + it.reserveBytes / 2 : 0;
     const leader = this.#leader;
     const atLeader = leader && verdictAt(leader, Math.max(forPuts(leader), leader.deletionBytes));

@@ -58,7 +58,7 @@ export class Reserve {
   }
 
   /** Deletes one piece. `bytes` decreases immediately, before the file is gone. */
-  async giveUp(): Promise<void> {
+  async releasePiece(): Promise<void> {
     const [name] = this.#pieces.keys();
     if (name === undefined) return;
     this.#set(name, 0);

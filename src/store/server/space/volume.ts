@@ -1,7 +1,7 @@
 /** One file system of a member: its free space, and its reserve. All sizes are in bytes. */
 
 import { join } from 'node:path';
-import { endlessSpace, type SpaceClaim } from '../../../lsm/space.ts';
+import { type SpaceClaim, unlimitedSpace } from '../../../lsm/space.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Mode } from '../../tuning/modes.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
@@ -24,7 +24,7 @@ import { Reserve } from './reserve.ts';
 export interface Owner {
   ownBytes(volume: Volume): number;
   debtBytes(volume: Volume): number;
-  lookSoon(): void;
+  pollSoon(): void;
   readonly isClosed: boolean;
 }
 
@@ -63,13 +63,13 @@ export class Volume implements StateSpace {
   readonly #findOwner: FindOwner;
   readonly #host: Host;
   readonly #thresholds: Thresholds;
-  #promisedBytes = 0;
+  #claimedBytes = 0;
   /** The total file growth of all started writes, and the part that is still in progress. */
   #grownBytes = 0;
   #writingBytes = 0;
   /** Resolves when all released pieces of the reserve have been deleted. */
   #removal = Promise.resolve();
-  #writtenSinceLook = 0;
+  #writtenSincePoll = 0;
   #grownMs = Number.NEGATIVE_INFINITY;
   #refusedMs = Number.NEGATIVE_INFINITY;
   #stalledMs = Number.NEGATIVE_INFINITY;
@@ -96,7 +96,7 @@ export class Volume implements StateSpace {
   }
 
   get availableBytes(): number {
-    const owedBytes = this.#promisedBytes + (this.#owner?.debtBytes(this) ?? 0);
+    const owedBytes = this.#claimedBytes + (this.#owner?.debtBytes(this) ?? 0);
     return this.freeBytes + this.reserve.bytes - owedBytes;
   }
 
@@ -146,12 +146,12 @@ export class Volume implements StateSpace {
   }
 
   async measure(): Promise<void> {
-    this.#writtenSinceLook = 0;
+    this.#writtenSincePoll = 0;
     const seenBytes = this.#grownBytes - this.#writingBytes;
     const removal = this.#removal;
     await removal;
     await this.reserve.load();
-    const reportedBytes = (await this.#ask()) - (this.#grownBytes - seenBytes);
+    const reportedBytes = (await this.#reportedFreeBytes()) - (this.#grownBytes - seenBytes);
     const allowedBytes = this.#limitBytes - this.#heldBytes;
     // The limit was raised, or never existed.
     if (allowedBytes < -this.decision.marginBytes) this.#host.diskLimits.delete(this.path);
@@ -161,7 +161,7 @@ export class Volume implements StateSpace {
   }
 
   /** The free bytes that the file system reports. */
-  async #ask(): Promise<number> {
+  async #reportedFreeBytes(): Promise<number> {
     const found = await this.#host.statfs(this.path).catch(() => null);
     if (found === null || found.blocks === 0) return Number.POSITIVE_INFINITY;
     this.device = found.device;
@@ -172,27 +172,27 @@ export class Volume implements StateSpace {
   claim(bytes: number, work: keyof Floors = 'merges'): SpaceClaim | null {
     if (bytes > this.roomFor(work)) return null;
     let leftBytes = bytes;
-    this.#promisedBytes += bytes;
-    const pay = (paid: number): void => {
-      leftBytes -= paid;
-      this.#promisedBytes -= paid;
+    this.#claimedBytes += bytes;
+    const release = (released: number): void => {
+      leftBytes -= released;
+      this.#claimedBytes -= released;
     };
     const use = (used: number): void => {
       // Another program has taken the space. The engine deletes what this work has written, and waits.
       if (this.availableBytes < 0) this.#fail('a merge loses its space');
-      pay(Math.min(used, leftBytes));
+      release(Math.min(used, leftBytes));
     };
-    return { use, end: () => pay(leftBytes) };
+    return { use, end: () => release(leftBytes) };
   }
 
   claimUrgently(bytes: number): SpaceClaim | null {
     // A step that writes no table needs only a manifest, which `debtBytes` already includes.
-    return bytes === 0 && this.#owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
+    return bytes === 0 && this.#owner ? unlimitedSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 
   noteWritten(bytes: number): void {
-    this.#writtenSinceLook += bytes;
-    if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.#owner?.lookSoon();
+    this.#writtenSincePoll += bytes;
+    if (this.#writtenSincePoll > this.decision.marginBytes / 8) this.#owner?.pollSoon();
   }
 
   /**
@@ -205,43 +205,44 @@ export class Volume implements StateSpace {
     this.freeBytes -= bytes;
     this.#grownMs = this.#host.clock.now();
     this.noteWritten(bytes);
-    while (this.freeBytes < this.decision.cushionBytes && this.reserve.bytes > 0) this.#giveUp();
+    while (this.freeBytes < this.decision.cushionBytes && this.reserve.bytes > 0)
+      this.#releasePiece();
     await this.#removal;
     await write().finally(() => {
       this.#writingBytes -= bytes;
     });
   }
 
-  #giveUp(): void {
+  #releasePiece(): void {
     const { bytes } = this.reserve;
-    const removal = this.reserve.giveUp();
+    const removal = this.reserve.releasePiece();
     this.#removal = this.#removal.then(() => removal);
     this.freeBytes += bytes - this.reserve.bytes;
   }
 
   /** Records that a call failed for lack of space. Resolves to whether a piece of the reserve could be released. */
-  async noteRefusal(): Promise<boolean> {
+  async noteDiskFull(): Promise<boolean> {
     const { clock, diskLimits } = this.#host;
     const { leastFileBytes, hiddenLimitMs } = this.#thresholds;
     this.#refusedMs = clock.now();
     const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
     // Some file systems keep a few blocks that they report as free.
     const keptBytes = this.decision.cushionBytes + 16 * leastFileBytes;
-    if (this.#owner !== null && (await this.#ask()) > keptBytes) {
+    if (this.#owner !== null && (await this.#reportedFreeBytes()) > keptBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
       diskLimits.set(this.path, limit);
     }
     this.freeBytes = 0;
     const hasPiece = this.reserve.bytes > 0;
-    if (hasPiece) this.#giveUp();
+    if (hasPiece) this.#releasePiece();
     await this.#removal;
-    this.#owner?.lookSoon();
+    this.#owner?.pollSoon();
     return hasPiece;
   }
 
   /** Handles ENOSPC by releasing part of the reserve or waiting. Resolves to whether to retry the call. */
-  async makeRoom(): Promise<boolean> {
-    if (await this.noteRefusal()) return true;
+  async freeOrAwaitSpace(): Promise<boolean> {
+    if (await this.noteDiskFull()) return true;
     if (this.#owner === null) return false;
     this.#thresholds.onMode?.('the member waits for space');
     this.#stalledMs = this.#host.clock.now();
@@ -252,14 +253,14 @@ export class Volume implements StateSpace {
   /** Resolves to whether the reserve has grown by a piece. */
   async adjustReserve(): Promise<boolean> {
     const step = this.decision.reserve;
-    if (step === 'shrink') this.#giveUp();
+    if (step === 'shrink') this.#releasePiece();
     if (typeof step !== 'number') return false;
     try {
       await this.reserve.grow(step);
       this.freeBytes = Math.max(0, this.freeBytes - step);
       return true;
     } catch (error) {
-      if (isDiskFull(error)) await this.noteRefusal();
+      if (isDiskFull(error)) await this.noteDiskFull();
       return false;
     }
   }
@@ -270,11 +271,11 @@ export class Volume implements StateSpace {
    * core then retries the snapshot.
    */
   *ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
-    let mostBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);
+    let maxBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);
     for (const part of parts) {
-      if (part.length > mostBytes) this.#fail('results beyond the reserve fail a snapshot');
+      if (part.length > maxBytes) this.#fail('results beyond the reserve fail a snapshot');
       // Only the first part has results.
-      mostBytes = Number.POSITIVE_INFINITY;
+      maxBytes = Number.POSITIVE_INFINITY;
       yield part;
     }
   }

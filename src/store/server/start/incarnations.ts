@@ -4,22 +4,26 @@ import { messageOf } from '../../../common/message-of.ts';
 import { phrase } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import { systemErrorOf, systemRemedy } from '../../../common/system-remedy.ts';
-import type { Consent } from '../../../identity/index.ts';
+import type { RepairApproval } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { LifeCycle, type LifeCycleOptions, type Step } from '../../../startup/life-cycle.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
-import { intactBootstrap, type PetitionerOptions, petitionerOf } from '../cluster/petitioner.ts';
+import {
+  createRepairRequester,
+  intactBootstrap,
+  type RepairRequesterOptions,
+} from '../cluster/petitioner.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { membersFile } from '../directory/files.ts';
-import { damaged, remedyOf, unreadable, withoutConsent } from '../health/file-problems.ts';
+import { awaitingApproval, damaged, remedyOf, unreadable } from '../health/file-problems.ts';
 import type { Log } from '../log/logger.ts';
 import { type Problem, Problems } from '../log/problems.ts';
 import type { Running } from './running.ts';
 
 export interface IncarnationsOptions
-  extends PetitionerOptions,
-    Pick<LifeCycleOptions, 'onPetition'> {
+  extends RepairRequesterOptions,
+    Pick<LifeCycleOptions, 'onRepairRequest'> {
   readonly log: Log;
   /** Whether a program waits for the first start. That start then fails on a full disk. Default: false. */
   readonly isAwaited?: boolean;
@@ -54,22 +58,22 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   let onFirstStart = (): void => {};
 
   // Starts on a full disk can fail for days. Log each of their messages only once.
-  const said = new Set<string>();
+  const logged = new Set<string>();
   const start = async (addresses: readonly string[]): Promise<Running> => {
-    const muted = new Set(problems.open.some(({ key }) => key === 'no-space') ? said : []);
+    const muted = new Set(problems.open.some(({ key }) => key === 'no-space') ? logged : []);
     let isStarting = true;
     const started = await options.start(addresses, (level, msg, fields) => {
-      if (isStarting) said.add(msg);
+      if (isStarting) logged.add(msg);
       if (!isStarting || !muted.has(msg)) log(level, msg, fields);
     });
     isStarting = false;
-    said.clear();
+    logged.clear();
     return started;
   };
 
   const incarnate = async (onStarted: () => void): Promise<Step> => {
-    const heard = [...urls.values()].filter((url) => !flags.advertisePeerUrls.includes(url));
-    running = await start([...callers, ...heard]);
+    const learnedUrls = [...urls.values()].filter((url) => !flags.advertisePeerUrls.includes(url));
+    running = await start([...callers, ...learnedUrls]);
     urls.clear();
     for (const { key } of problems.open) problems.set(key, null);
     isAwaited = false;
@@ -89,16 +93,16 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     clock: host.clock,
     diskOf: (folder) => host.disk(folder, undefined, true),
     incarnate,
-    petitioner: () => petitionerOf(options, urls),
+    repairRequester: () => createRepairRequester(options, urls),
     setAside: (consent) => setAside(options, consent),
     onDamaged(state) {
-      // `onPetition` ends the embedding program's wait for the start.
+      // `onRepairRequest` ends the embedding program's wait for the start.
       isAwaited = false;
       problems.set('damage', damaged(state, flags));
-      const waiting = withoutConsent(state);
+      const waiting = awaitingApproval(state);
       if (waiting !== null) problems.set('consent', waiting);
     },
-    onPetition: options.onPetition,
+    onRepairRequest: options.onRepairRequest,
     onUnreadable: (failed) => problems.set('unreadable', unreadable(failed)),
     onNoSpace(error) {
       if (isAwaited) return 'fail';
@@ -143,7 +147,7 @@ function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
 
 async function setAside(
   { flags, host, log }: IncarnationsOptions,
-  consent: Consent,
+  consent: RepairApproval,
 ): Promise<void> {
   const kept = intactBootstrap(flags, host) === null ? [] : ([membersFile] as const);
   const folder = await host.damagedFiles(flags).setAside(consent, kept);

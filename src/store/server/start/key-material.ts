@@ -6,7 +6,11 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
-import { allProblems, type JudgedProblem, unlisted } from '../tls/certificate-problems.ts';
+import {
+  allProblems,
+  type RankedProblem,
+  unusableCrlProblem,
+} from '../tls/certificate-problems.ts';
 import { type CertificateUse, usesOf } from '../tls/certificate-uses.ts';
 import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
 
@@ -35,7 +39,7 @@ export async function readKeyMaterial({
 }
 
 /** The certificate problems that a member with these flags would report at its start. Writes no files. */
-export function judgeCertificates(flags: MemberFlags): JudgedProblem[] {
+export function checkMemberCertificates(flags: MemberFlags): RankedProblem[] {
   const uses: CertificateUse[] = [];
   const unusable: Problem[] = [];
   for (const [side, given, urls] of [
@@ -48,7 +52,7 @@ export function judgeCertificates(flags: MemberFlags): JudgedProblem[] {
     try {
       const certificates = readCertificates(files);
       const serials = certificates.revocations?.serials;
-      if (serials instanceof Error) unusable.push(unlisted(serials));
+      if (serials instanceof Error) unusable.push(unusableCrlProblem(serials));
       uses.push(...usesOf({ side, files, urls, isRenewed: false }, certificates));
     } catch (error) {
       const cause = messageOf(error);

@@ -1,12 +1,12 @@
 /** The state shared by all startup phases: timers, problems, and the shutdown sequence. */
 
-import { Ending } from '../../../common/ending.ts';
+import { Shutdown } from '../../../common/ending.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { Step } from '../../../startup/life-cycle.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
 import { type Failure, failureOfHalt } from '../log/advice.ts';
-import { surviving } from '../log/failed-tasks.ts';
+import { catchingClock } from '../log/failed-tasks.ts';
 import { Problems } from '../log/problems.ts';
 import type { Setup } from './setup.ts';
 
@@ -43,12 +43,14 @@ export class Lifetime {
   /** The first failure passed to `noteFailure`. */
   failure: Failure | null = null;
   readonly #setup: Pick<Setup, 'flags' | 'log'>;
-  readonly #ending = new Ending();
+  readonly #ending = new Shutdown();
   readonly #closers = new Map<Part, () => Promise<void> | void>();
 
   constructor(setup: Pick<Setup, 'flags' | 'host' | 'log'>) {
     this.#setup = setup;
-    this.tasks = surviving(setup.host.clock, { note: (...event) => this.problems.note(...event) });
+    this.tasks = catchingClock(setup.host.clock, {
+      note: (...event) => this.problems.note(...event),
+    });
     const timers = new TimerScope(this.tasks);
     this.timers = timers;
     this.problems = new Problems(timers, setup.log);

@@ -6,7 +6,7 @@ import type { Registry } from '../../../observe/metrics/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { type Binding, bindingsOf, hasAnyPort, socketAddressOf, withPort } from '../config/urls.ts';
 import { answerHttp, isProbeTarget } from '../http/http-routes.ts';
-import { RecentFigures } from '../http/recent-figures.ts';
+import { RecentMetrics } from '../http/recent-figures.ts';
 import { noteFailedTask } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import { type Listener, listen } from '../net/listener.ts';
@@ -14,10 +14,10 @@ import type { Services } from '../services.ts';
 import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
 import type { ClientPorts } from './client-ports.ts';
 import type { KeyMaterial } from './key-material.ts';
-import type { Front, Offer } from './setup.ts';
+import type { Frontend, FrontendContext } from './setup.ts';
 
 /** The shutdown grace period for open calls, in milliseconds; raised to two election timeouts if that is longer. */
-const leastGraceMs = 3000;
+const minGraceMs = 3000;
 
 export interface ListenersOptions extends KeyMaterial {
   readonly flags: MemberFlags;
@@ -26,36 +26,36 @@ export interface ListenersOptions extends KeyMaterial {
   readonly ports: ClientPorts;
 }
 
-export class Listeners implements Front {
+export class Listeners implements Frontend {
   readonly #options: ListenersOptions;
   readonly #listeners: Listener[] = [];
-  #patienceMs = (): number => 0;
+  #electionTimeoutMs = (): number => 0;
 
   constructor(options: ListenersOptions) {
     this.#options = options;
   }
 
-  async open(offer: Offer): Promise<readonly string[]> {
+  async open(context: FrontendContext): Promise<readonly string[]> {
     const { flags, log, registry, ports } = this.#options;
-    const { services, peers, clock, problems } = offer;
-    const recent = new RecentFigures(registry, clock);
-    this.#patienceMs = () => offer.member.replica.patienceMs();
+    const { services, peers, clock, problems } = context;
+    const recent = new RecentMetrics(registry, clock);
+    this.#electionTimeoutMs = () => context.member.replica.patienceMs();
     let advertised = flags.advertiseClientUrls;
     for (const at of ports.bindings) {
-      const port = await this.#listen(at, services.methods, offer, recent);
+      const port = await this.#listen(at, services.methods, context, recent);
       ports.note(at.url, port);
       if (hasAnyPort(at.url)) advertised = advertised.map((url) => withPort(url, port));
     }
     for (const at of bindingsOf(flags.listenMetricsUrls))
-      await this.#listen(at, new Map(), offer, recent);
-    for (const [key, problem] of flags.undoneChecks) problems.set(key, problem);
-    const isAuthEnabled = (): boolean => offer.member.machine.access.isEnabled;
+      await this.#listen(at, new Map(), context, recent);
+    for (const [key, problem] of flags.disabledChecks) problems.set(key, problem);
+    const isAuthEnabled = (): boolean => context.member.machine.access.isEnabled;
     watchCertificates({ sides: this.#tlsSides(peers), clock, log, problems, isAuthEnabled });
     recent.begin();
     return advertised;
   }
 
-  #tlsSides(peers: Offer['peers']): WatchedSide[] {
+  #tlsSides(peers: FrontendContext['peers']): WatchedSide[] {
     const { flags, peerTls, clientTls } = this.#options;
     const sides: WatchedSide[] = [];
     if (flags.peerTls !== null && peerTls !== null) {
@@ -89,13 +89,13 @@ export class Listeners implements Front {
   async #listen(
     { url, address, hasPlain, hasTls }: Binding,
     methods: Services['methods'],
-    offer: Offer,
-    recent: RecentFigures,
+    context: FrontendContext,
+    recent: RecentMetrics,
   ): Promise<number> {
-    if (offer.hasFailed()) return 0;
+    if (context.hasFailed()) return 0;
     const { flags, log, registry, clientTls } = this.#options;
-    const { member, services, clients, maxMessageBytes, ready, problems } = offer;
-    const shared = { methods, maxMessageBytes, problems, observer: offer.metrics.calls };
+    const { member, services, clients, maxMessageBytes, ready, problems } = context;
+    const shared = { methods, maxMessageBytes, problems, observer: context.metrics.calls };
     const http = {
       ...shared,
       member,
@@ -130,7 +130,9 @@ export class Listeners implements Front {
     return listener.port;
   }
 
-  async close(graceMs: number = Math.max(leastGraceMs, 2 * this.#patienceMs())): Promise<void> {
+  async close(
+    graceMs: number = Math.max(minGraceMs, 2 * this.#electionTimeoutMs()),
+  ): Promise<void> {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(graceMs)));
   }
 }

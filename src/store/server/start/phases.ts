@@ -12,7 +12,7 @@ import {
 } from '../../../persistence/index.ts';
 import { withLoading } from '../../../persistence/with-loading.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
-import type { FileWatch } from '../../../startup/file-watch.ts';
+import type { FileMonitor } from '../../../startup/file-watch.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
 import { caughtUp } from '../cluster/caught-up.ts';
 import { Leadership } from '../cluster/leadership.ts';
@@ -31,14 +31,14 @@ import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
 import { createServices } from '../services.ts';
-import { patientDisk } from '../space/patient-disk.ts';
+import { retryingDisk } from '../space/patient-disk.ts';
 import { openVolumes, type Volumes } from '../space/volume.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
 import { createFileWatch } from './scrubbing.ts';
-import type { Serving, Setup, Upstairs } from './setup.ts';
-import { handOver, stopGracefully } from './stopping.ts';
+import type { LateBoundServices, Serving, Setup } from './setup.ts';
+import { stopGracefully, transferLeadership } from './stopping.ts';
 
 /** What each phase returns. */
 interface Parts {
@@ -52,7 +52,7 @@ interface Parts {
     /** The data directory. */
     readonly disk: Disk;
     readonly volumes: Volumes;
-    readonly files: FileWatch;
+    readonly files: FileMonitor;
   };
   readonly network: {
     readonly clients: Clients;
@@ -79,32 +79,32 @@ export function createMonitors({ host, registry }: Setup): Parts['monitors'] {
 /** Phase 2: the state and the log store. Phase 4 loads them. */
 export async function createStorage(
   setup: Setup,
-  life: Lifetime,
-  upstairs: Upstairs,
+  lifetime: Lifetime,
+  lateBound: LateBoundServices,
   { metrics, logDisk }: Parts['monitors'],
 ): Promise<Parts['storage']> {
   const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
-  const files = createFileWatch(setup, life, upstairs);
+  const files = createFileWatch(setup, lifetime, lateBound);
   const onDamage = (damage: FileDamage): void => files.noteDamage(damage);
-  const volumes = await openVolumes(flags, host, () => upstairs()?.services.space);
+  const volumes = await openVolumes(flags, host, () => lateBound()?.services.space);
   const tablesDir = join(dataDir, stateDirectory);
   const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
     const disk = host.disk(path, observer, neverWaits);
     const volume = path === dataDir || path === tablesDir ? volumes.data : volumes.log;
-    return patientDisk(flags.isWithoutSync ? withoutSync(disk) : disk, volume);
+    return retryingDisk(flags.isWithoutSync ? withoutSync(disk) : disk, volume);
   };
   // The engine always fsyncs on other threads, so `neverWaits` is off to keep its fast reads on this one.
   const state = new MemberState(diskOf(tablesDir, metrics.tables, false), {
     ...thresholds,
     loop: host.loop,
     space: volumes.data,
-    announce: (event) => upstairs()?.services.follow(event),
+    announce: (event) => lateBound()?.services.follow(event),
     onDamage,
     onReadFailure: (error) => files.noteFailure(error),
   });
-  life.atEnd('state', () => state.close());
-  const logObserver = logDisk.beside(metrics.wal);
+  lifetime.atEnd('state', () => state.close());
+  const logObserver = logDisk.wrapObserver(metrics.wal);
   const logStore = new FileStore({
     disk: logStoreDisk(dataDir, (path) => diskOf(path, logObserver), host.files),
     node: bootstrap.node,
@@ -115,7 +115,7 @@ export async function createStorage(
     createId: () => host.randomBytes(16).toString('hex'),
     onDamage,
   });
-  life.atEnd('logStore', () => logStore.close());
+  lifetime.atEnd('logStore', () => logStore.close());
   metrics.wal.onOpen?.(() => logStore.logUsage);
   return { state, logStore, disk: diskOf(dataDir), volumes, files };
 }
@@ -123,12 +123,12 @@ export async function createStorage(
 /** Phase 3: the bookkeeping for connections with clients and with other members. No socket is open yet. */
 export function createNetwork(
   setup: Setup,
-  life: Lifetime,
-  upstairs: Upstairs,
+  lifetime: Lifetime,
+  lateBound: LateBoundServices,
   { state, disk, files }: Parts['storage'],
 ): Parts['network'] {
   const { flags, log, maxFiles } = setup;
-  const { timers, problems } = life;
+  const { timers, problems } = lifetime;
   const clients = new Clients({
     thresholds: flags.thresholds,
     keepalive: flags.keepalive,
@@ -140,16 +140,16 @@ export function createNetwork(
   const peers = new Peers({
     ...setup,
     version,
-    clock: life.tasks,
+    clock: lifetime.tasks,
     disk,
     machine: state.machine,
     problems,
     checkFiles: () => files.scrub.checkNow(),
-    member: () => upstairs()?.member ?? null,
-    leave: () => void upstairs()?.stop(),
+    member: () => lateBound()?.member ?? null,
+    leave: () => void lateBound()?.stop(),
     fail: (error) => {
-      life.noteFailure(messageOf(error), error);
-      life.stopReplica();
+      lifetime.noteFailure(messageOf(error), error);
+      lifetime.stopReplica();
     },
     startOver: (url, next) => {
       if (next === undefined) {
@@ -161,20 +161,20 @@ export function createNetwork(
           'warn',
           'the majority took over an etcd log that ends at a different entry, so this member adopts their state',
         );
-      life.wrongCluster = { callers: url === null ? [] : [url], next };
-      life.stopReplica();
+      lifetime.wrongCluster = { callers: url === null ? [] : [url], next };
+      lifetime.stopReplica();
     },
   });
-  life.atEnd('peers', () => peers.stop());
-  life.atEnd('guard', () => peers.guard.close());
+  lifetime.atEnd('peers', () => peers.stop());
+  lifetime.atEnd('guard', () => peers.guard.close());
   return { clients, peers, leadership: new Leadership({ clock: timers, log, peers }) };
 }
 
 /** Phase 4: loads the log and the state, opens the peer port, and starts the replica. */
 export async function startRaft(
   { flags, bootstrap, host, observer = {}, wrapNetwork }: Setup,
-  life: Lifetime,
-  upstairs: Upstairs,
+  lifetime: Lifetime,
+  lateBound: LateBoundServices,
   { monitors, storage, network }: Pick<Parts, 'monitors' | 'storage' | 'network'>,
 ): Promise<Parts['raft']> {
   const { thresholds } = flags;
@@ -186,7 +186,7 @@ export async function startRaft(
   };
   const seed = host.randomBytes(4).readUInt32BE();
   let links: ReplicaConnection<Uint8Array, Uint8Array> | undefined;
-  life.atEnd('links', () => links?.close());
+  lifetime.atEnd('links', () => links?.close());
   const replica = await startReplica<Uint8Array, StoreQuery, Uint8Array>({
     node: bootstrap.node,
     first: bootstrap.first,
@@ -203,7 +203,7 @@ export async function startRaft(
       return isLarge;
     },
     maxUnappliedBytes: 2 * thresholds.logBytes,
-    hasRoomFor: (message) => upstairs()?.services.space.intake.hasRoomFor(message) ?? true,
+    hasRoomFor: (message) => lateBound()?.services.space.intake.hasRoomFor(message) ?? true,
     links: {
       cluster: bootstrap.cluster,
       isDurable: true,
@@ -211,28 +211,28 @@ export async function startRaft(
       relaying: true,
       format: storedFormat,
       checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
-      onTold: (from, bytes) => upstairs()?.services.receive(from, bytes),
+      onTold: (from, bytes) => lateBound()?.services.receive(from, bytes),
       onMalformed: (from, fault) => peers.noteMalformed(from, fault),
     },
     observer: joinObservers(metrics.observer, observer, {
       onRoleChange: ({ role, leader, term }) => {
         leadership.follow(leader, term);
-        upstairs()?.member.follow(leader, term);
-        upstairs()?.services.leaseClock.lead(role === 'leader' ? term : null);
+        lateBound()?.member.follow(leader, term);
+        lateBound()?.services.leaseClock.lead(role === 'leader' ? term : null);
       },
       onSnapshotLoaded: noteSnapshot,
       onSnapshotTaken: noteSnapshot,
       onHalted: (reason, _, cause) => {
-        if (life.next.kind === 'stop') life.next = storage.files.stepAfter(cause);
-        life.noteFailure(reason, cause);
+        if (lifetime.next.kind === 'stop') lifetime.next = storage.files.stepAfter(cause);
+        lifetime.noteFailure(reason, cause);
       },
     }),
     onConnected: (connection) => {
       links = connection;
     },
-    onStopped: () => void life.end(),
+    onStopped: () => void lifetime.end(),
   });
-  life.atEnd('replica', () => replica.stop());
+  lifetime.atEnd('replica', () => replica.stop());
   return {
     replica,
     snapshotBytes: () => snapshotBytes,
@@ -252,8 +252,8 @@ const withFittingSnapshots = ({
 /** Phase 5: the services. */
 export function buildServices(
   setup: Setup,
-  life: Lifetime,
-  upstairs: Upstairs,
+  lifetime: Lifetime,
+  lateBound: LateBoundServices,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
   const { flags, log, bootstrap, host, front, auditFile } = setup;
@@ -268,7 +268,7 @@ export function buildServices(
     loop: host.loop,
     damageOf: (node) => peers.guard.damageOf(node),
     onCommand: auditFile
-      ? (...command) => upstairs()?.services.auditLog?.onCommand(...command) ?? null
+      ? (...command) => lateBound()?.services.auditLog?.onCommand(...command) ?? null
       : undefined,
   });
   const maxMessageBytes = flags.maxRequestBytes + flags.thresholds.messageOverheadBytes;
@@ -277,7 +277,7 @@ export function buildServices(
     ...setup,
     member,
     maxMessageBytes,
-    clock: life.tasks,
+    clock: lifetime.tasks,
     state,
     disk: {
       volumes,
@@ -285,11 +285,11 @@ export function buildServices(
       snapshotBytes: raft.snapshotBytes,
       deleteSetAside: async () => {
         const isAdmitted = peers.guard.standing.kind === 'admitted';
-        const wereAny = isAdmitted && (await host.damagedFiles(flags).deleteBut(0));
+        const wereAny = isAdmitted && (await host.damagedFiles(flags).deleteAllExcept(0));
         if (wereAny) log('warn', 'deleted the quarantined files to free disk space');
       },
     },
-    problems: life.problems,
+    problems: lifetime.problems,
     vitals: { version, levels: peers.levels, isDrained: () => isDrained },
     evidence: { peers, leadership: network.leadership, files, logDisk: monitors.logDisk },
     guard: peers.guard,
@@ -300,17 +300,17 @@ export function buildServices(
     drain: async () => {
       log('info', 'this member is drained: it transfers leadership, and disconnects its clients');
       isDrained = true;
-      await handOver(member, services);
+      await transferLeadership(member, services);
       // Do not await: the frontend waits for its open calls, which include the drain request itself.
       void front.close();
     },
   });
   const { auditLog, backups, space } = services;
-  life.atEnd('space', () => space.close());
-  life.atEnd('services', services.stop);
-  if (backups !== null) life.atEnd('backups', () => backups.stop());
-  if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
-  const parts = { member, services, front, life };
+  lifetime.atEnd('space', () => space.close());
+  lifetime.atEnd('services', services.stop);
+  if (backups !== null) lifetime.atEnd('backups', () => backups.stop());
+  if (auditLog !== null) lifetime.atEnd('auditLog', () => auditLog.close());
+  const parts = { member, services, front, lifetime };
   return { member, services, maxMessageBytes, stop: (waitMs) => stopGracefully(parts, waitMs) };
 }
 
@@ -341,20 +341,20 @@ export function watchFiles(
     guard: peers.guard,
     replica: serving.member.replica,
     checks: owners.map((owner) => (stepBytes) => owner.scrub(stepBytes)),
-    otherDamage: () => peers.otherKeys(),
-    onLook: () => serving.services.health.examine(),
+    otherDamage: () => peers.keyDivergence(),
+    onPoll: () => serving.services.health.examine(),
   });
 }
 
 /** Phase 6: accepts clients, and publishes the member's addresses to the cluster. */
-export async function openFront(
+export async function openFrontend(
   { flags, log, host, front, onReady }: Setup,
-  life: Lifetime,
+  lifetime: Lifetime,
   { monitors, storage, network, serving }: Omit<Parts, 'raft'>,
 ): Promise<void> {
   const { member } = serving;
-  const hasEnded = (): boolean => life.isEnding;
-  life.atEnd('front', () => front.close());
+  const hasEnded = (): boolean => lifetime.isEnding;
+  lifetime.atEnd('front', () => front.close());
   const advertiseClientUrls = await front.open({
     ...serving,
     machine: storage.state.machine,
@@ -362,11 +362,11 @@ export async function openFront(
     ready: caughtUp(member, host.clock),
     metrics: monitors.metrics,
     peers: network.peers,
-    problems: life.problems,
-    clock: life.timers,
-    hasFailed: () => life.hasFailed,
+    problems: lifetime.problems,
+    clock: lifetime.timers,
+    hasFailed: () => lifetime.hasFailed,
   });
   const published = { ...flags, advertiseClientUrls };
   const whenReady = () => serving.services.health.whenReady();
-  publish({ member, flags: published, clock: life.tasks, log, hasEnded, whenReady, onReady });
+  publish({ member, flags: published, clock: lifetime.tasks, log, hasEnded, whenReady, onReady });
 }

@@ -12,13 +12,13 @@ import {
   createMonitors,
   createNetwork,
   createStorage,
-  openFront,
+  openFrontend,
   startRaft,
   startServices,
   watchFiles,
 } from './phases.ts';
 import { smallFilesOf } from './scrubbing.ts';
-import type { Serving, Setup, Upstairs } from './setup.ts';
+import type { LateBoundServices, Serving, Setup } from './setup.ts';
 
 /** A member that has started. */
 export interface Running
@@ -32,48 +32,48 @@ export interface Running
 
 /** @throws Error when an address or the data cannot be used. All that was opened is then closed */
 export async function startMember(setup: Setup): Promise<Running> {
-  const life = new Lifetime(setup);
+  const lifetime = new Lifetime(setup);
   try {
-    return await runPhases(setup, life);
+    return await runPhases(setup, lifetime);
   } catch (error) {
-    life.stopReplica();
-    await life.end();
+    lifetime.stopReplica();
+    await lifetime.end();
     // If the shutdown began during a phase, that phase may have opened more parts since.
-    await life.endServing();
+    await lifetime.endServing();
     throw error;
   }
 }
 
-async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
+async function runPhases(given: Setup, lifetime: Lifetime): Promise<Running> {
   const { auditFile } = given;
-  if (auditFile !== null) life.atEnd('auditLog', () => closeLater(auditFile));
+  if (auditFile !== null) lifetime.atEnd('auditLog', () => closeLater(auditFile));
   const files = smallFilesOf(given);
   const setup = { ...given, host: { ...given.host, files } };
   let serving: Serving | null = null;
-  const upstairs: Upstairs = () => serving;
+  const lateBound: LateBoundServices = () => serving;
   const monitors = createMonitors(setup);
-  const storage = await createStorage(setup, life, upstairs, monitors);
-  const network = createNetwork(setup, life, upstairs, storage);
-  const raft = await startRaft(setup, life, upstairs, { monitors, storage, network });
-  serving = buildServices(setup, life, upstairs, { monitors, storage, network, raft });
-  startServices(setup, life, { monitors, storage, network, serving });
+  const storage = await createStorage(setup, lifetime, lateBound, monitors);
+  const network = createNetwork(setup, lifetime, lateBound, storage);
+  const raft = await startRaft(setup, lifetime, lateBound, { monitors, storage, network });
+  serving = buildServices(setup, lifetime, lateBound, { monitors, storage, network, raft });
+  startServices(setup, lifetime, { monitors, storage, network, serving });
   watchFiles(files, { storage, network, serving });
-  await openFront(setup, life, { monitors, storage, network, serving });
+  await openFrontend(setup, lifetime, { monitors, storage, network, serving });
   // The member may have failed or ended during a phase, before all its parts were open.
-  if (life.hasFailed) life.stopReplica();
-  if (life.isEnding) await life.endServing();
+  if (lifetime.hasFailed) lifetime.stopReplica();
+  if (lifetime.isEnding) await lifetime.endServing();
   const { member } = serving;
   return {
-    ended: life.ended,
-    problems: life.problems,
+    ended: lifetime.ended,
+    problems: lifetime.problems,
     get failure() {
-      return life.failure;
+      return lifetime.failure;
     },
     get wrongCluster() {
-      return life.wrongCluster;
+      return lifetime.wrongCluster;
     },
     get next() {
-      return life.next;
+      return lifetime.next;
     },
     leads: (timeoutMs) =>
       new Promise((resolve) => {

@@ -1,14 +1,14 @@
 /** Sets up the background scrubber: the files that it verifies, and its log lines and metrics. */
 
 import { join } from 'node:path';
-import { FileWatch } from '../../../startup/file-watch.ts';
+import { FileMonitor } from '../../../startup/file-watch.ts';
 import { forcedMark, membersFile, samplesFile } from '../directory/files.ts';
 import { dataPointer, logPointer } from '../directory/log-directory.ts';
 import { SmallFiles } from '../directory/small-files.ts';
 import { noteFailedTask } from '../log/failed-tasks.ts';
 import { noteRepairedFile } from '../log/repaired-file.ts';
 import type { Lifetime } from './lifetime.ts';
-import type { Setup, Upstairs } from './setup.ts';
+import type { LateBoundServices, Setup } from './setup.ts';
 
 export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): SmallFiles {
   return new SmallFiles(host.files, [
@@ -19,12 +19,12 @@ export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): Small
 
 export function createFileWatch(
   { flags, host, log, registry }: Setup,
-  life: Lifetime,
-  upstairs: Upstairs,
-): FileWatch {
+  lifetime: Lifetime,
+  lateBound: LateBoundServices,
+): FileMonitor {
   const { clock } = host;
   let repairs = 0;
-  const watch = new FileWatch({
+  const watch = new FileMonitor({
     clock,
     budget: host.sideWork,
     pace: flags.thresholds,
@@ -32,19 +32,19 @@ export function createFileWatch(
     files: host.damagedFiles(flags),
     isSupported: true,
     mayRejoin: flags.isRejoining,
-    onConsent(consent) {
-      life.next = { kind: 'setAside', consent };
-      void upstairs()?.stop();
+    onApproval(consent) {
+      lifetime.next = { kind: 'setAside', consent };
+      void lateBound()?.stop();
     },
-    onTidied: () => log('info', 'deleted the quarantined files of earlier repairs'),
+    onCleanedUp: () => log('info', 'deleted the quarantined files of earlier repairs'),
     onRepaired(damage) {
       repairs++;
-      noteRepairedFile(life.problems, damage);
+      noteRepairedFile(lifetime.problems, damage);
     },
     onIntact: () => flags.thresholds.onMode?.('a scrub finds all files intact'),
-    onFailure: (error) => noteFailedTask(life.problems, error),
+    onFailure: (error) => noteFailedTask(lifetime.problems, error),
   });
-  life.atEnd('scrub', () => watch.stop());
+  lifetime.atEnd('scrub', () => watch.stop());
   const { scrub } = watch;
   registry.collectCounter(
     {

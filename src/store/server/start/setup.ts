@@ -31,10 +31,10 @@ export interface Serving {
  * Gives the lower layers their only access to the services. The machine and the replica must run before the services
  * can be built. Until then this returns null, and their events are dropped.
  */
-export type Upstairs = () => Serving | null;
+export type LateBoundServices = () => Serving | null;
 
 /** The parts of a member that a `Frontend` uses to serve clients. */
-export interface Offer extends Serving {
+export interface FrontendContext extends Serving {
   /** Only for the simulator, which inspects and damages the keyspace. */
   readonly machine: StoreMachine;
   readonly clients: Clients;
@@ -49,9 +49,9 @@ export interface Offer extends Serving {
 }
 
 /** Delivers the calls of clients to a member, from sockets or from a simulation. */
-export interface Front {
+export interface Frontend {
   /** Resolves to the URLs at which clients reach the member. */
-  open(offer: Offer): Promise<readonly string[]>;
+  open(context: FrontendContext): Promise<readonly string[]>;
   /** Refuses new calls, and gives open ones some time to finish: `graceMs`, if that is given. */
   close(graceMs?: number): Promise<void>;
 }
@@ -60,7 +60,7 @@ export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {
   readonly flags: MemberFlags;
   readonly bootstrap: Bootstrap;
   readonly host: Host;
-  readonly front: Front;
+  readonly front: Frontend;
   readonly log: Log;
   readonly registry: Registry;
   /** How many files this process may open. */

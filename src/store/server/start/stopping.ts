@@ -10,28 +10,33 @@ import type { Setup } from './setup.ts';
 interface Parts extends Pick<Setup, 'front'> {
   readonly member: Member;
   readonly services: Services;
-  readonly life: Lifetime;
+  readonly lifetime: Lifetime;
 }
 
 /** How often to check whether the snapshot is durable. */
-const lookMs = 5;
+const pollMs = 5;
 
 /** @param waitMs shortens the wait for each of the three steps */
 export async function stopGracefully(
-  { member, services, front, life }: Parts,
+  { member, services, front, lifetime: life }: Parts,
   waitMs?: number,
 ): Promise<void> {
-  const handedOver = handOver(member, services);
-  await (waitMs === undefined ? handedOver : Promise.race([handedOver, wait(life.timers, waitMs)]));
+  const transferred = transferLeadership(member, services);
+  await (waitMs === undefined
+    ? transferred
+    : Promise.race([transferred, wait(life.timers, waitMs)]));
   await front.close(waitMs);
-  const longestMs = Math.min(member.thresholds.lastSnapshotMs, waitMs ?? Number.POSITIVE_INFINITY);
-  await Promise.race([takeSnapshot(member, life.timers, longestMs), life.ended]);
+  const timeoutMs = Math.min(member.thresholds.lastSnapshotMs, waitMs ?? Number.POSITIVE_INFINITY);
+  await Promise.race([takeSnapshot(member, life.timers, timeoutMs), life.ended]);
   member.replica.stop();
   await life.ended;
 }
 
 /** Transfers leadership to another voter, if this member leads. */
-export async function handOver({ node, replica }: Member, services: Services): Promise<void> {
+export async function transferLeadership(
+  { node, replica }: Member,
+  services: Services,
+): Promise<void> {
   services.preferredLeader.withdraw();
   const { voters } = replica.status().membership;
   if (replica.leader === node && voters.some((voter) => voter !== node)) {
@@ -43,10 +48,10 @@ export async function handOver({ node, replica }: Member, services: Services): P
  * Takes a snapshot, so that the next start has no entries to apply. If the disk is too slow or too full, the log still
  * has them.
  */
-async function takeSnapshot({ replica }: Member, clock: Clock, longestMs: number): Promise<void> {
+async function takeSnapshot({ replica }: Member, clock: Clock, timeoutMs: number): Promise<void> {
   const { appliedIndex } = replica.status();
-  const untilMs = clock.now() + longestMs;
+  const untilMs = clock.now() + timeoutMs;
   replica.snapshotSoon(true);
   while (replica.status().snapshotIndex < appliedIndex && clock.now() < untilMs)
-    await wait(clock, lookMs);
+    await wait(clock, pollMs);
 }

@@ -2,11 +2,11 @@
 
 import type { MachineEngine, View as StoredView } from '../../../lsm/index.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
-import type { Held, View } from '../../mvcc/ordered-map.ts';
+import type { Releasable, View } from '../../mvcc/ordered-map.ts';
 import type { Bytes } from '../../mvcc/requests.ts';
 import { Scan } from '../../mvcc/scan.ts';
 import type { Steps } from '../../mvcc/steps.ts';
-import { UseCount } from '../../mvcc/use-count.ts';
+import { RefCount } from '../../mvcc/use-count.ts';
 import type { ChangeRecord, Version, Versions, Views } from '../../mvcc/versions.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import { CountedMap } from './counted-map.ts';
@@ -17,7 +17,7 @@ import { changeFormat, keyFormat, oldFormat, valueFormat } from './records.ts';
 
 interface SharedViews extends Views {
   readonly stored: StoredView;
-  readonly uses: UseCount;
+  readonly uses: RefCount;
 }
 
 export class EngineVersions implements Versions, SharedEngine {
@@ -94,13 +94,13 @@ export class EngineVersions implements Versions, SharedEngine {
     this.dirtyBytes += key.length + (value?.length ?? 0);
   }
 
-  view(): Views & Held {
+  view(): Views & Releasable {
     const { live, old, changes, values, uses } = this.#sharedViews();
     return { live, old, changes, values, release: uses.add() };
   }
 
   /** A view of any one map. */
-  viewOf<Value>(map: EngineMap<Value>): Held & { readonly view: View<Value> } {
+  viewOf<Value>(map: EngineMap<Value>): Releasable & { readonly view: View<Value> } {
     const { stored, uses } = this.#sharedViews();
     return { view: new MapView(map, stored), release: uses.add() };
   }
@@ -115,7 +115,7 @@ export class EngineVersions implements Versions, SharedEngine {
       changes: new MapView(this.changes, stored),
       values: new MapView(this.values, stored),
       stored,
-      uses: new UseCount(() => stored.release()),
+      uses: new RefCount(() => stored.release()),
     };
     this.#releaseShared = this.#shared.uses.add();
     if (!this.#isReleaseDue) this.#loop.nextTurn(this.#endTurn);

@@ -10,9 +10,9 @@ import type { EventLoop } from '../../../replica/event-loop.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import {
   type Entries,
-  type Held,
   isIn,
   type KeyRange,
+  type Releasable,
   restOf,
   type View,
 } from '../../mvcc/ordered-map.ts';
@@ -23,7 +23,7 @@ import { pauses } from '../pauses.ts';
 type CountChange = readonly [key: string, change: number];
 
 /** Returns the current keys. */
-type ViewKeys = () => Held & { readonly view: View<unknown> };
+type ViewKeys = () => Releasable & { readonly view: View<unknown> };
 
 export class KeyCounts {
   readonly #keys: ViewKeys;

@@ -12,7 +12,7 @@
  */
 
 /** The maximum input size, chosen so that a 16-bit match offset can reach every earlier position. */
-export const maxTextBytes: number = 64 * 1024;
+export const maxInputBytes: number = 64 * 1024;
 
 const minMatch = 4;
 
@@ -24,14 +24,14 @@ const lastLiterals = 5;
 const slackBytes = 512;
 
 /** The result is valid until the next call. */
-export const compress: (text: string | Uint8Array) => Uint8Array = createCompression();
+export const compress: (input: string | Uint8Array) => Uint8Array = createCompression();
 
 /** @throws Error unless `block` is valid, and decompresses to at most `maxTextBytes` */
 export const decompress: (block: Uint8Array) => string = createDecompression();
 
-function createCompression(): (text: string | Uint8Array) => Uint8Array {
-  const plain = Buffer.alloc(maxTextBytes + slackBytes);
-  const packed = Buffer.alloc(maxTextBytes + slackBytes);
+function createCompression(): (input: string | Uint8Array) => Uint8Array {
+  const plain = Buffer.alloc(maxInputBytes + slackBytes);
+  const packed = Buffer.alloc(maxInputBytes + slackBytes);
   const plainWords = new DataView(plain.buffer);
   const packedWords = new DataView(packed.buffer);
   /**
@@ -73,11 +73,11 @@ function createCompression(): (text: string | Uint8Array) => Uint8Array {
     return at + length;
   };
 
-  return (text) => {
-    const end = text.length;
-    if (end > maxTextBytes) throw new RangeError('the input is too long for one LZ4 block');
-    if (typeof text === 'string') plain.write(text, 0, 'latin1');
-    else plain.set(text);
+  return (input) => {
+    const end = input.length;
+    if (end > maxInputBytes) throw new RangeError('the input is too long for one LZ4 block');
+    if (typeof input === 'string') plain.write(input, 0, 'latin1');
+    else plain.set(input);
     positions.fill(0);
     let written = 0;
     let literalsFrom = 0;
@@ -105,8 +105,8 @@ function createCompression(): (text: string | Uint8Array) => Uint8Array {
 }
 
 function createDecompression(): (block: Uint8Array) => string {
-  const plain = Buffer.alloc(maxTextBytes + slackBytes);
-  const packed = Buffer.alloc(maxTextBytes + slackBytes);
+  const plain = Buffer.alloc(maxInputBytes + slackBytes);
+  const packed = Buffer.alloc(maxInputBytes + slackBytes);
   const plainWords = new DataView(plain.buffer);
   const packedWords = new DataView(packed.buffer);
 
@@ -136,7 +136,7 @@ function createDecompression(): (block: Uint8Array) => string {
       copy(packedWords, at, written, literals);
       written += literals;
       at += literals;
-      if (at === end && written <= maxTextBytes) return plain.toString('latin1', 0, written);
+      if (at === end && written <= maxInputBytes) return plain.toString('latin1', 0, written);
       const distance = packedWords.getUint16(at, true);
       at += 2;
       let length = (token & 15) + minMatch;
@@ -144,7 +144,7 @@ function createDecompression(): (block: Uint8Array) => string {
         do length += packed[at] as number;
         while (packed[at++] === 255);
       }
-      if (distance === 0 || distance > written || written + length > maxTextBytes) break;
+      if (distance === 0 || distance > written || written + length > maxInputBytes) break;
       // A match may overlap its own result. That repeats the bytes.
       if (distance >= 4) copy(plainWords, written - distance, written, length);
       else

@@ -24,7 +24,7 @@ import type { Announce } from '../machine/events.ts';
 import { type KeyStorage, StoreMachine } from '../machine/store-machine.ts';
 import { type Pace, pauses, sharedPauses } from '../pauses.ts';
 import { EngineVersions } from './engine-versions.ts';
-import { endlessStateSpace, type StateSpace, type StateTables } from './state-space.ts';
+import { type StateSpace, type StateTables, unlimitedStateSpace } from './state-space.ts';
 
 /**
  * A client's write needs several turns of the event loop. If background work ran in every turn, the write would take
@@ -33,11 +33,11 @@ import { endlessStateSpace, type StateSpace, type StateTables } from './state-sp
 const inBackground: Pace = { workMs: 1, restMs: 9 };
 
 /** The pace when no command has arrived for `quietMs`, when there is a backlog, or during a long purge. */
-const withoutRests: Pace = { workMs: 1, restMs: 0 };
+const unthrottled: Pace = { workMs: 1, restMs: 0 };
 const quietMs = 10;
 
 /** A purge is no longer throttled after this time, so that its space is reclaimed within a minute. In milliseconds. */
-const restingPurgeMs = 5000;
+const throttledPurgeMs = 5000;
 
 /** The minimum time for which the old tables stay readable after a snapshot is installed, in milliseconds. */
 const restoreGraceMs = 500;
@@ -71,7 +71,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Null until `open` has ended. */
   #engine: Engine | null = null;
   /** Whether commands wait for the engine. */
-  #isLate = false;
+  #areCommandsWaiting = false;
   #lastCommandMs = 0;
   #purgingSinceMs = Number.POSITIVE_INFINITY;
   /** The pause between steps, timed from the start of the current commands. */
@@ -84,7 +84,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       onReadFailure = () => {},
       announce,
       loop = realLoop,
-      space = endlessStateSpace,
+      space = unlimitedStateSpace,
       ...given
     }: StateOptions,
   ) {
@@ -112,17 +112,17 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   get #pace(): Pace {
-    if (this.#isLate || this.#engine?.isLagging) return whileOthersWait;
+    if (this.#areCommandsWaiting || this.#engine?.isLagging) return whileOthersWait;
     const nowMs = this.#loop.now();
     const isQuiet = nowMs - this.#lastCommandMs >= quietMs;
-    const isDue = this.#engine?.hasBacklog || nowMs - this.#purgingSinceMs > restingPurgeMs;
-    return isQuiet || isDue ? withoutRests : inBackground;
+    const isDue = this.#engine?.hasBacklog || nowMs - this.#purgingSinceMs > throttledPurgeMs;
+    return isQuiet || isDue ? unthrottled : inBackground;
   }
 
   /** The number of keys. Undefined while counting would need a scan. */
   get keyCount(): number | undefined {
     const { keyspace } = this.machine;
-    if (!keyspace.deferred.isEmpty || !this.#has(keyspace)) return undefined;
+    if (!keyspace.deferred.isEmpty || !this.#isCurrent(keyspace)) return undefined;
     if (!this.#versions.live.counts.isComplete) return undefined;
     const { live, release } = this.#versions.view();
     const count = live.count(everything) as number;
@@ -195,7 +195,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #afterRestore(action: () => void, isRestored = false): void {
     if (this.#isClosed) return;
     if (isRestored) return action();
-    const hasNew = this.#has(this.machine.keyspace);
+    const hasNew = this.#isCurrent(this.machine.keyspace);
     this.#loop.after(restoreGraceMs, () => this.#afterRestore(action, hasNew));
   }
 
@@ -204,12 +204,12 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /** Backpressure: makes commands wait until the engine can accept more writes. See `Engine.room`. */
-  #room(): Promise<void> | null {
+  #awaitCapacity(): Promise<void> | null {
     const { engine } = this.#files;
     const room = engine.room();
     if (room === null) return null;
     this.#thresholds.onMode?.('commands wait for the engine');
-    this.#isLate = true;
+    this.#areCommandsWaiting = true;
     // Tables are written in the background, so the disk may work again by now.
     const retry = async (error: unknown): Promise<void> => {
       if (!(error instanceof EngineFault && error.problem === 'failed')) throw error;
@@ -217,7 +217,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       await engine.room();
     };
     return room.catch(retry).finally(() => {
-      this.#isLate = false;
+      this.#areCommandsWaiting = false;
     });
   }
 
@@ -229,11 +229,11 @@ export class MemberState implements KeyStorage, MachineFiles {
   prepare(): Promise<void> | null {
     this.#lastCommandMs = this.#loop.now();
     this.#pauseCommands = pauses(this.#loop);
-    return this.#room();
+    return this.#awaitCapacity();
   }
 
   pause(): Promise<void> | null {
-    return this.#room() ?? this.#pauseCommands();
+    return this.#awaitCapacity() ?? this.#pauseCommands();
   }
 
   /**
@@ -249,7 +249,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const { memtableBytes, plentyBytes } = this.#thresholds;
     const dueBytes = this.#space.roomFor('merges') < plentyBytes ? bytes / 4 : bytes;
     if (collectedBytes < Math.max(memtableBytes, dueBytes)) return false;
-    if (!this.#has(keyspace)) return false;
+    if (!this.#isCurrent(keyspace)) return false;
     keyspace.collectedBytes = 0;
     this.#purgingSinceMs = Math.min(this.#purgingSinceMs, this.#loop.now());
     try {
@@ -257,11 +257,11 @@ export class MemberState implements KeyStorage, MachineFiles {
       await this.#files.engine.purge();
     } catch (error) {
       keyspace.collectedBytes += collectedBytes;
-      if (this.#has(keyspace)) throw error;
+      if (this.#isCurrent(keyspace)) throw error;
     } finally {
       this.#purgingSinceMs = Number.POSITIVE_INFINITY;
     }
-    return this.#has(keyspace);
+    return this.#isCurrent(keyspace);
   }
 
   /** See `Engine.thin`. */
@@ -276,7 +276,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /** False once a snapshot of the leader has begun to replace this keyspace. */
-  #has({ versions }: Keyspace): boolean {
+  #isCurrent({ versions }: Keyspace): boolean {
     return !this.#isOpening && versions === this.#versions;
   }
 

@@ -10,7 +10,7 @@ import { asBuffer } from '../../../common/latin1.ts';
 import { type Cursor, leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import type { Bytes, KeyValue } from '../../mvcc/requests.ts';
 import type { ChangeRecord, Version } from '../../mvcc/versions.ts';
-import { compress, decompress, maxTextBytes } from './lz4.ts';
+import { compress, decompress, maxInputBytes } from './lz4.ts';
 import { Scratch } from './scratch.ts';
 
 /** Writes and reads the values of a map. `key` is the one in the map. */
@@ -21,17 +21,17 @@ export interface RecordFormat<Value> {
 }
 
 const hasLease = 1;
-const isApart = 2;
+const hasSeparateValue = 2;
 const isDeleted = 1;
 const hasHidden = 2;
 const isCompressed = 1;
 
 const memory = new Scratch();
 
-const nothing = new Uint8Array(0);
+const emptyValue = new Uint8Array(0);
 
 /** The format of a map that has keys but no values. */
-export const keyFormat: RecordFormat<true> = { encode: () => nothing, decode: () => true };
+export const keyFormat: RecordFormat<true> = { encode: () => emptyValue, decode: () => true };
 
 export const newestFormat: RecordFormat<Version> = {
   encode: encodeVersion,
@@ -80,7 +80,7 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
  */
 export const valueFormat: RecordFormat<Bytes> = {
   encode(value) {
-    const block = value.length <= maxTextBytes ? compress(value) : null;
+    const block = value.length <= maxInputBytes ? compress(value) : null;
     const isWorthIt = block !== null && 8 * block.length <= 7 * value.length;
     const bytes = memory.take(1 + (isWorthIt ? block : value).length);
     bytes[0] = isWorthIt ? isCompressed : 0;
@@ -108,7 +108,7 @@ function encodeVersion(version: Version): Uint8Array {
 
 function writeVersion(bytes: Buffer, kv: Version, start: number): number {
   const { value, createRevision, modRevision, version, lease } = kv;
-  bytes[start] = (lease === 0n ? 0 : hasLease) + (typeof value === 'number' ? isApart : 0);
+  bytes[start] = (lease === 0n ? 0 : hasLease) + (typeof value === 'number' ? hasSeparateValue : 0);
   let at = writeLeb128(bytes, start + 1, createRevision);
   at = writeLeb128(bytes, at, modRevision);
   at = writeLeb128(bytes, at, version);
@@ -124,7 +124,7 @@ function decodeVersion(key: string, bytes: Buffer, start: number): Version {
   const flags = bytes[start] as number;
   const lease = flags & hasLease ? bytes.readBigInt64LE(reader.at) : 0n;
   if (flags & hasLease) reader.at += 8;
-  const value = flags & isApart ? readNumber(reader) : bytes.toString('latin1', reader.at);
+  const value = flags & hasSeparateValue ? readNumber(reader) : bytes.toString('latin1', reader.at);
   return { key, value, createRevision, modRevision, version, lease };
 }
 

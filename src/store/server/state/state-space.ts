@@ -1,13 +1,13 @@
 /** The interfaces between the state and its volume: see ../space. */
 
 import type { Engine, EngineSpace } from '../../../lsm/index.ts';
-import { endlessSpace } from '../../../lsm/space.ts';
+import { unlimitedSpace } from '../../../lsm/space.ts';
 import type { DiskState } from '../../mvcc/deferred-deletions.ts';
 
 export interface StateSpace extends EngineSpace, DiskState {}
 
-export const endlessStateSpace: StateSpace = {
-  ...endlessSpace,
+export const unlimitedStateSpace: StateSpace = {
+  ...unlimitedSpace,
   roomFor: () => Number.POSITIVE_INFINITY,
 };
 

@@ -2,7 +2,7 @@
 
 import { joined, phrase, setting, type Text } from '../../../common/phrase.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { isPeerUrl, tidy } from '../config/urls.ts';
+import { isPeerUrl, normalizeUrl } from '../config/urls.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import type { EtcdFacts } from './etcd-directory.ts';
 
@@ -31,7 +31,7 @@ export function continuedCluster(
       ]),
     );
   }
-  const addresses = voters.map(({ peerURLs }) => peerURLs.map(tidy));
+  const addresses = voters.map(({ peerURLs }) => peerURLs.map(normalizeUrl));
   const isUsable = (urls: readonly string[]): boolean => urls.length > 0 && urls.every(isPeerUrl);
   const [first = []] = addresses;
   if (voters.length === 1) {

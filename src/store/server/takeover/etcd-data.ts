@@ -8,7 +8,7 @@ import { shellWord } from '../../../common/shell-word.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { etcdSegments, etcdSegmentsIn, isOfEtcd } from '../directory/etcd-files.ts';
+import { etcdSegments, etcdSegmentsIn, isEtcdDirectory } from '../directory/etcd-files.ts';
 import { hasMember } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 
@@ -19,9 +19,9 @@ import type { Log } from '../log/logger.ts';
  */
 export function checkEtcdData(flags: MemberFlags, log: Log): void {
   const { dataDir, etcdDataDir, walDir } = flags;
-  if (hasMember(dataDir) && !(isOfEtcd(etcdDataDir) && isOfAnother(flags)))
+  if (hasMember(dataDir) && !(isEtcdDirectory(etcdDataDir) && belongsToOtherMember(flags)))
     return noteNewerData(flags, log);
-  const directory = [etcdDataDir, dataDir].find(isOfEtcd);
+  const directory = [etcdDataDir, dataDir].find(isEtcdDirectory);
   if (directory === undefined && (walDir === null || etcdSegmentsIn(walDir).length === 0)) return;
   if (!hasMember(dataDir) && isOutvoted(flags)) return;
   if (directory !== undefined) {
@@ -52,7 +52,7 @@ function isOutvoted(flags: MemberFlags): boolean {
 /**
  * Whether the data directory belongs to another member. The default directory is the same for all names, unlike etcd's.
  */
-function isOfAnother(flags: MemberFlags): boolean {
+function belongsToOtherMember(flags: MemberFlags): boolean {
   const stored = flags.dataDir === flags.etcdDataDir ? null : readBootstrap(flags);
   return stored !== null && (stored.published?.name ?? stored.node) !== flags.name;
 }

@@ -13,7 +13,7 @@ import { etcdSegments } from '../directory/etcd-files.ts';
 import { minorVersionIn } from './etcd-entries.ts';
 import { EtcdLog, otherSource, type Position } from './etcd-log.ts';
 import { type EtcdRecords, membersOf } from './etcd-members.ts';
-import { inName } from './etcd-snapshot.ts';
+import { paddedHex } from './etcd-snapshot.ts';
 import type { EtcdMember } from './member-list.ts';
 import { watchEtcd } from './running-etcd.ts';
 
@@ -39,7 +39,7 @@ export interface EtcdDirectory {
   checkIsStopped(): void;
 }
 
-export interface EtcdReading {
+export interface EtcdReadOptions {
   readonly walDir: string | null;
   /**
    * Whether etcd may be running. The records may then be mutually inconsistent, and are suitable only for a dry run.
@@ -55,7 +55,7 @@ export interface EtcdReading {
  */
 export async function readEtcdDirectory<Result>(
   path: string,
-  { walDir, mayRun, onProgress }: EtcdReading,
+  { walDir, mayRun, onProgress }: EtcdReadOptions,
   use: (etcd: EtcdDirectory) => Promise<Result>,
 ): Promise<Result> {
   const [segments, snapDirectory] = [etcdSegments(path, walDir), join(path, 'member', 'snap')];
@@ -85,7 +85,7 @@ export async function readEtcdDirectory<Result>(
         return use({ facts: await factsOf(records), records, isRunning, checkIsStopped });
       }
       // etcd has received a snapshot, and has not yet made it its database.
-      const received = join(snapDirectory, `${inName(log.snapshot.index)}.snap.db`);
+      const received = join(snapDirectory, `${paddedHex(log.snapshot.index)}.snap.db`);
       if (file !== received && existsSync(received)) return read(received);
       throw new DataFault(`${file} is older than the snapshot in etcd's log. ${otherSource}`);
     };

@@ -54,13 +54,13 @@ const partBytes = 2 ** 20;
 /** The position of a record in the log, as one increasing number. */
 const placeOf = (segment: number, offset: number): number => segment * 2 ** 36 + offset;
 
-interface Checked {
+interface VerifiedRecord {
   readonly type: number;
   readonly crc: number;
   readonly data: Buffer;
 }
 
-interface LogRecord extends Checked {
+interface LogRecord extends VerifiedRecord {
   readonly place: number;
 }
 
@@ -81,7 +81,7 @@ export class EtcdLog {
   readonly #onProgress: OnProgress;
   readonly #isGrowing: () => boolean;
   /** The log truncations: at each `place`, the entries from `index` onwards were dropped. */
-  readonly #cuts: { readonly place: number; readonly index: number }[] = [];
+  readonly #truncations: { readonly place: number; readonly index: number }[] = [];
   /** The entries that have data, as runs of one term. */
   #runs: { readonly term: number; readonly first: number; index: number }[] = [];
 
@@ -142,7 +142,7 @@ export class EtcdLog {
         this.snapshot = newest;
         // A snapshot from the leader replaces a log that does not have its last entry.
         if (this.last.index < newest.index || this.last.term < newest.term) {
-          this.#cut(newest.index + 1, place);
+          this.#truncate(newest.index + 1, place);
           this.#runs = [{ ...newest, first: newest.index }];
           this.last = newest;
         }
@@ -154,7 +154,7 @@ export class EtcdLog {
   }
 
   #append({ term, index, data }: EtcdEntry, place: number): void {
-    if (index <= this.last.index) this.#cut(index, place);
+    if (index <= this.last.index) this.#truncate(index, place);
     this.last = { term, index };
     if (data === '') return;
     const run = this.#runs.at(-1);
@@ -162,8 +162,8 @@ export class EtcdLog {
     else this.#runs.push({ term, first: index, index });
   }
 
-  #cut(index: number, place: number): void {
-    this.#cuts.push({ place, index });
+  #truncate(index: number, place: number): void {
+    this.#truncations.push({ place, index });
     this.#runs = this.#runs.filter(({ first }) => first < index);
     const run = this.#runs.at(-1);
     if (run !== undefined) run.index = Math.min(run.index, index - 1);
@@ -185,7 +185,7 @@ export class EtcdLog {
     for (const { type, data, place } of this.#records(Math.max(0, first), step)) {
       const found = type === recordTypes.entry ? entry.decode(data) : null;
       if (found?.index !== next) continue;
-      if (this.#cuts.some((cut) => cut.place > place && cut.index <= next)) continue;
+      if (this.#truncations.some((cut) => cut.place > place && cut.index <= next)) continue;
       yield found;
       if (++next > this.last.index) return;
     }
@@ -207,7 +207,9 @@ export class EtcdLog {
           const length = head.length < 8 ? file.bytes : head.readUIntLE(0, 6);
           end = at + 8 + length + ((head[7] ?? 0) & 7);
           const isWhole = length > 0 && end <= file.bytes;
-          const found: Checked | null = isWhole ? checked(file.read(at + 8, length), crc) : null;
+          const found: VerifiedRecord | null = isWhole
+            ? verifyRecord(file.read(at + 8, length), crc)
+            : null;
           if (found === null) {
             if (file.isZero(at, file.bytes) || (isLast && this.#isGrowing())) break;
             if (!isLast || !file.endsWithin(at, end)) throw damaged(path, at);
@@ -238,7 +240,7 @@ const damaged = (path: string, offset: number): DataFault =>
   );
 
 /** @param before the checksum so far; null at the first record */
-function checked(encoded: Buffer, before: number | null): Checked | null {
+function verifyRecord(encoded: Buffer, before: number | null): VerifiedRecord | null {
   try {
     const { type, crc, data: text } = record.decode(encoded);
     const data = Buffer.from(text, 'latin1');

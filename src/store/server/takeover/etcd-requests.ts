@@ -18,7 +18,7 @@ import { type AlarmMember, alarmMember, alarmRequest } from '../../api/maintenan
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import type { Leases } from '../../mvcc/leases.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
-import { Rights } from '../../mvcc/rights.ts';
+import { Authorizer } from '../../mvcc/rights.ts';
 import { unknownPassword } from '../backup/users.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';
@@ -57,7 +57,7 @@ const [activate, deactivate] = [1, 2];
 const [noSpace, corrupt] = [1, 2];
 
 /** etcd's minimum and maximum lease TTL with its default election timeout, in seconds. */
-const [leastTtl, mostTtl] = [2, 9_000_000_000];
+const [minTtl, maxTtl] = [2, 9_000_000_000];
 
 /** Why etcd rejects a request. `oldRevision` (a stale auth revision) has no equivalent error in this store. */
 type Reason = ApiErrorName | 'oldRevision';
@@ -160,7 +160,7 @@ export class EtcdRequests {
       else if (field === fields.alarm) this.#changeAlarms(request);
       else if (field === fields.clusterVersion) this.#minorVersion = minorVersionSetBy(request);
       else if (!withoutEffect.includes(field)) {
-        const outcome = this.isCorrupt ? 'corrupt' : this.#judge(field, request, sender, index);
+        const outcome = this.isCorrupt ? 'corrupt' : this.#validate(field, request, sender, index);
         if (typeof outcome !== 'string') return outcome;
         this.noteRefusal(outcome);
       }
@@ -169,9 +169,9 @@ export class EtcdRequests {
   }
 
   /** The command, or why etcd refuses the request before it looks at the keys. */
-  #judge(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | Reason {
+  #validate(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | Reason {
     const full = this.#hasAlarm(noSpace) ? 'noSpace' : null;
-    const denial = (check: (rights: Rights) => void) => this.#denial(sender, index, check);
+    const denial = (check: (rights: Authorizer) => void) => this.#denial(sender, index, check);
     switch (field) {
       case fields.put:
         return (
@@ -199,8 +199,8 @@ export class EtcdRequests {
       case fields.leaseGrant: {
         const { ID, TTL } = leaseGrantRequest.decode(request);
         if (ID === 0n) return 'leaseNotFound';
-        if (TTL > mostTtl) return 'ttlTooLarge';
-        const granted = leaseGrantRequest.encode({ ID, TTL: Math.max(TTL, leastTtl) });
+        if (TTL > maxTtl) return 'ttlTooLarge';
+        const granted = leaseGrantRequest.encode({ ID, TTL: Math.max(TTL, minTtl) });
         return full ?? commandOf(commandKinds.leaseGrant, granted);
       }
       case fields.leaseRevoke: {
@@ -217,11 +217,11 @@ export class EtcdRequests {
   #denial(
     { user, revision }: Sender,
     index: number,
-    check: (rights: Rights) => void,
+    check: (rights: Authorizer) => void,
   ): Reason | null {
     const access = this.#access;
     if (!access.isEnabled) return null;
-    const rights = new Rights(access, this.#leases, { user, since: null, revision });
+    const rights = new Authorizer(access, this.#leases, { user, since: null, revision });
     if (refusalOf(() => check(rights)) !== null) return deniedTo(user);
     if (revision >= access.revision) return null;
     if (revision >= this.#dropped.revision) this.#dropped = { index, revision: revision + 1 };

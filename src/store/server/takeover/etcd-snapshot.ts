@@ -46,7 +46,7 @@ interface TreeNode {
 }
 
 /** Formats a number as in etcd's file names. */
-export const inName = (number: number): string => number.toString(16).padStart(16, '0');
+export const paddedHex = (number: number): string => number.toString(16).padStart(16, '0');
 
 /**
  * Reads the newest snapshot. Like etcd, skips files that are missing or damaged.
@@ -56,7 +56,9 @@ export const inName = (number: number): string => number.toString(16).padStart(1
 export function newestSnapshot(directory: string, known: readonly Position[]): EtcdSnapshot | null {
   for (const { term, index } of known.toReversed()) {
     try {
-      const found = parsed(readFileSync(join(directory, `${inName(term)}-${inName(index)}.snap`)));
+      const found = parsed(
+        readFileSync(join(directory, `${paddedHex(term)}-${paddedHex(index)}.snap`)),
+      );
       if (found !== null) return { ...found, index };
     } catch (error) {
       const isDamaged = error instanceof ProtobufFault || error instanceof SyntaxError;

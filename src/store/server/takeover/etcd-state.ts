@@ -4,10 +4,10 @@ import { nodeDisk } from '../../../persistence/index.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { Leases } from '../../mvcc/leases.ts';
-import { type Loading, loadBackup } from '../backup/load-backup.ts';
+import { type LoadOptions, loadBackup } from '../backup/load-backup.ts';
 import { restoredFrom } from '../backup/read-directory.ts';
 import { engineOptions, type OnProgress, type RestoredState } from '../backup/restoring.ts';
-import { type Survey, surveyOf } from '../backup/survey.ts';
+import { type BackupSummary, summarizeBackup } from '../backup/survey.ts';
 import type { EtcdLogEnd } from '../cluster/introduction.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { decodeResult } from '../machine/results.ts';
@@ -28,12 +28,12 @@ export interface EtcdState extends RestoredState {
 /** Writes the state to a new engine. @throws DataFault */
 export async function loadState(
   records: EtcdRecords,
-  loading: Omit<Loading, 'newestOnly'>,
+  options: Omit<LoadOptions, 'newestOnly'>,
 ): Promise<EtcdState> {
   const { database, log, applied } = records;
   // A transaction in the log may read the history.
-  const loaded = await loadBackup(database, { ...loading, newestOnly: false });
-  const state = new MemberState(nodeDisk(loading.directory), engineOptions);
+  const loaded = await loadBackup(database, { ...options, newestOnly: false });
+  const state = new MemberState(nodeDisk(options.directory), engineOptions);
   try {
     const machine = await reopened(loaded, state);
     const requests = new EtcdRequests(records, machine.keyspace.leases);
@@ -69,21 +69,21 @@ export async function loadState(
  * @param isRunning if true, uncertain entries are ignored, because etcd will apply them before the takeover
  * @throws DataFault
  */
-export async function surveyState(
+export async function summarizeState(
   records: EtcdRecords,
   isRunning: () => boolean,
   onProgress: OnProgress,
-): Promise<Survey & { readonly access: AccessState }> {
-  const survey = await surveyOf(records.database, onProgress);
+): Promise<BackupSummary & { readonly access: AccessState }> {
+  const summary = await summarizeBackup(records.database, onProgress);
   const requests = new EtcdRequests(records, new Leases());
-  let { databaseBytes } = survey;
+  let { databaseBytes } = summary;
   await replay(records, requests, (command) => {
     databaseBytes += command.length;
   }).catch((error: unknown) => {
     if (!(error instanceof UncertainEntry && isRunning())) throw error;
   });
   checkNotCorrupt(requests);
-  return { ...survey, databaseBytes, access: requests.access };
+  return { ...summary, databaseBytes, access: requests.access };
 }
 
 async function replay(

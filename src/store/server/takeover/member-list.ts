@@ -29,15 +29,15 @@ const publication = new MessageType<{ member: bigint; attributes: { name: string
 });
 
 /** A member in the database, in a snapshot, or in a change. */
-interface Stated extends Omit<EtcdMember, 'role'> {
+interface MemberJson extends Omit<EtcdMember, 'role'> {
   readonly isLearner: boolean;
   readonly isPromote: boolean;
 }
 
 /** @throws DataFault */
-export function parseMember(json: string): Stated {
+export function parseMember(json: string): MemberJson {
   try {
-    const { name, peerURLs, isLearner, isPromote } = JSON.parse(json) as Partial<Stated>;
+    const { name, peerURLs, isLearner, isPromote } = JSON.parse(json) as Partial<MemberJson>;
     return {
       name: name ?? '',
       peerURLs: [...(peerURLs ?? [])],

@@ -16,16 +16,16 @@ export interface LockedFiles {
   readonly spares: readonly FileId[];
 }
 
-const look = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false });
+const statOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false });
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'latin1') : '');
 
 /** Returns a function that checks whether etcd runs, or has written since this call. */
 export function watchEtcd(database: string, segment: string): () => boolean {
-  const times = (): string => [database, segment].map((path) => look(path)?.mtimeNs).join();
+  const times = (): string => [database, segment].map((path) => statOf(path)?.mtimeNs).join();
   const before = times();
   return () => {
-    const spares = ['0.tmp', '1.tmp'].flatMap((name) => look(join(dirname(segment), name)) ?? []);
-    const files = { database: look(database), segment: look(segment), spares };
+    const spares = ['0.tmp', '1.tmp'].flatMap((name) => statOf(join(dirname(segment), name)) ?? []);
+    const files = { database: statOf(database), segment: statOf(segment), spares };
     const [locks, mounts] = [textOf('/proc/locks'), textOf('/proc/self/mountinfo')];
     return times() !== before || isLocked(files, locks, mounts);
   };

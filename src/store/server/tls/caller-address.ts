@@ -2,7 +2,7 @@
 
 import { addressesOf, nameOf } from '../../../common/host-names.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
-import { isFor, type Names } from '../../x509/index.ts';
+import { matchesHost, type Names } from '../../x509/index.ts';
 
 /** The system's name resolver. Both functions reject if the lookup finds nothing. */
 export interface Resolver {
@@ -14,14 +14,14 @@ export interface Resolver {
  * Whether a client with this certificate may connect from this IP address. The certificate must name no host, or
  * contain the address, a name that resolves to it, or the name from its reverse lookup.
  */
-export async function mayCallFrom(
+export async function mayConnectFrom(
   certificate: Names,
-  caller: string,
+  source: string,
   resolver: Resolver = { addressesOf, nameOf },
 ): Promise<boolean> {
-  const address = withoutZone(caller);
+  const address = withoutZone(source);
   const names = certificate.hosts;
-  if (isFor(certificate, address)) return true;
+  if (matchesHost(certificate, address)) return true;
   if (names.length === 0) return certificate.addresses.length === 0;
   const covers = (found: string): boolean =>
     names.some((name) => (name.startsWith('*.') ? found.endsWith(name.slice(1)) : found === name));

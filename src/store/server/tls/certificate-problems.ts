@@ -6,8 +6,8 @@ import {
   allows,
   type Certificate,
   hostsOf,
-  isFor,
   isSame,
+  matchesHost,
   revocationFault,
   titleOf,
   type Verdict,
@@ -26,7 +26,7 @@ interface Finding {
   readonly problem: Problem;
 }
 
-export interface JudgedProblem extends Problem {
+export interface RankedProblem extends Problem {
   /** Whether the member cannot start, or its connections fail. */
   readonly isFatal: boolean;
 }
@@ -52,13 +52,13 @@ export function certificateProblems(
 }
 
 /** Each problem once, the worst first. */
-export function allProblems(uses: readonly CertificateUse[], nowMs: number): JudgedProblem[] {
+export function allProblems(uses: readonly CertificateUse[], nowMs: number): RankedProblem[] {
   const findings = uses.flatMap((use) => findingsOf(use, nowMs)).sort((a, b) => a.rank - b.rank);
-  const judged = findings.map(({ problem, rank }) => ({
+  const ranked = findings.map(({ problem, rank }) => ({
     ...problem,
     isFatal: rank <= ranks.refused,
   }));
-  return [...new Map(judged.map((problem) => [problem.cause, problem])).values()];
+  return [...new Map(ranked.map((problem) => [problem.cause, problem])).values()];
 }
 
 function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
@@ -130,7 +130,7 @@ const refusal = (file: string, cause: string, remedy: string): Finding => ({
 });
 
 /** A probable rejection: other members may have different flags and CAs, although that is rare. */
-const doubt = (file: string, cause: string, remedy: Text): Finding => ({
+const likelyRejection = (file: string, cause: string, remedy: Text): Finding => ({
   file,
   rank: ranks.doubtful,
   problem: { what: 'members with the same settings refuse this certificate', cause, remedy },
@@ -157,14 +157,16 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
   // The CAs that clients trust are unknown.
   if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
   const remedy = `append its intermediate CAs to ${cert}, or add its CA to ${files.ca} at all members`;
-  return [doubt(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
+  return [likelyRejection(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
 }
 
 function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
   const fault = side === 'peer' ? nameFault(chain[0], files.rules) : null;
   if (fault === null) return [];
   const flag = setting(`peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`);
-  return [doubt(cert, `${cert} ${fault.text}`, phrase`add its name to ${flag} at all members`)];
+  return [
+    likelyRejection(cert, `${cert} ${fault.text}`, phrase`add its name to ${flag} at all members`),
+  ];
 }
 
 function revocationProblems(use: CertificateUse): Finding[] {
@@ -202,7 +204,7 @@ function hostProblems(use: CertificateUse): Finding[] {
     .flatMap((url) => urlAddress(url)?.host ?? [])
     .map(withoutZone)
     .filter((host) => host !== '0.0.0.0' && host !== '::');
-  const lacking = [...new Set(hosts)].filter((host) => !isFor(own.names, host)).join(', ');
+  const lacking = [...new Set(hosts)].filter((host) => !matchesHost(own.names, host)).join(', ');
   if (lacking === '') return [];
   const flag = setting(side === 'peer' ? 'initial-advertise-peer-urls' : 'advertise-client-urls');
   const members = files.rules.checksCalledHost ? 'Members refuse it' : 'Members accept it anyway';
@@ -215,7 +217,7 @@ function hostProblems(use: CertificateUse): Finding[] {
   return [{ file: cert, rank: side === 'peer' ? ranks.peerHost : ranks.clientHost, problem }];
 }
 
-export const unlisted = ({ message }: Error): Problem => ({
+export const unusableCrlProblem = ({ message }: Error): Problem => ({
   what: 'a revocation list cannot be used',
   cause: `${message}. So every certificate is refused`,
   remedy: 'put a complete list there that the member may read. No restart is needed',

@@ -24,21 +24,21 @@ const latestFirst = (certificates: readonly Certificate[]): Certificate[] =>
 
 /** Lists the certificates that the peer or the client port uses. */
 export function usesOf(
-  place: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
+  config: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
   { chain, asCaller, authorities, revocations }: Certificates,
 ): CertificateUse[] {
-  const { side, files } = place;
-  const { pair, callerPair } = files;
+  const { side, files } = config;
+  const { pair, clientPair } = files;
   const trust = { authorities: latestFirst(authorities), ...(revocations && { revocations }) };
   const use = (file: string, [own, ...rest]: Chain, needed: Purpose[]): CertificateUse => {
-    const urls = needed.includes('serverAuth') ? place.urls : [];
-    return { ...place, ...trust, cert: file, chain: [own, ...latestFirst(rest)], needed, urls };
+    const urls = needed.includes('serverAuth') ? config.urls : [];
+    return { ...config, ...trust, cert: file, chain: [own, ...latestFirst(rest)], needed, urls };
   };
-  const calling: Purpose[] = side === 'peer' && files.isDemanded ? ['clientAuth'] : [];
+  const calling: Purpose[] = side === 'peer' && files.requiresClientCert ? ['clientAuth'] : [];
   return [
     ...(pair && chain
-      ? [use(pair.cert, chain, ['serverAuth', ...(callerPair ? [] : calling)])]
+      ? [use(pair.cert, chain, ['serverAuth', ...(clientPair ? [] : calling)])]
       : []),
-    ...(callerPair && asCaller ? [use(callerPair.cert, asCaller.chain, calling)] : []),
+    ...(clientPair && asCaller ? [use(clientPair.cert, asCaller.chain, calling)] : []),
   ];
 }

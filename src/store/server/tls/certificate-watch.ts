@@ -2,21 +2,21 @@
 
 import { readFile, stat } from 'node:fs/promises';
 import { messageOf } from '../../../common/message-of.ts';
-import { Hanging, SideVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume, Hanging } from '../../../common/side-volume.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import { certificateProblems, unlisted, validUntil } from './certificate-problems.ts';
+import { certificateProblems, unusableCrlProblem, validUntil } from './certificate-problems.ts';
 import { type CertificateUse, usesOf } from './certificate-uses.ts';
 import { type CertificateFiles, type Certificates, readCertificates } from './certificates.ts';
 import { sharedCaProblem } from './shared-ca.ts';
 
-type Place = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
+type SideConfig = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
 
 /** The certificates for members, or those for clients. */
-export interface WatchedSide extends Place {
+export interface WatchedSide extends SideConfig {
   /** The certificates that are in use. */
   readonly certificates: Certificates;
   readonly renew: (renewed: Certificates) => void;
@@ -31,7 +31,7 @@ export interface CertificateWatchOptions {
 }
 
 /** The interval at which the files and expiry dates are polled. */
-const lookMs = 5000;
+const pollMs = 5000;
 
 export function watchCertificates(options: CertificateWatchOptions): void {
   const { clock, log, problems, isAuthEnabled } = options;
@@ -53,45 +53,47 @@ export function watchCertificates(options: CertificateWatchOptions): void {
     reported = found;
   };
   report();
-  clock.every(lookMs, () => Promise.all(sides.map((side) => side.look())).then(report));
+  clock.every(pollMs, () => Promise.all(sides.map((side) => side.poll())).then(report));
 }
 
 class Side {
   uses: readonly CertificateUse[];
   #certificates: Certificates;
-  readonly #place: Place;
+  readonly #config: SideConfig;
   readonly #renew: (renewed: Certificates) => void;
   readonly #log: Log;
-  readonly #volumes: readonly SideVolume[];
+  readonly #volumes: readonly AuxiliaryVolume[];
   #problem: Problem | null = null;
   /** The state of the files when they were last loaded. */
   #seen = '';
   #hasFailed = false;
   #isRenewed = false;
 
-  constructor({ certificates, renew, ...place }: WatchedSide, log: Log) {
-    this.uses = usesOf({ isRenewed: false, ...place }, certificates);
+  constructor({ certificates, renew, ...config }: WatchedSide, log: Log) {
+    this.uses = usesOf({ isRenewed: false, ...config }, certificates);
     this.#certificates = certificates;
-    this.#place = place;
+    this.#config = config;
     this.#renew = renew;
     this.#log = log;
-    this.#volumes = namesOf(place.files).map((file) => new SideVolume(file));
+    this.#volumes = namesOf(config.files).map((file) => new AuxiliaryVolume(file));
   }
 
   /** The files that cannot be used, each with its problem. */
   unusable(): (readonly [file: string, problem: Problem])[] {
-    const { files } = this.#place;
+    const { files } = this.#config;
     const [first = ''] = namesOf(files);
     const problem = this.#problem;
     const serials = this.#certificates.revocations?.serials;
     return [
       ...(problem === null ? [] : [[first, problem] as const]),
-      ...(files.crl && serials instanceof Error ? [[files.crl, unlisted(serials)] as const] : []),
+      ...(files.crl && serials instanceof Error
+        ? [[files.crl, unusableCrlProblem(serials)] as const]
+        : []),
     ];
   }
 
   /** Reloads the files if they have changed. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     try {
       const hanging = await this.#certificates.revocations?.refresh();
       await this.#load();
@@ -123,7 +125,7 @@ class Side {
     for (const volume of this.#volumes)
       texts.set(volume.path, await volume.call(() => readFile(volume.path, 'utf8')));
     const { revocations } = this.#certificates;
-    const certificates = readCertificates(this.#place.files, { texts, revocations });
+    const certificates = readCertificates(this.#config.files, { texts, revocations });
     if (JSON.stringify(certificates) !== JSON.stringify(this.#certificates))
       this.#use(certificates);
     this.#seen = now;
@@ -134,7 +136,7 @@ class Side {
     this.#renew(certificates);
     this.#isRenewed ||=
       certificates.cert !== cert || certificates.asCaller?.cert !== asCaller?.cert;
-    this.uses = usesOf({ isRenewed: this.#isRenewed, ...this.#place }, certificates);
+    this.uses = usesOf({ isRenewed: this.#isRenewed, ...this.#config }, certificates);
     this.#certificates = certificates;
     for (const { cert: file, chain } of this.uses) {
       this.#log('info', 'new certificate', { file, validUntil: validUntil(chain[0]) });
@@ -142,5 +144,5 @@ class Side {
   }
 }
 
-const namesOf = ({ pair, callerPair, ca }: CertificateFiles): string[] =>
-  [pair?.cert, pair?.key, callerPair?.cert, callerPair?.key, ca].flatMap((file) => file ?? []);
+const namesOf = ({ pair, clientPair, ca }: CertificateFiles): string[] =>
+  [pair?.cert, pair?.key, clientPair?.cert, clientPair?.key, ca].flatMap((file) => file ?? []);

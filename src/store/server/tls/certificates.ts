@@ -18,12 +18,12 @@ import {
   isCutOff,
   keyIn,
   titleOf,
-  withLevel,
+  withSecurityLevel,
 } from '../../x509/index.ts';
 import { type Rules, verifierOf } from './checks.ts';
 import { RevocationList } from './revocations.ts';
 import { selfSigned } from './self-signed.ts';
-import { systemAuthorities } from './system-authorities.ts';
+import { systemCas } from './system-authorities.ts';
 
 /** A certificate and its key: their files, or their contents. */
 export interface KeyPair {
@@ -48,9 +48,9 @@ export interface CertificateFiles {
   /** Null for a member that dials https addresses, but listens on none. */
   readonly pair: KeyPair | null;
   /** Presented instead of `pair` when this member dials a peer. */
-  readonly callerPair: KeyPair | null;
+  readonly clientPair: KeyPair | null;
   /** Whether inbound connections must present a certificate. */
-  readonly isDemanded: boolean;
+  readonly requiresClientCert: boolean;
   /** The file of the trusted CAs. */
   readonly ca: string | null;
   /** Whether the system CAs are trusted instead of that file. */
@@ -89,33 +89,33 @@ export interface Renewal {
 }
 
 /** When the certificate that was last read from a file expires, in seconds since 1970. */
-const ends = new Map<string, number>();
+const expiries = new Map<string, number>();
 
 /** When the first of these certificates expires, in seconds since 1970; 0 if none was read. */
-export function firstEnd(files: readonly string[]): number {
-  const known = files.flatMap((file) => ends.get(file) ?? []);
+export function earliestExpiry(files: readonly string[]): number {
+  const known = files.flatMap((file) => expiries.get(file) ?? []);
   return known.length === 0 ? 0 : Math.min(...known);
 }
 
 /** @throws Error naming the file that cannot be used */
 export function readCertificates(files: CertificateFiles, renewal?: Renewal): Certificates {
-  const { pair, callerPair, isDemanded, ca, crl, own } = files;
+  const { pair, clientPair, requiresClientCert, ca, crl, own } = files;
   const read = readerOf(renewal);
   const authorities =
-    ca !== null ? read(ca, certificatesIn) : files.trustsSystem ? systemAuthorities() : [];
+    ca !== null ? read(ca, certificatesIn) : files.trustsSystem ? systemCas() : [];
   const revocations = crl === null ? null : (renewal?.revocations ?? new RevocationList(crl));
-  const ciphers = withLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
-  const asCalled = pair && readPair(pair, ciphers, read);
-  const asCaller = callerPair ? readPair(callerPair, ciphers, read) : asCalled;
+  const ciphers = withSecurityLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
+  const asServer = pair && readPair(pair, ciphers, read);
+  const asCaller = clientPair ? readPair(clientPair, ciphers, read) : asServer;
   return {
     ...files.protocol,
     ciphers,
-    ...asCalled,
+    ...asServer,
     ...(asCaller && {
       asCaller: { ...asCaller, cert: exactCertOption(asCaller.chain, authorities) },
     }),
     ca: caOption(authorities),
-    requestCert: isDemanded,
+    requestCert: requiresClientCert,
     rejectUnauthorized: own === null,
     verifier: verifierOf(authorities, revocations, files.rules),
     authorities,
@@ -123,7 +123,7 @@ export function readCertificates(files: CertificateFiles, renewal?: Renewal): Ce
     // A client is verified only once, so disable renegotiation, which could change its certificate, and session
     // resumption, which provides no chain.
     secureOptions:
-      constants.SSL_OP_NO_RENEGOTIATION | (isDemanded ? constants.SSL_OP_NO_TICKET : 0),
+      constants.SSL_OP_NO_RENEGOTIATION | (requiresClientCert ? constants.SSL_OP_NO_TICKET : 0),
   };
 }
 
@@ -160,7 +160,7 @@ function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
   } catch (error) {
     throw unusable(own.signatureFault ?? `is refused by OpenSSL (${messageOf(error)})`);
   }
-  ends.set(files.cert, own.toMs / 1000);
+  expiries.set(files.cert, own.toMs / 1000);
   return { ...pair, chain };
 }
 

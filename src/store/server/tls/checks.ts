@@ -6,18 +6,18 @@ import type { Verifier } from '../../../transport/index.ts';
 import {
   type Certificate,
   type Chain,
-  type Fault,
   hostsOf,
-  isFor,
-  judgeCaller,
-  judgeServer,
+  matchesHost,
   opensslFault,
+  peerChains,
   quoted,
-  shownChains,
   type Trust,
   type Verified,
+  type VerifyFailure,
+  verifyClient,
+  verifyServer,
 } from '../../x509/index.ts';
-import { mayCallFrom } from './caller-address.ts';
+import { mayConnectFrom } from './caller-address.ts';
 import type { RevocationList } from './revocations.ts';
 
 export interface Rules {
@@ -44,51 +44,51 @@ export function verifierOf(
   return {
     async ofCaller(socket) {
       let verified: Verified | undefined;
-      const judge = (shown: Chain): Fault | null => {
+      const check = (presented: Chain): VerifyFailure | null => {
         const current = trust();
-        const { path, fault } = judgeCaller(shown, current);
-        verified = { ...current, purpose: 'clientAuth', shown, path };
-        return fault ?? nameFault(shown[0], rules);
+        const { path, fault } = verifyClient(presented, current);
+        verified = { ...current, purpose: 'clientAuth', presented, path };
+        return fault ?? nameFault(presented[0], rules);
       };
       // Read the socket's properties before the first `await`.
-      let fault = shownChains.faultOf(socket, judge);
+      let fault = peerChains.faultOf(socket, check);
       const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
-      const judgedBy = list?.serials;
+      const checkedSerials = list?.serials;
       await list?.refresh();
       if (verified !== undefined) {
-        if (list?.serials !== judgedBy) fault = judge(verified.shown);
+        if (list?.serials !== checkedSerials) fault = check(verified.presented);
         // Node.js sets OpenSSL's verdict after this call has begun, so this must follow an `await`.
         fault ??= opensslFault(socket, verified);
       }
-      const own = verified?.shown[0];
+      const leaf = verified?.presented[0];
       if (fault?.kind === 'missing') return 'the caller has no certificate';
-      if (fault !== null || own === undefined)
+      if (fault !== null || leaf === undefined)
         return `the certificate of the caller ${fault?.text}`;
-      if (address === undefined || (await mayCallFrom(own.names, address))) return null;
-      return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(own)}`;
+      if (address === undefined || (await mayConnectFrom(leaf.names, address))) return null;
+      return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(leaf)}`;
     },
     ofCalled(socket, host) {
       // This check is synchronous, so a new revocation list applies only to the next attempt.
       void list?.refresh();
-      const called = rules.checksCalledHost ? host : null;
-      const fault = shownChains.faultOf(socket, (shown) => {
+      const expectedHost = rules.checksCalledHost ? host : null;
+      const fault = peerChains.faultOf(socket, (presented) => {
         const current = trust();
-        const { path, fault } = judgeServer(shown, current, called);
-        const verified: Verified = { ...current, purpose: 'serverAuth', shown, path };
-        return fault ?? nameFault(shown[0], rules) ?? opensslFault(socket, verified);
+        const { path, fault } = verifyServer(presented, current, expectedHost);
+        const verified: Verified = { ...current, purpose: 'serverAuth', presented, path };
+        return fault ?? nameFault(presented[0], rules) ?? opensslFault(socket, verified);
       });
       return fault === null ? null : `its certificate ${fault.text}`;
     },
   };
 }
 
-export function nameFault(own: Certificate, { commonNames, hosts }: Rules): Fault | null {
-  if (commonNames.length > 0 && !commonNames.includes(own.commonName)) {
+export function nameFault(leaf: Certificate, { commonNames, hosts }: Rules): VerifyFailure | null {
+  if (commonNames.length > 0 && !commonNames.includes(leaf.commonName)) {
     return {
       kind: 'name',
-      text: `has a common name that is not allowed: ${quoted(own.commonName)}`,
+      text: `has a common name that is not allowed: ${quoted(leaf.commonName)}`,
     };
   }
-  if (hosts.length === 0 || hosts.some((host) => isFor(own.names, host))) return null;
-  return { kind: 'host', text: `is for no host that is allowed, but for ${hostsOf(own)}` };
+  if (hosts.length === 0 || hosts.some((host) => matchesHost(leaf.names, host))) return null;
+  return { kind: 'host', text: `is for no host that is allowed, but for ${hostsOf(leaf)}` };
 }

@@ -3,16 +3,16 @@
 import { readFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { messageOf } from '../../../common/message-of.ts';
-import { Hanging, SideVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume, Hanging } from '../../../common/side-volume.ts';
 import { type Revoked, revokedIn } from '../../x509/index.ts';
 
 export class RevocationList {
-  readonly #volume: SideVolume;
+  readonly #volume: AuxiliaryVolume;
   #seen = '';
   #serials: Revoked | Error;
 
   constructor(file: string) {
-    this.#volume = new SideVolume(file);
+    this.#volume = new AuxiliaryVolume(file);
     this.#serials = this.#parse(() => readFileSync(file));
   }
 

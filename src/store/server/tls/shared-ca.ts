@@ -8,16 +8,16 @@ import type { CertificateUse } from './certificate-uses.ts';
 export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number): Problem | null {
   const peer = uses.find(({ side }) => side === 'peer');
   const client = uses.find(({ side }) => side === 'client');
-  if (!peer?.files.isDemanded || !client?.files.isDemanded) return null;
+  if (!peer?.files.requiresClientCert || !client?.files.requiresClientCert) return null;
   const { commonNames, hosts } = peer.files.rules;
   if (commonNames.length > 0 || hosts.length > 0) return null;
 
-  const demands = { authorities: peer.authorities, purpose: 'clientAuth', nowMs } as const;
+  const verifyOptions = { authorities: peer.authorities, purpose: 'clientAuth', nowMs } as const;
   // A client can send intermediates that link its CA to one of the peer port.
   const intermediates = [...client.authorities, ...uses.flatMap(({ chain }) => chain.slice(1))];
   const opensPeerPort = (ca: Certificate): boolean =>
     peer.authorities.some((it) => isSameCa(it, ca)) ||
-    verify([ca, ...intermediates], demands).fault === null;
+    verify([ca, ...intermediates], verifyOptions).fault === null;
   const shared = client.authorities.find(opensPeerPort);
   if (shared === undefined) return null;
 

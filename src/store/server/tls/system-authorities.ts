@@ -21,7 +21,7 @@ const bundles = [
 let known: readonly Certificate[] | undefined;
 
 /** The system's certificate authorities. As in Go, they are read once, and those that cannot be read are left out. */
-export function systemAuthorities(): readonly Certificate[] {
+export function systemCas(): readonly Certificate[] {
   known ??= distinct(readFiles().flatMap(certificateBlocksIn).filter(isPlain)).flatMap((block) =>
     orNone(() => [certificateOf(block)]),
   );

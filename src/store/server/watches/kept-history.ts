@@ -5,7 +5,7 @@
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
-import { UseCount } from '../../mvcc/use-count.ts';
+import { RefCount } from '../../mvcc/use-count.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { KeyReader } from '../machine/readers.ts';
 
@@ -17,7 +17,7 @@ export interface WatchedKeys extends KeyReader, Pick<Keyspace, 'thresholds'> {
 
 interface Kept {
   readonly view: KeyspaceView;
-  readonly uses: UseCount;
+  readonly uses: RefCount;
   readonly release: () => void;
   /** `writtenBytes` of the keyspace when the view was taken. */
   readonly writtenBytes: number;
@@ -47,7 +47,7 @@ export class KeptHistory {
     // Limit the memory: the views pin everything that was written between them.
     this.#dropWhile((oldest) => writtenBytes - oldest.writtenBytes > revisionBytes);
     const view = keyspace.view();
-    const uses = new UseCount(view.release);
+    const uses = new RefCount(view.release);
     const cancelTimer = this.#clock.after(keptHistoryMs, () =>
       this.#dropWhile((oldest) => oldest.view === view),
     );

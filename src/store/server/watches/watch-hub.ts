@@ -14,9 +14,9 @@ import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import {
   bytesOfEvent,
+  type EventFilter,
   eventsOf,
   type HistoryState,
-  type Interest,
   type KeyEvent,
   RevisionTooLarge,
   readHistory,
@@ -25,7 +25,7 @@ import {
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { releasing } from '../../mvcc/ordered-map.ts';
 import type { RevisionChanges } from '../../mvcc/recent-changes.ts';
-import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
+import { runSync, type Steps, stepByStep, tryRunSync } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../pauses.ts';
@@ -39,7 +39,7 @@ export interface Watch extends KeyRange {
   /** The data that this watch needs from the history. Default: the event. */
   wants?(isDeletion: boolean): Wanted;
   /** Equal for watches that get identical messages from a given revision on, so that they can catch up together. */
-  readonly likeness?: string;
+  readonly groupKey?: string;
   /** Whether the client currently cannot accept events of this size (backpressure). */
   isFull(bytes: number): boolean;
   /** Does most of the work of `deliver` in steps, if there are many events. */
@@ -146,25 +146,25 @@ export class WatchHub {
     const { revision } = keyspace;
     const recent = keyspace.recent.take(this.#seen + 1, revision);
     if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
-      if (isReplaced || recent === null) this.#loseAll(this.#seen + 1);
-      else this.#tell(recent);
+      if (isReplaced || recent === null) this.#moveAllBehind(this.#seen + 1);
+      else this.#notifyLive(recent);
     }
     this.#seen = revision;
   }
 
-  #tell(recent: readonly RevisionChanges[]): void {
+  #notifyLive(recent: readonly RevisionChanges[]): void {
     this.#limitFanOut(recent);
     const state = this.#keyspace.view();
     const interest = this.#interestOf(this.#live);
     for (const { revision, changes } of recent) {
       // Null if a previous value must come from the disk, or the events take too much memory.
-      const events = ifAtOnce(eventsOf(state, revision, changes, interest));
+      const events = tryRunSync(eventsOf(state, revision, changes, interest));
       if (events === null) {
-        this.#loseAll(revision);
+        this.#moveAllBehind(revision);
         break;
       }
-      for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
-        if (watch.isFull(bytesOfEvents(seen))) this.#lose(watch, revision);
+      for (const [watch, seen] of runSync(this.#matchWatches(this.#live, revision, events))) {
+        if (watch.isFull(bytesOfEvents(seen))) this.#moveBehind(watch, revision);
         else this.#send(watch, revision, seen);
       }
     }
@@ -181,17 +181,17 @@ export class WatchHub {
       this.#live.find(key, (watch) => watches.push(watch));
       if (watches.length <= maxWatches) continue;
       this.#thresholds.onMode?.('a key has too many live watches');
-      for (const watch of watches) this.#lose(watch, this.#seen + 1);
+      for (const watch of watches) this.#moveBehind(watch, this.#seen + 1);
     }
   }
 
-  #interestOf(index: WatchIndex<Watch>): Interest {
+  #interestOf(index: WatchIndex<Watch>): EventFilter {
     const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
     return { wants, maxBytes: this.#thresholds.revisionBytes };
   }
 
   /** The watches that want some of these events, with the events. */
-  *#concerned(
+  *#matchWatches(
     index: WatchIndex<Watch>,
     revision: number,
     events: readonly KeyEvent[],
@@ -220,13 +220,13 @@ export class WatchHub {
     watch.deliver(revision, events);
   }
 
-  #loseAll(revision: number): void {
+  #moveAllBehind(revision: number): void {
     this.#thresholds.onMode?.('live watches fall behind');
-    for (const watch of this.#live.all()) this.#lose(watch, revision);
+    for (const watch of this.#live.all()) this.#moveBehind(watch, revision);
   }
 
   /** Moves a live watch to those that are behind. It continues at `revision`. */
-  #lose(watch: Watch, revision: number): void {
+  #moveBehind(watch: Watch, revision: number): void {
     this.#live.delete(watch);
     watch.next = Math.max(watch.next, revision);
     this.#fallBehind(watch);
@@ -245,7 +245,7 @@ export class WatchHub {
     await new Promise<void>((resolve) => clock.defer(resolve));
     while (this.#behind.size > 0) {
       const group = this.#readyGroup();
-      const hasRead = group.length > 0 && (await this.#readOn(group, pause));
+      const hasRead = group.length > 0 && (await this.#sendHistory(group, pause));
       if (!hasRead) await wait(clock, slowReaderMs);
       this.#dropUnneeded();
     }
@@ -297,7 +297,10 @@ export class WatchHub {
    * Sends these watches the next part of the history. Returns false when the disk cannot be read: it may
    * succeed later.
    */
-  async #readOn(watches: readonly Watch[], pause: () => Promise<void> | null): Promise<boolean> {
+  async #sendHistory(
+    watches: readonly Watch[],
+    pause: () => Promise<void> | null,
+  ): Promise<boolean> {
     this.advance();
     const keyspace = this.#keyspace;
     const { compactRevision } = keyspace;
@@ -317,23 +320,25 @@ export class WatchHub {
     const view = this.#kept.viewFrom(from, keyspace);
     const { revision } = view;
     const reading = releasing(view, (state) =>
-      stepByStep(this.#newsFor(index, state, from), pause),
+      stepByStep(this.#readBatch(index, state, from), pause),
     );
     const read = await reading.catch((error: unknown) =>
       error instanceof RevisionTooLarge ? error : this.#noteFailure(error, watches),
     );
     if (read === null) return false;
     if (read instanceof RevisionTooLarge)
-      return await this.#readApart([...alike.values()], read, pause);
-    const { news, postponed, next } = read;
+      return await this.#bisect([...alike.values()], read, pause);
+    const { eventsByWatch, postponed, next } = read;
     const known = next === null ? revision : next - 1;
     this.advance();
     // Watches without events go first, so that they become live before a pause lets new revisions in.
-    const groups = [...alike].sort(([a], [b]) => Number(news.has(a)) - Number(news.has(b)));
+    const groups = [...alike].sort(
+      ([a], [b]) => Number(eventsByWatch.has(a)) - Number(eventsByWatch.has(b)),
+    );
     for (const [first, group] of groups) {
       if (postponed.has(first)) continue;
       if (group.length > 1) this.#thresholds.onMode?.('watches catch up as one');
-      const events = news.get(first);
+      const events = eventsByWatch.get(first);
       const bytes = bytesOfEvents(events ?? []);
       for (const watch of group) {
         const pausing = events && pause();
@@ -357,15 +362,15 @@ export class WatchHub {
    * Bisects the groups to find the watches for which a revision is too large. These are cancelled as if it were
    * compacted, because every client handles that by reading its keys again.
    */
-  async #readApart(
+  async #bisect(
     groups: readonly (readonly Watch[])[],
     { revision }: RevisionTooLarge,
     pause: () => Promise<void> | null,
   ): Promise<boolean> {
     if (groups.length > 1) {
       const half = Math.ceil(groups.length / 2);
-      const hasRead = await this.#readOn(groups.slice(0, half).flat(), pause);
-      return hasRead && (await this.#readOn(groups.slice(half).flat(), pause));
+      const hasRead = await this.#sendHistory(groups.slice(0, half).flat(), pause);
+      return hasRead && (await this.#sendHistory(groups.slice(half).flat(), pause));
     }
     for (const watch of groups.flat()) {
       if (!this.#behind.delete(watch)) continue;
@@ -377,9 +382,9 @@ export class WatchHub {
   }
 
   /** The next events for these watches, and the revision at which to continue. */
-  *#newsFor(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<News> {
+  *#readBatch(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<HistoryBatch> {
     const { revisions, next: rest } = yield* readHistory(state, from, this.#interestOf(index));
-    const news = new Map<Watch, KeyEvent[]>();
+    const eventsByWatch = new Map<Watch, KeyEvent[]>();
     let next = rest;
     let found = 0;
     for (const { revision, events } of revisions) {
@@ -388,28 +393,28 @@ export class WatchHub {
         break;
       }
       yield;
-      for (const [watch, seen] of yield* this.#concerned(index, revision, events)) {
+      for (const [watch, seen] of yield* this.#matchWatches(index, revision, events)) {
         found += seen.length;
-        const earlier = news.get(watch);
-        if (earlier === undefined) news.set(watch, seen);
+        const earlier = eventsByWatch.get(watch);
+        if (earlier === undefined) eventsByWatch.set(watch, seen);
         else for (const event of seen) earlier.push(event);
       }
     }
     const postponed = new Set<Watch>();
     let bytes = 0;
-    for (const [watch, events] of news) {
+    for (const [watch, events] of eventsByWatch) {
       if (bytes > this.#thresholds.revisionBytes / 4) postponed.add(watch);
       else if (watch.prepare) yield* watch.prepare(events);
       bytes += bytesOfEvents(events);
     }
     if (postponed.size > 0) this.#thresholds.onMode?.('a group of watches is postponed');
-    return { news, postponed, next };
+    return { eventsByWatch, postponed, next };
   }
 }
 
 /** A part of the history, for a group of watches. */
-interface News {
-  readonly news: ReadonlyMap<Watch, KeyEvent[]>;
+interface HistoryBatch {
+  readonly eventsByWatch: ReadonlyMap<Watch, KeyEvent[]>;
   /** The watches that must wait, because the events of others have used up the memory of this step. */
   readonly postponed: ReadonlySet<Watch>;
   readonly next: number | null;
@@ -419,8 +424,8 @@ interface News {
 function groupAlike(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watch[]> {
   const groups = new Map<unknown, [Watch, ...Watch[]]>();
   for (const watch of watches) {
-    const { likeness, next } = watch;
-    const key = likeness === undefined ? watch : `${next} ${likeness}`;
+    const { groupKey, next } = watch;
+    const key = groupKey === undefined ? watch : `${next} ${groupKey}`;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [watch]);
     else group.push(watch);
@@ -429,12 +434,12 @@ function groupAlike(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watc
 }
 
 function wantedOf(index: WatchIndex<Watch>, key: string, isDeletion: boolean): Wanted {
-  let most: Wanted = 'nothing';
+  let needed: Wanted = 'nothing';
   index.find(key, (watch) => {
     const wanted = watch.wants?.(isDeletion) ?? 'event';
-    if (most !== 'previous' && wanted !== 'nothing') most = wanted;
+    if (needed !== 'previous' && wanted !== 'nothing') needed = wanted;
   });
-  return most;
+  return needed;
 }
 
 function bytesOfEvents(events: readonly KeyEvent[]): number {

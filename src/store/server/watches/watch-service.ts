@@ -17,8 +17,8 @@ import {
 } from '../../api/watch.ts';
 import type { KeyEvent, Wanted } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
-import { atOnce, type Steps } from '../../mvcc/steps.ts';
-import { mostBytes } from '../machine/answers.ts';
+import { runSync, type Steps } from '../../mvcc/steps.ts';
+import { maxEncodedBytes } from '../machine/answers.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import type { Watch, WatchHub } from './watch-hub.ts';
@@ -81,7 +81,7 @@ class WatchStream implements MessageReceiver {
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== undefined) {
       // The client may be asking about a write that this member has not applied yet.
-      this.#member.queryOwn(() => this.#tellProgress(), Number.POSITIVE_INFINITY);
+      this.#member.queryOwn(() => this.#sendProgress(), Number.POSITIVE_INFINITY);
     }
   }
 
@@ -103,9 +103,9 @@ class WatchStream implements MessageReceiver {
     const { hub } = this.#options;
     // A watch begins after all writes that its client knows to have happened.
     const { revision } = this.#member;
-    const fault = this.#faultOf(request);
-    if (fault !== null) {
-      const refused = { watchId: -1, created: true, canceled: true, cancelReason: fault };
+    const reason = this.#rejectionOf(request);
+    if (reason !== null) {
+      const refused = { watchId: -1, created: true, canceled: true, cancelReason: reason };
       return this.send(refused, revision);
     }
     while (this.#watches.has(this.#nextId)) this.#nextId++;
@@ -117,7 +117,7 @@ class WatchStream implements MessageReceiver {
     hub.add(watch);
   }
 
-  #faultOf(request: WatchCreateRequest): string | null {
+  #rejectionOf(request: WatchCreateRequest): string | null {
     const { key, rangeEnd, startRevision, watchId } = request;
     try {
       this.#member.rightsOf(this.#call)?.read({ key: key || '\0', rangeEnd });
@@ -144,7 +144,7 @@ class WatchStream implements MessageReceiver {
   }
 
   /** Responds to a progress request, but only if all watches of the stream are up to date. */
-  #tellProgress(): void {
+  #sendProgress(): void {
     const { hub } = this.#options;
     const { revision } = hub;
     if (this.#watches.size === 0) return;
@@ -233,7 +233,7 @@ class StreamWatch implements Watch {
     return bytesOfWatch(this.#request);
   }
 
-  get likeness(): string {
+  get groupKey(): string {
     const { key, rangeEnd, prevKv, fragment, filters } = this.#request;
     return `${prevKv} ${fragment} ${filters.join()} ${key.length} ${key}${rangeEnd}`;
   }
@@ -268,7 +268,7 @@ class StreamWatch implements Watch {
       const only = encodeEvent(events[0] as KeyEvent, this.#request.prevKv);
       return this.#stream.sendParts(revision, [this.#encodedId, only]);
     }
-    const messages = [...(prepared.get(events) ?? atOnce(this.#encode(events)))];
+    const messages = [...(prepared.get(events) ?? runSync(this.#encode(events)))];
     const last = messages.pop() ?? [];
     for (const message of messages) {
       const fields = watchResponse.encode({ watchId: this.id, fragment: true });
@@ -324,7 +324,9 @@ function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {
   if (earlier !== undefined) return earlier;
   const { isDeletion, kv } = known;
   const prevKv = hasPrevKv ? known.prevKv : undefined;
-  const writer = new Writer(Buffer.allocUnsafe(mostBytes(kv) + (prevKv ? mostBytes(prevKv) : 0)));
+  const writer = new Writer(
+    Buffer.allocUnsafe(maxEncodedBytes(kv) + (prevKv ? maxEncodedBytes(prevKv) : 0)),
+  );
   writer.varint(eventsTag);
   writer.sized(() =>
     event.write(writer, {

@@ -122,7 +122,7 @@ test('the set checker always detects gossip that never delivers an element to a 
 });
 
 /** Three nodes with one client each. Node 0 gets every element; the others get those that pass `isDelivered`, late. */
-function gossip(seed: number, isTold: (element: number) => boolean): readonly string[] {
+function gossip(seed: number, isDelivered: (element: number) => boolean): readonly string[] {
   const random = createRandom(seed);
   const lines = ['', '', ''];
   const has: number[][] = [[], [], []];
@@ -136,7 +136,7 @@ function gossip(seed: number, isTold: (element: number) => boolean): readonly st
     has[node]?.push(element);
     draw(node, `|-add ${element}-${nextFraction(random) < 0.2 && element > 0 ? '?' : '|'}`);
     for (const other of [0, 1, 2]) {
-      if (other !== node && isTold(element)) late.push({ element, node: other });
+      if (other !== node && isDelivered(element)) late.push({ element, node: other });
     }
     for (let i = nextInteger(random, 0, 3); i > 0; i--) {
       const [arrived] = late.splice(nextInteger(random, 0, late.length + 1), 1);

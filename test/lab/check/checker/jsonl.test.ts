@@ -6,7 +6,7 @@ import {
   type Operation,
   readJsonlHistory,
 } from '../../../../src/lab/check/checker/index.ts';
-import { costInWorks } from '../../../support/cost.ts';
+import { relativeCpuCost } from '../../../support/cost.ts';
 
 const invoke = '{"process":0,"type":"invoke","f":"write","key":"k","value":1}';
 const ok = '{"process":0,"type":"ok","f":"write","key":"k","value":1}';
@@ -245,7 +245,7 @@ test('readJsonlHistory rejects a history without operations, with no line number
 test('readJsonlHistory parses a number with many zeros in linear time', async () => {
   const value = `1${'0'.repeat(1_000_000)}1`;
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`;
-  const works = await costInWorks(() => readJsonlHistory([event]));
+  const works = await relativeCpuCost(() => readJsonlHistory([event]));
   // Quadratic time would take minutes, or thousands of times the reference workload.
   assert.ok(works < 100, `${works} works`);
 });

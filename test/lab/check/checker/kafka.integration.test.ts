@@ -62,7 +62,7 @@ function history(...lines: readonly string[]): KafkaOperation[] {
   });
 }
 
-interface Story {
+interface Scenario {
   readonly shows: string;
   readonly history: readonly string[];
   readonly finds: readonly string[];
@@ -70,7 +70,7 @@ interface Story {
   readonly rules?: KafkaRules;
 }
 
-const stories: readonly Story[] = [
+const scenarios: readonly Scenario[] = [
   {
     shows: 'accepts messages that are sent, polled and committed',
     history: [
@@ -308,7 +308,7 @@ const stories: readonly Story[] = [
   },
 ];
 
-for (const { shows, history: lines, finds, says, rules } of stories) {
+for (const { shows, history: lines, finds, says, rules } of scenarios) {
   test(`checkKafka ${shows}`, () => {
     const result = checkKafka(history(...lines), rules);
     const told = reasonsOfKafka(result).join('\n');

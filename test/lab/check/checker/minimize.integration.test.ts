@@ -30,7 +30,7 @@ function minimal(history: History, strict = false): MinimalPart {
   return minimize(bad.history, bad.counterexample, { strict });
 }
 
-function told(operations: readonly Operation[]): string[] {
+function formatAll(operations: readonly Operation[]): string[] {
   return operations.map((it) => `${it.process}: ${showOperation(it)}`);
 }
 
@@ -42,7 +42,7 @@ test('minimize reduces a stale read to the write it saw, the later write, and th
     ),
   );
   // Write 3 overwrites everything before it, but the write that the read saw is restored for readability.
-  assert.deepEqual(told(part.history.operations), ['1: write 1', '0: write 3', '0: read 1']);
+  assert.deepEqual(formatAll(part.history.operations), ['1: write 1', '0: write 3', '0: read 1']);
   assert.ok(part.overwrites !== null);
   assert.equal(part.leftOut, 8);
   assert.equal(part.isMinimal, true);
@@ -51,7 +51,7 @@ test('minimize reduces a stale read to the write it saw, the later write, and th
 
 test('minimize reduces a read of an unwritten value to that read and its possible alternatives', () => {
   const part = minimal(timeline('|-write 1-|  |-write 2-|  |-read 7-|'));
-  assert.deepEqual(told(part.history.operations), ['0: write 2', '0: read 7']);
+  assert.deepEqual(formatAll(part.history.operations), ['0: write 2', '0: read 7']);
 });
 
 test('minimize keeps the writes that a remaining operation depends on', () => {
@@ -63,7 +63,7 @@ test('minimize keeps the writes that a remaining operation depends on', () => {
     ),
   );
   assert.equal(showOperation(part.counterexample.operation), 'read 2');
-  assert.deepEqual(told(part.history.operations), [
+  assert.deepEqual(formatAll(part.history.operations), [
     '0: write 1 (info)',
     '1: write 2',
     '1: read 1',
@@ -80,7 +80,10 @@ test('minimize keeps two compare-and-sets that both saw the same value', () => {
 
 test('minimize keeps a failed operation whose error is the violation in strict mode', () => {
   const part = minimal(timeline('|-write 1-|  |-read-x20'), true);
-  assert.deepEqual(told(part.history.operations), ['0: write 1', '0: read (key-does-not-exist)']);
+  assert.deepEqual(formatAll(part.history.operations), [
+    '0: write 1',
+    '0: read (key-does-not-exist)',
+  ]);
 });
 
 test('minimized random histories are invalid only because of the original impossible operation', () => {

@@ -5,7 +5,7 @@ import { isDeep } from '../../../support/tiers.ts';
 import { isLinearizable } from './oracle.ts';
 import { plainSearch } from './plain-search.ts';
 import { randomHistory } from './random.ts';
-import { type Spoilt, simulatedHistory } from './simulated.ts';
+import { type InjectedAnomaly, simulatedHistory } from './simulated.ts';
 
 const never = (): boolean => false;
 
@@ -26,7 +26,7 @@ const histories = isDeep ? 900 : 200;
 
 test(`the checker agrees with the reference Wing-Gong search on ${histories} histories of 100 operations`, () => {
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  const ways: readonly (Spoilt | undefined)[] = [undefined, 'stale read', 'double cas'];
+  const ways: readonly (InjectedAnomaly | undefined)[] = [undefined, 'stale read', 'double cas'];
   for (let seed = 0; seed < histories; seed += 1) {
     const spoilt = ways[seed % 3];
     const lines = simulatedHistory({

@@ -5,7 +5,7 @@ import {
   initialConfiguration,
 } from '../../../../src/lab/check/checker/configuration.ts';
 import { registerOf } from '../../../../src/lab/check/checker/register.ts';
-import type { Flight } from '../../../../src/lab/check/checker/segments.ts';
+import type { InFlightStep } from '../../../../src/lab/check/checker/segments.ts';
 import { mostPromising } from '../../../../src/lab/check/checker/selection.ts';
 import { timeline } from './timeline.ts';
 
@@ -50,7 +50,9 @@ function having(more: Partial<Configuration>): Configuration {
   return { ...initialConfiguration, ...more };
 }
 
-function flightsOf(...drawing: readonly [string, string, string]): [Flight, Flight, Flight] {
+function flightsOf(
+  ...drawing: readonly [string, string, string]
+): [InFlightStep, InFlightStep, InFlightStep] {
   const { steps } = registerOf(timeline(...drawing).keys[0]?.operations ?? [], {});
   const [a, b, c] = steps.map((step, at) => ({ step, bit: 1n << BigInt(at) }));
   assert.ok(a !== undefined && b !== undefined && c !== undefined);

@@ -13,48 +13,49 @@ import { createRandom, nextInteger, type Random } from '../../../../src/raft/ind
 import { canBeOrdered, overlappingCalls, stepOf } from './all-orders.ts';
 import { drawnSet } from './drawn-calls.ts';
 
-const stories: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] = [
-  ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
+const scenarios: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] =
   [
-    'a read may include or miss a concurrent add',
-    null,
-    '|---add 1----|',
-    '   |-read 1-|',
-    '  |-read-|',
-  ],
-  ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read-|'],
-  [
-    'a read lacks an element of an earlier read',
-    'back',
-    '|---------add 1------------|',
-    ' |-read 1-|  |-read-|',
-  ],
-  [
-    'an indeterminate add may take effect late, but not twice',
-    'back',
-    '|-add 1-?   |-read 1-|  |-read-|',
-  ],
-  [
-    'two concurrent reads each lack an element of the other',
-    'apart',
-    '|---add 1----|   ',
-    ' |---add 2----|  ',
-    '  |-read 1-|',
-    '   |-read 2-|',
-  ],
-  [
-    'a read includes a later add but not an earlier one',
-    'overtaken',
-    '|-add 1-|',
-    '            |--add 2--------|',
-    '     |--------read 2-------|',
-  ],
-  ['a read includes an element that is added later', 'early', '|-read 1-|  |-add 1-|'],
-  ['an element is added twice', null, '|-add 1-|  |-read 1-|  |-add 1-|  |-read 1-|'],
-  ['an acknowledged element is never read afterwards', null, '|-read-| |-add 1-| |-add 2-|'],
-];
+    ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
+    [
+      'a read may include or miss a concurrent add',
+      null,
+      '|---add 1----|',
+      '   |-read 1-|',
+      '  |-read-|',
+    ],
+    ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read-|'],
+    [
+      'a read lacks an element of an earlier read',
+      'back',
+      '|---------add 1------------|',
+      ' |-read 1-|  |-read-|',
+    ],
+    [
+      'an indeterminate add may take effect late, but not twice',
+      'back',
+      '|-add 1-?   |-read 1-|  |-read-|',
+    ],
+    [
+      'two concurrent reads each lack an element of the other',
+      'apart',
+      '|---add 1----|   ',
+      ' |---add 2----|  ',
+      '  |-read 1-|',
+      '   |-read 2-|',
+    ],
+    [
+      'a read includes a later add but not an earlier one',
+      'overtaken',
+      '|-add 1-|',
+      '            |--add 2--------|',
+      '     |--------read 2-------|',
+    ],
+    ['a read includes an element that is added later', 'early', '|-read 1-|  |-add 1-|'],
+    ['an element is added twice', null, '|-add 1-|  |-read 1-|  |-add 1-|  |-read 1-|'],
+    ['an acknowledged element is never read afterwards', null, '|-read-| |-add 1-| |-add 2-|'],
+  ];
 
-for (const [shows, kind, ...drawing] of stories) {
+for (const [shows, kind, ...drawing] of scenarios) {
   test(`set linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
     const history = drawnSet(...drawing);
     assert.equal(findSetDisorder(history)?.kind ?? null, kind);

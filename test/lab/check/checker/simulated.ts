@@ -20,14 +20,14 @@ export interface Simulated {
   readonly cas?: number;
   /** Chance that an operation ends with info: it may still happen at any later time, or never. */
   readonly info?: number;
-  readonly spoilt?: Spoilt;
+  readonly spoilt?: InjectedAnomaly;
 }
 
 /**
  * An anomaly injected once, halfway through: a read of a value that was overwritten before its invocation, or a cas
  * that succeeds on a value that another cas has just replaced. With unique values, neither is linearizable.
  */
-export type Spoilt = 'stale read' | 'double cas';
+export type InjectedAnomaly = 'stale read' | 'double cas';
 
 interface Running {
   readonly process: number;

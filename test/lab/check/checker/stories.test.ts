@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { checkHistory, type Verdict } from '../../../../src/lab/check/checker/index.ts';
 import { timeline } from './timeline.ts';
 
-interface Story {
+interface Scenario {
   readonly shows: string;
   readonly drawing: readonly string[];
   readonly is: Verdict;
@@ -11,7 +11,7 @@ interface Story {
   readonly strictly?: Verdict;
 }
 
-const stories: readonly Story[] = [
+const scenarios: readonly Scenario[] = [
   {
     shows: 'a read of the last written value',
     drawing: ['|--write 1--|  |--read 1--|'],
@@ -222,7 +222,7 @@ const stories: readonly Story[] = [
   },
 ];
 
-for (const { shows, drawing, is, strictly } of stories) {
+for (const { shows, drawing, is, strictly } of scenarios) {
   const inStrictMode = strictly === undefined ? '' : ` (${strictly} in strict mode)`;
   test(`checkHistory returns ${is}${inStrictMode} for ${shows}`, () => {
     const history = timeline(...drawing);

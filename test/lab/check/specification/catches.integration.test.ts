@@ -19,18 +19,18 @@ import type { Command } from './watched-node.ts';
 import { World, type WorldOptions } from './world.ts';
 
 /** Tampers with the data passed to the specification. Returns null to leave it unchanged. */
-interface Lie {
+interface Tampering {
   readonly view?: (view: NodeView, input: InputView) => NodeView | null;
   readonly effect?: (effect: EffectView) => readonly EffectView[] | null;
 }
 
-class DeceivedSpecification extends Specification {
-  readonly #lie: Lie;
+class TamperedSpecification extends Specification {
+  readonly #lie: Tampering;
   hasLied = false;
 
-  constructor(options: SpecificationOptions, lie: Lie) {
+  constructor(options: SpecificationOptions, tampering: Tampering) {
     super(options);
-    this.#lie = lie;
+    this.#lie = tampering;
   }
 
   override stepped(node: string, input: InputView, view: NodeView): void {
@@ -66,15 +66,15 @@ function brokenRule(options: WorldOptions, disturb: (world: World) => void = () 
   return 'none';
 }
 
-const deceivedBy = (lie: Lie): WorldOptions => ({
-  createJudge: (options) => new DeceivedSpecification(options, lie),
+const tamperedWith = (tampering: Tampering): WorldOptions => ({
+  createJudge: (options) => new TamperedSpecification(options, tampering),
 });
 
 /** Tampers with the messages of one kind. */
 function aboutMessage<K extends MessageView['kind']>(
   kind: K,
   change: (message: Extract<MessageView, { kind: K }>) => MessageView | null,
-): Lie {
+): Tampering {
   const isOfKind = (message: MessageView): message is Extract<MessageView, { kind: K }> =>
     message.kind === kind;
   const changed = (message: MessageView) => (isOfKind(message) ? change(message) : null);
@@ -99,7 +99,7 @@ const withLog = (view: NodeView, entries: NodeView['log']['entries']): NodeView 
   log: { ...view.log, entries },
 });
 
-const lies: { readonly [rule: string]: Lie } = {
+const tamperings: { readonly [rule: string]: Tampering } = {
   'the vote of a term is given once': {
     view: (view, { kind }) =>
       view.votedFor !== null && kind === 'tick' && view.role.kind === 'follower'
@@ -246,9 +246,9 @@ const lies: { readonly [rule: string]: Lie } = {
   },
 };
 
-for (const [rule, lie] of Object.entries(lies)) {
+for (const [rule, tampering] of Object.entries(tamperings)) {
   test(`the specification detects a violation of "${rule}"`, () => {
-    assert.equal(brokenRule(deceivedBy(lie)), rule);
+    assert.equal(brokenRule(tamperedWith(tampering)), rule);
   });
 }
 

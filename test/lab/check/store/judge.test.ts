@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import {
   type Answer,
   type Call,
-  judgeBackups,
-  judgeCalls,
-  judgeRevisions,
-  judgeWatches,
+  checkBackups,
+  checkCalls,
+  checkRevisions,
+  checkWatches,
 } from '../../../../src/lab/check/store/judge.ts';
-import { judgeRanges, judgeRefusal } from '../../../../src/lab/check/store/ranges.ts';
+import { checkRanges, checkRejectedRange } from '../../../../src/lab/check/store/ranges.ts';
 import type { Pair, StoreEvent } from '../../../../src/lab/check/store/timeline.ts';
 import {
   compare,
@@ -77,13 +77,13 @@ const writes = [
 const read = call(4, { reads: ['a', 'b'], answer: ok(4, ['2.0', null]) });
 
 test('the store checker accepts a correct history', () => {
-  assert.deepEqual(judgeCalls([...writes, read], events), []);
+  assert.deepEqual(checkCalls([...writes, read], events), []);
   const conditional = call(5, {
     condition: put('a', '1.0'),
     writes: [put('a', '5.0')],
     answer: { kind: 'ok', revision: 4, succeeded: false, values: [] },
   });
-  assert.deepEqual(judgeCalls([...writes, read, conditional], events), []);
+  assert.deepEqual(checkCalls([...writes, read, conditional], events), []);
 });
 
 const wrong: readonly [
@@ -150,7 +150,7 @@ const wrong: readonly [
 ];
 for (const [what, calls, history, fault] of wrong) {
   test(`the store checker detects that ${what}`, () => {
-    assert.match(judgeCalls(calls, history).join('\n'), fault);
+    assert.match(checkCalls(calls, history).join('\n'), fault);
   });
 }
 
@@ -182,7 +182,7 @@ test('the store checker verifies every response in a transaction, including read
       values: [],
       response,
     };
-    return judgeCalls([...writes, call(7, { drawn: request, answer })], history).join();
+    return checkCalls([...writes, call(7, { drawn: request, answer })], history).join();
   };
   assert.equal(judge(1, 1), '');
   assert.match(judge(0, 1), /reported that it deleted 0.*, expected that it deleted 1/);
@@ -195,7 +195,7 @@ test('the store checker requires a watch to receive exactly the events that matc
   const filters = [filterTypes.noDelete];
   const request = watchCreateRequest.create({ key: 'b', rangeEnd: 'd', filters });
   const judge = (seen: readonly StoreEvent[]): number =>
-    judgeWatches([{ name: 'w', from: 2, until: 4, seen, request }], events).length;
+    checkWatches([{ name: 'w', from: 2, until: 4, seen, request }], events).length;
   const [, , b, deletion, c] = events as [
     StoreEvent,
     StoreEvent,
@@ -209,28 +209,28 @@ test('the store checker requires a watch to receive exactly the events that matc
 });
 
 test('the store checker detects missing, duplicated and reordered watch events', () => {
-  assert.deepEqual(judgeWatches([{ name: 'w', from: 3, seen: events.slice(1) }], events), []);
+  assert.deepEqual(checkWatches([{ name: 'w', from: 3, seen: events.slice(1) }], events), []);
   const [first, second, ...rest] = events as [StoreEvent, StoreEvent, ...StoreEvent[]];
   for (const seen of [
     [first, ...rest],
     [first, first, second],
     [second, first, ...rest],
   ]) {
-    assert.equal(judgeWatches([{ name: 'w', from: 2, seen }], events).length, 1);
+    assert.equal(checkWatches([{ name: 'w', from: 2, seen }], events).length, 1);
   }
 });
 
 test('the store checker detects a premature progress notification, and a wrong previous value', () => {
   const seen = events.slice(0, 3);
   const watched = { name: 'w', from: 2, seen };
-  assert.deepEqual(judgeWatches([{ ...watched, until: 3 }], events), []);
+  assert.deepEqual(checkWatches([{ ...watched, until: 3 }], events), []);
   assert.match(
-    judgeWatches([{ ...watched, until: 4 }], events).join(),
+    checkWatches([{ ...watched, until: 4 }], events).join(),
     /got nothing where no b of revision 4 comes next, despite a progress notification for revision 4/,
   );
   const [first, second] = events as [StoreEvent, StoreEvent];
   const judge = (before: string | null): string[] =>
-    judgeWatches([{ ...watched, seen: [first, { ...second, before }] }], events);
+    checkWatches([{ ...watched, seen: [first, { ...second, before }] }], events);
   assert.deepEqual(judge('1.0'), []);
   assert.match(judge(null).join(), /got the previous value null for a at revision 3, expected 1.0/);
 });
@@ -243,7 +243,7 @@ test('the store checker compares a range response with the reference model at it
   ];
   const judge = (asked: Partial<RangeRequest>, told: Partial<RangeResponse>): string[] => {
     const request = rangeRequest.create({ key: 'a', rangeEnd: 'd', ...asked });
-    return judgeRanges([{ request, response: rangeResponse.create({ header, ...told }) }], events);
+    return checkRanges([{ request, response: rangeResponse.create({ header, ...told }) }], events);
   };
   assert.deepEqual(judge({ revision: 3 }, { kvs: [a, b], count: 2 }), []);
   assert.deepEqual(judge({ revision: 3, limit: 1 }, { kvs: [a], count: 2, more: true }), []);
@@ -265,7 +265,7 @@ test('the store checker detects missing, newer and altered keys in a backup', ()
     { key: 'b', value: '2.1', createRevision: 3, modRevision: 3, version: 1 },
   ];
   const judge = (revision: number, pairs: readonly Pair[]): string =>
-    judgeBackups([{ revision, pairs }], events).join();
+    checkBackups([{ revision, pairs }], events).join();
   assert.equal(judge(3, [a, b]), '');
   assert.match(judge(3, [a]), /revision 3 has nothing, expected b = 2.1/);
   assert.match(judge(4, [a, b]), /has b = 2.1 .*, expected c = 3.1/);
@@ -276,14 +276,14 @@ test('the store checker detects missing, newer and altered keys in a backup', ()
 });
 
 test('the store checker detects a revision without any watch event', () => {
-  assert.deepEqual(judgeRevisions(events, 4), []);
-  assert.equal(judgeRevisions(events, 5).length, 1);
-  assert.match(judgeRevisions(events.slice(1), 4).join(), /for revision 2/);
+  assert.deepEqual(checkRevisions(events, 4), []);
+  assert.equal(checkRevisions(events, 5).length, 1);
+  assert.match(checkRevisions(events.slice(1), 4).join(), /for revision 2/);
 });
 
 test('the store checker allows a rejected read only for a compacted revision, or on a lagging member', () => {
   const judge = (reason: string, asked: Partial<RangeRequest>): number =>
-    judgeRefusal(rangeRequest.create({ key: 'a', ...asked }), reason, 3).length;
+    checkRejectedRange(rangeRequest.create({ key: 'a', ...asked }), reason, 3).length;
   const [compacted, future] = ['has been compacted', 'is a future revision'];
   assert.equal(judge(compacted, { revision: 2 }), 0);
   assert.equal(judge(compacted, { revision: 3 }), 1);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type {
   ClientOperation,
   Completion,
-  Judgement,
+  WorkloadResult,
 } from '../../../../src/lab/check/workloads/bench-workload.ts';
 import { findWorkload } from '../../../../src/lab/check/workloads/index.ts';
 import { History } from '../../../../src/lab/ground/history/history.ts';
@@ -13,7 +13,7 @@ import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
 import { ExactNumber, type Json } from '../../../../src/machine/json.ts';
 
 /** Two nodes, three clients: processes 0 and 2 ask n0, process 1 asks n1. */
-class Told {
+class HistoryBuilder {
   readonly #history = new History();
   #ms = 0;
 
@@ -47,7 +47,7 @@ class Told {
     return this;
   }
 
-  judge(name: string, consistencyModels: readonly string[] = []): Judgement {
+  judge(name: string, consistencyModels: readonly string[] = []): WorkloadResult {
     const workload = findWorkload(name) ?? assert.fail(name);
     const context = { nodes: ['n0', 'n1'], concurrency: 3, strict: false, consistencyModels };
     return judgeHistory(workload, this.#history.events, context);
@@ -58,9 +58,11 @@ const timedOut: Completion = { type: 'info', error: 'net-timeout' };
 const read: ClientOperation = { f: 'read', key: null, value: null };
 
 test('the echo workload reports a changed value with its client and node', () => {
-  const told = new Told().ok(0, 'echo', 'Please echo 1', 'Please echo 1');
-  assert.equal(told.judge('echo').verdict, 'valid');
-  const { verdict, reasons } = told.ok(1, 'echo', 'Please echo 2', 'please echo 2').judge('echo');
+  const builder = new HistoryBuilder().ok(0, 'echo', 'Please echo 1', 'Please echo 1');
+  assert.equal(builder.judge('echo').verdict, 'valid');
+  const { verdict, reasons } = builder
+    .ok(1, 'echo', 'Please echo 2', 'please echo 2')
+    .judge('echo');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Mismatch: "Please echo 2" came back to process 1 at n1 (lines 3–4) as "please echo 2".',
@@ -68,9 +70,11 @@ test('the echo workload reports a changed value with its client and node', () =>
 });
 
 test('the unique-ids workload compares IDs as JSON values', () => {
-  const told = new Told().ok(0, 'generate', null, [1, 2]).ok(1, 'generate', null, '[1,2]');
-  assert.equal(told.judge('unique-ids').verdict, 'valid');
-  const { verdict, reasons } = told.ok(2, 'generate', null, [1, 2]).judge('unique-ids');
+  const builder = new HistoryBuilder()
+    .ok(0, 'generate', null, [1, 2])
+    .ok(1, 'generate', null, '[1,2]');
+  assert.equal(builder.judge('unique-ids').verdict, 'valid');
+  const { verdict, reasons } = builder.ok(2, 'generate', null, [1, 2]).judge('unique-ids');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Not unique: [1,2] was given to process 0 at n0 (lines 1–2), process 2 at n0 (lines 5–6).',
@@ -78,8 +82,13 @@ test('the unique-ids workload compares IDs as JSON values', () => {
 });
 
 test('the g-set workload reports a lost element with its writer and the nodes that have and lack it', () => {
-  const told = new Told().ok(1, 'add', 7).fault().final(0, []).final(1, [7]).final(2, []);
-  const { verdict, reasons, figures } = told.judge('g-set');
+  const builder = new HistoryBuilder()
+    .ok(1, 'add', 7)
+    .fault()
+    .final(0, [])
+    .final(1, [7])
+    .final(2, []);
+  const { verdict, reasons, figures } = builder.judge('g-set');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Lost: element 7, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n0; it is in those of n1.',
@@ -89,15 +98,19 @@ test('the g-set workload reports a lost element with its writer and the nodes th
 });
 
 test('the broadcast workload uses the set checker, but calls elements messages', () => {
-  const told = new Told().ok(1, 'broadcast', 7).final(0, [7, 8, 7]).final(1, [7]).final(2, [7]);
-  assert.deepEqual(told.judge('broadcast').reasons, [
+  const builder = new HistoryBuilder()
+    .ok(1, 'broadcast', 7)
+    .final(0, [7, 8, 7])
+    .final(1, [7])
+    .final(2, [7]);
+  assert.deepEqual(builder.judge('broadcast').reasons, [
     'Unexpected: message 8 in the read of process 0 at n0 (lines 3–4): it was never added.',
     'Duplicated: message 7 appears 2 times in the read of process 0 at n0 (lines 3–4).',
   ]);
 });
 
 test('workloads compare and print integers independently of their JSON notation', () => {
-  const written = new Told()
+  const written = new HistoryBuilder()
     .ok(1, 'add', 10)
     .final(0, [new ExactNumber('10.0')])
     .final(1, []);
@@ -109,15 +122,15 @@ test('workloads compare and print integers independently of their JSON notation'
 });
 
 test('a node whose output was ignored needs no successful final read', () => {
-  const told = new Told().ok(1, 'add', 7).silenced('n1').final(0, [7]);
-  const { verdict } = told.ends(1, { ...read, final: true }, timedOut).judge('g-set');
+  const builder = new HistoryBuilder().ok(1, 'add', 7).silenced('n1').final(0, [7]);
+  const { verdict } = builder.ends(1, { ...read, final: true }, timedOut).judge('g-set');
   assert.equal(verdict, 'valid');
 });
 
 test('a node whose final reads all failed is named, and the verdict is unknown', () => {
-  const told = new Told().ok(1, 'add', 7).final(0, [7]);
+  const builder = new HistoryBuilder().ok(1, 'add', 7).final(0, [7]);
   const failed: Completion = { type: 'fail', error: 'net-timeout' };
-  const { verdict, reasons } = told.ends(1, { ...read, final: true }, failed).judge('g-set');
+  const { verdict, reasons } = builder.ends(1, { ...read, final: true }, failed).judge('g-set');
   assert.equal(verdict, 'unknown');
   assert.deepEqual(reasons, ['No final read was answered by n1: losses there cannot be detected.']);
 });
@@ -127,10 +140,10 @@ test('without a final read the verdict is unknown, unless the model is lineariza
     ['g-set', 7, [7]],
     ['g-counter', 7, 7],
   ] as const) {
-    const told = new Told().ok(1, 'add', value).ok(0, 'read', null, seen);
-    assert.equal(told.judge(name).verdict, 'unknown', name);
-    assert.match(told.judge(name).reasons[0] ?? '', /^No final read succeeded/);
-    assert.equal(told.judge(name, ['linearizable']).verdict, 'valid', name);
+    const builder = new HistoryBuilder().ok(1, 'add', value).ok(0, 'read', null, seen);
+    assert.equal(builder.judge(name).verdict, 'unknown', name);
+    assert.match(builder.judge(name).reasons[0] ?? '', /^No final read succeeded/);
+    assert.equal(builder.judge(name, ['linearizable']).verdict, 'valid', name);
   }
 });
 
@@ -139,10 +152,10 @@ test('set and counter workloads allow stale reads unless the model is linearizab
     ['g-set', [], [7]],
     ['pn-counter', 0, 7],
   ] as const) {
-    const told = new Told().ok(1, 'add', 7).ok(0, 'read', null, before);
-    told.final(0, after).final(1, after).final(2, after);
-    assert.equal(told.judge(name).verdict, 'valid', name);
-    const { verdict, reasons } = told.judge(name, ['linearizable']);
+    const builder = new HistoryBuilder().ok(1, 'add', 7).ok(0, 'read', null, before);
+    builder.final(0, after).final(1, after).final(2, after);
+    assert.equal(builder.judge(name).verdict, 'valid', name);
+    const { verdict, reasons } = builder.judge(name, ['linearizable']);
     assert.equal(verdict, 'invalid', name);
     assert.match(reasons[0] ?? '', /^Not linearizable: .*process 0 at n0 \(lines 3–4\)/);
   }
@@ -150,21 +163,33 @@ test('set and counter workloads allow stale reads unless the model is linearizab
 
 test('results under stricter models are reported without changing the verdict', () => {
   const held = 'if held to linearizable';
-  const told = new Told().ok(0, 'add', 7);
-  const fresh = told.final(0, [7]).final(1, [7]).judge('g-set');
+  const builder = new HistoryBuilder().ok(0, 'add', 7);
+  const fresh = builder.final(0, [7]).final(1, [7]).judge('g-set');
   assert.deepEqual([fresh.verdict, fresh.figures[held]], ['valid', 'valid']);
-  const late = new Told().ok(0, 'add', 7).ok(1, 'read', null, []).final(0, [7]).final(1, [7]);
+  const late = new HistoryBuilder()
+    .ok(0, 'add', 7)
+    .ok(1, 'read', null, [])
+    .final(0, [7])
+    .final(1, [7]);
   const { verdict, reasons, figures } = late.judge('g-set');
   assert.deepEqual([verdict, reasons], ['valid', []]);
   assert.match(String(figures[held]), /^invalid: Not linearizable: element 7 was acknowledged to/);
   assert.equal(held in late.judge('g-set', ['linearizable']).figures, false);
-  assert.equal(held in new Told().ok(0, 'add', 7).final(0, []).judge('g-set').figures, false);
+  assert.equal(
+    held in new HistoryBuilder().ok(0, 'add', 7).final(0, []).judge('g-set').figures,
+    false,
+  );
 });
 
 test('counter workloads report a wrong sum with the acknowledged sum and the possible values', () => {
-  const told = new Told().ok(0, 'add', 4).ends(1, { f: 'add', key: null, value: 3 }, timedOut);
-  assert.equal(new Told().ok(0, 'add', 4).final(0, 4).judge('g-counter').verdict, 'valid');
-  const { verdict, reasons } = told.final(0, 7).final(4, 5).final(2, 7).judge('g-counter');
+  const builder = new HistoryBuilder()
+    .ok(0, 'add', 4)
+    .ends(1, { f: 'add', key: null, value: 3 }, timedOut);
+  assert.equal(
+    new HistoryBuilder().ok(0, 'add', 4).final(0, 4).judge('g-counter').verdict,
+    'valid',
+  );
+  const { verdict, reasons } = builder.final(0, 7).final(4, 5).final(2, 7).judge('g-counter');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Wrong sum: 5 in the final read of process 4 at n1 (lines 7–8). Acknowledged adds sum to 4; a final read must be 4, or 7, since it is unknown whether 1 add happened.',
@@ -172,8 +197,10 @@ test('counter workloads report a wrong sum with the acknowledged sum and the pos
 });
 
 test('final reads that disagree on an indeterminate add are reported, but are not invalid', () => {
-  const told = new Told().ends(1, { f: 'add', key: null, value: 3 }, timedOut).ok(0, 'add', 1);
-  const { verdict, reasons } = told.final(0, 4).final(4, 1).final(2, 4).judge('pn-counter');
+  const builder = new HistoryBuilder()
+    .ends(1, { f: 'add', key: null, value: 3 }, timedOut)
+    .ok(0, 'add', 1);
+  const { verdict, reasons } = builder.final(0, 4).final(4, 1).final(2, 4).judge('pn-counter');
   assert.equal(verdict, 'unknown');
   assert.deepEqual(reasons, [
     'Disagreement: final reads differ (4 by n0; 1 by n1). Only adds whose outcome is unknown can explain that.',
@@ -181,15 +208,15 @@ test('final reads that disagree on an indeterminate add are reported, but are no
 });
 
 test('workloads describe the first few anomalies, and only count the rest', () => {
-  const told = new Told();
-  for (let element = 0; element < 12; element++) told.ok(0, 'add', element);
-  const { reasons } = told.final(0, []).final(1, []).final(2, []).judge('g-set');
+  const builder = new HistoryBuilder();
+  for (let element = 0; element < 12; element++) builder.ok(0, 'add', element);
+  const { reasons } = builder.final(0, []).final(1, []).final(2, []).judge('g-set');
   assert.equal(reasons.length, 6);
   assert.equal(reasons[5], 'and 7 more elements lost');
 });
 
 test('workloads accept an empty history', () => {
   for (const name of ['lin-kv', 'echo', 'unique-ids', 'g-set', 'broadcast', 'pn-counter']) {
-    assert.deepEqual(new Told().judge(name).reasons, [], name);
+    assert.deepEqual(new HistoryBuilder().judge(name).reasons, [], name);
   }
 });

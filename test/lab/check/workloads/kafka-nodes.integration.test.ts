@@ -15,7 +15,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 
 type Offsets = { readonly [key: string]: number };
 
-interface Manner {
+interface NodeBehaviour {
   /** The offset returned for a key without commits. If undefined, the key is omitted. */
   readonly uncommitted?: number;
   /** Encodes empty lists as null, like Go. */
@@ -31,7 +31,7 @@ interface Manner {
 }
 
 /** One node with all logs in memory. */
-function nodeOf(manner: Manner): (request: Body) => Body {
+function nodeOf(behaviour: NodeBehaviour): (request: Body) => Body {
   const logs = new Map<string, [offset: number, message: Json][]>();
   const visibleFrom = new Map<Json, number>();
   let requests = 0;
@@ -39,19 +39,19 @@ function nodeOf(manner: Manner): (request: Body) => Body {
   const send = (key: string, message: Json): number => {
     const log = logs.get(key) ?? [];
     logs.set(key, log);
-    const offset = manner.isSparse ? 1000 + 7 * log.length : log.length;
+    const offset = behaviour.isSparse ? 1000 + 7 * log.length : log.length;
     const placed: [number, Json] = [offset, message];
     log.push(placed);
-    visibleFrom.set(placed, requests + (manner.lag ?? 0));
+    visibleFrom.set(placed, requests + (behaviour.lag ?? 0));
     return offset;
   };
   const poll = (key: string, asked: number): Json => {
-    const isNew = manner.skipsCommitted && asked === 0;
+    const isNew = behaviour.skipsCommitted && asked === 0;
     const from = isNew ? (committed.get(key) ?? -1) + 1 : asked;
     const found = (logs.get(key) ?? [])
       .filter((it) => it[0] >= from && (visibleFrom.get(it) ?? 0) <= requests)
       .slice(0, 5);
-    return manner.hasNull && found.length === 0 ? null : found;
+    return behaviour.hasNull && found.length === 0 ? null : found;
   };
   return (request) => {
     requests++;
@@ -66,13 +66,13 @@ function nodeOf(manner: Manner): (request: Body) => Body {
         };
       case 'commit_offsets':
         for (const [key, offset] of offsets) {
-          const least = manner.goesBack ? 0 : (committed.get(key) ?? 0);
+          const least = behaviour.goesBack ? 0 : (committed.get(key) ?? 0);
           committed.set(key, Math.max(offset, least));
         }
         return { type: 'commit_offsets_ok' };
       default: {
         const listed = (request['keys'] as readonly string[]).flatMap((key) => {
-          const offset = committed.get(key) ?? manner.uncommitted;
+          const offset = committed.get(key) ?? behaviour.uncommitted;
           return offset === undefined ? [] : [[key, offset] as const];
         });
         return { type: 'list_committed_offsets_ok', offsets: Object.fromEntries(listed) };
@@ -110,7 +110,11 @@ function judge(events: readonly ClientEvent[], ...consistencyModels: readonly st
   return kafka.judge(events, context);
 }
 
-const manners: readonly (readonly [what: string, manner: Manner, strictly: readonly string[]])[] = [
+const behaviours: readonly (readonly [
+  what: string,
+  manner: NodeBehaviour,
+  strictly: readonly string[],
+])[] = [
   ['has the standard behaviour', {}, []],
   ['returns 0 for a key without commits', { uncommitted: 0 }, ['committed-unknown']],
   ['returns -1 for a key without commits', { uncommitted: -1 }, []],
@@ -125,9 +129,9 @@ const manners: readonly (readonly [what: string, manner: Manner, strictly: reado
   ],
 ];
 
-for (const [what, manner, strictly] of manners) {
+for (const [what, behaviour, strictly] of behaviours) {
   test(`like Maelstrom, the kafka workload accepts a node that ${what}`, () => {
-    const events = historyOf(nodeOf(manner));
+    const events = historyOf(nodeOf(behaviour));
     const lax = judge(events);
     assert.equal(lax.verdict, 'valid', lax.reasons.join('\n'));
     const strict = judge(events, 'linearizable');

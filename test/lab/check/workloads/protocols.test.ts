@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  type BenchWorkload,
   type ClientOperation,
   defaultWorkloadOptions,
+  type WorkloadDefinition,
   type WorkloadSetup,
 } from '../../../../src/lab/check/workloads/bench-workload.ts';
 import { findWorkload } from '../../../../src/lab/check/workloads/index.ts';
@@ -130,7 +130,7 @@ for (const [name, all] of Object.entries(exchanges)) {
   });
 }
 
-function workload(name: string): BenchWorkload {
+function workload(name: string): WorkloadDefinition {
   const found = findWorkload(name);
   assert.ok(found !== undefined, name);
   return found;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  type BenchWorkload,
   defaultWorkloadOptions,
+  type WorkloadDefinition,
   type WorkloadOptions,
 } from '../../../../src/lab/check/workloads/bench-workload.ts';
 import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-append.ts';
@@ -16,7 +16,11 @@ import { createRandom } from '../../../../src/raft/index.ts';
 
 type Step = readonly [verb: string, key: number, value: number | null];
 
-function drawn(workload: BenchWorkload, count: number, options: Partial<WorkloadOptions> = {}) {
+function drawn(
+  workload: WorkloadDefinition,
+  count: number,
+  options: Partial<WorkloadOptions> = {},
+) {
   const load = workload.create({
     nodes: ['n0', 'n1', 'n2'],
     concurrency: 3,
@@ -72,7 +76,7 @@ const asked: readonly Json[] = [
 ];
 const operation = { f: 'txn', key: null, value: asked };
 
-function answer(workload: BenchWorkload, body: { readonly [name: string]: Json }) {
+function answer(workload: WorkloadDefinition, body: { readonly [name: string]: Json }) {
   return workload.protocol.toCompletion(operation, { type: 'txn_ok', in_reply_to: 1, ...body });
 }
 
@@ -169,7 +173,11 @@ test('an aborted transaction is a definite failure, and a timeout is indetermina
   assert.equal(protocol.unanswered(operation, 'net-timeout').type, 'info');
 });
 
-function judge(workload: BenchWorkload, consistencyModels: readonly string[], ...events: Json[][]) {
+function judge(
+  workload: WorkloadDefinition,
+  consistencyModels: readonly string[],
+  ...events: Json[][]
+) {
   const history = events.map(
     ([process, type, value], it): ClientEvent => ({
       time: it,

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { brief } from '../../../../src/lab/cli/maelstrom-presets/brief.ts';
+import { abbreviate } from '../../../../src/lab/cli/maelstrom-presets/brief.ts';
 
 const message =
   'Invalid dest for message #maelstrom.net.message.Message{:id 71, :src "n1", :body {:type "read_ok", :value [1 2 {:a 3}]}}';
@@ -29,12 +29,12 @@ const cases: readonly (readonly [most: number, text: string, shown: string])[] =
 
 for (const [most, text, shown] of cases) {
   test(`abbreviate shortens "${text.slice(0, 30)}…" to at most ${most} characters`, () => {
-    assert.equal(brief(text, most), shown);
+    assert.equal(abbreviate(text, most), shown);
     assert.ok(shown.length <= most);
   });
 }
 
 test('abbreviate shortens large data quickly', () => {
   const data = `{:valid? false, :errors [${'{:key 1, :ops [1 2 3]} '.repeat(100_000)}]}`;
-  assert.equal(brief(data, 100), '{:valid? false, :errors […]}');
+  assert.equal(abbreviate(data, 100), '{:valid? false, :errors […]}');
 });

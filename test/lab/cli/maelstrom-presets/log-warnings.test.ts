@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  faultOfNode,
+  extractNodeError,
   findingsIn,
   mergeFindings,
 } from '../../../../src/lab/cli/maelstrom-presets/log-warnings.ts';
@@ -19,7 +19,7 @@ function file(level: string, thread: string, logger: string, text: string): stri
 }
 
 const counts = (log: string): [ofNodes: number, others: number] => {
-  const { ofNodes, others } = findingsIn(log);
+  const { nodeWarnings: ofNodes, others } = findingsIn(log);
   return [ofNodes.length, others.length];
 };
 
@@ -142,7 +142,7 @@ test('LogReader tolerates malformed output only from a node that is being killed
 
 test('LogReader summarizes each warning with its source, and counts duplicates', () => {
   const bad = file('WARN', 'n1 stdout', 'maelstrom.process', 'Error!\nException: nonsense\n\tat x');
-  assert.deepEqual(findingsIn(`${bad}\n${bad}`).ofNodes, [
+  assert.deepEqual(findingsIn(`${bad}\n${bad}`).nodeWarnings, [
     { text: 'n1 stdout (maelstrom.process): Error! Exception: nonsense', times: 2 },
   ]);
 });
@@ -150,7 +150,9 @@ test('LogReader summarizes each warning with its source, and counts duplicates',
 test('LogReader limits the number of distinct warnings that it keeps', () => {
   const line = (at: number): string =>
     file('WARN', 'n1 stdout', 'maelstrom.process', `fault ${at}`);
-  const { ofNodes } = findingsIn(Array.from({ length: 1000 }, (_, at) => line(at)).join('\n'));
+  const { nodeWarnings: ofNodes } = findingsIn(
+    Array.from({ length: 1000 }, (_, at) => line(at)).join('\n'),
+  );
   assert.ok(ofNodes.length <= 21);
   assert.equal(
     ofNodes.reduce((sum, { times }) => sum + times, 0),
@@ -163,23 +165,23 @@ test('mergeFindings counts a warning once if both the console and the file have 
     findingsIn(entry('WARN', 'n1 stdout', 'maelstrom.process', 'Error!\nnonsense'));
   const merged = mergeFindings(of(file), of(console));
   assert.deepEqual(
-    merged.ofNodes.map(({ times }) => times),
+    merged.nodeWarnings.map(({ times }) => times),
     [1],
   );
 });
 
 test('node errors are also extracted from the exceptions in results.edn', () => {
   assert.equal(
-    faultOfNode('Error: Malformed RPC response. Node n0 said:\n\n{:type "ok",\n :id 3}\n'),
+    extractNodeError('Error: Malformed RPC response. Node n0 said:\n\n{:type "ok",\n :id 3}\n'),
     'Malformed RPC response. Node n0 said: {:type "ok", :id 3}',
   );
-  assert.equal(faultOfNode('Client read timeout'), null);
+  assert.equal(extractNodeError('Client read timeout'), null);
 });
 
 test('a warning summary includes the error text up to the stack trace', () => {
   const said = 'Malformed network message. Node n1 tried to send:\n\n{:src "n1",\n :body nil}';
   const bad = file('WARN', 'n1 stdout', 'maelstrom.process', `Error!\n${said}\n\tat x.y(z.clj)`);
-  assert.deepEqual(findingsIn(bad).ofNodes, [
+  assert.deepEqual(findingsIn(bad).nodeWarnings, [
     {
       text: 'n1 stdout (maelstrom.process): Error! Malformed network message. Node n1 tried to send: {:src "n1", :body nil}',
       times: 1,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedHistory } from '../../../../src/lab/check/checker/index.ts';
-import type { BenchWorkload } from '../../../../src/lab/check/workloads/bench-workload.ts';
+import type { WorkloadDefinition } from '../../../../src/lab/check/workloads/bench-workload.ts';
 import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-append.ts';
 import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
 import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts';
@@ -24,7 +24,7 @@ function eventsOf(text: string): readonly HistoryEvent[] {
 
 function verdictOn(
   text: string,
-  workload: BenchWorkload = txnListAppend,
+  workload: WorkloadDefinition = txnListAppend,
 ): { readonly verdict: string; readonly reasons: string } {
   const context = { nodes: [], concurrency: 2, strict: false, consistencyModels: [] };
   const { events, lines } = readHistoryEvents(text, workload.functions);

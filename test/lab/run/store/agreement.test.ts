@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { Agreement } from '../../../../src/lab/run/store/agreement.ts';
-import { happens } from '../../../../src/lab/run/store/sleep.ts';
+import { HashChecker } from '../../../../src/lab/run/store/agreement.ts';
+import { resolvesInTime } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 
 /** Each member has the hash of its newest revision, and of one earlier revision. */
@@ -31,7 +31,7 @@ test('the store test detects different hashes at one revision, even if a member 
     await once(server, 'listening');
     endpoints.push(`127.0.0.1:${(server.address() as AddressInfo).port}`);
   }
-  const agreement = new Agreement({ names: ['n1', 'n2'], endpoints, clock: realClock });
+  const agreement = new HashChecker({ names: ['n1', 'n2'], endpoints, clock: realClock });
   t.after(() => agreement.close());
   await agreement.isBroken;
   assert.match(agreement.faults.join(), /different keys at revision 6: n1 .* six, n2 .* other/);
@@ -40,5 +40,5 @@ test('the store test detects different hashes at one revision, even if a member 
     ...realClock,
     after: (_: number, action: () => void) => realClock.after(0, action),
   };
-  assert.equal(await happens(clock, new Promise(() => {}), agreement.isBroken), false);
+  assert.equal(await resolvesInTime(clock, new Promise(() => {}), agreement.isBroken), false);
 });

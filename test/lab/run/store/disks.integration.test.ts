@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { damageAndWait } from '../../../../src/lab/run/store/corruption.ts';
+import { corruptAndWait } from '../../../../src/lab/run/store/corruption.ts';
 import { compact } from '../../../../src/lab/run/store/gateway.ts';
 import { SmallDisks } from '../../../../src/lab/run/store/small-disks.ts';
 import { start, withFaults } from './small-cluster.ts';
@@ -11,7 +11,7 @@ test('a member with a corrupted log repairs itself, and the fault log names the 
   withFaults(1, async (context, recover) => {
     await recover(start(context));
     const choose = (): string => '0000000001.wal';
-    await recover(damageAndWait(context, { name: 'n2', harm: 'bit', isStopped: true, choose }));
+    await recover(corruptAndWait(context, { name: 'n2', harm: 'bit', isStopped: true, choose }));
     assert.match(
       context.injected[0]?.text ?? '',
       /^0+1\.wal has a flipped bit at byte \d+, while n2 is stopped; n2 has quarantined its files and rejoined$/,
@@ -24,7 +24,7 @@ test('clients fill small disks until NOSPACE, and a deletion and a compaction fr
     const disks = new SmallDisks(context);
     await recover(start(context));
     const compactUpTo = (revision: number): Promise<boolean> =>
-      compact(context.one(context.members.endpoints), revision).then(
+      compact(context.pick(context.members.endpoints), revision).then(
         () => true,
         (error) => /compacted/.test(error),
       );

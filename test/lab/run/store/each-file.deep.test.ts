@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { damageAndWait } from '../../../../src/lab/run/store/corruption.ts';
-import { filesIn, harms, kindOf } from '../../../../src/lab/run/store/file-harm.ts';
+import { corruptAndWait } from '../../../../src/lab/run/store/corruption.ts';
+import { corruptionKinds, filesIn, kindOf } from '../../../../src/lab/run/store/file-harm.ts';
 import { putOnce } from '../../../../src/lab/run/store/gateway.ts';
-import { tellsDamage } from '../../../../src/lab/run/store/member-logs.ts';
+import { reportsCorruption } from '../../../../src/lab/run/store/member-logs.ts';
 import { until } from '../../../../src/lab/run/store/sleep.ts';
 import { start, withFaults } from './small-cluster.ts';
 
@@ -22,7 +22,7 @@ const kinds = [
   'store.json',
 ];
 
-for (const harm of harms) {
+for (const harm of corruptionKinds) {
   test(`a running cluster repairs each kind of file after corruption of type "${harm}"`, (t) =>
     withFaults(1, async (context, recover) => {
       const { members, clock, injected } = context;
@@ -37,14 +37,14 @@ for (const harm of harms) {
       };
       await recover(start(context));
       for (const [at, kind] of kinds.entries()) {
-        const name = members.names[(at + harms.indexOf(harm)) % 3] ?? '';
+        const name = members.names[(at + corruptionKinds.indexOf(harm)) % 3] ?? '';
         await recover(fill(name));
         const choose = (files: readonly string[]) =>
           [...files].sort().find((file) => kindOf(file) === kind);
         const logStart = members.logs.endOf(name);
-        await recover(damageAndWait(context, { name, harm, isStopped: false, choose }));
+        await recover(corruptAndWait(context, { name, harm, isStopped: false, choose }));
         const { text, fromMs, toMs } = injected[at] ?? assert.fail(`${name} has no ${kind}`);
-        const claims = members.logs.linesOf(name, logStart).filter(tellsDamage);
+        const claims = members.logs.linesOf(name, logStart).filter(reportsCorruption);
         for (const claim of claims)
           assert.ok(claim.includes(text.split(/,? /)[0] ?? ''), `${text}: ${claim}`);
         t.diagnostic(`${((toMs - fromMs) / 1000).toFixed(1)} s: ${text}`);

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isRefusal } from '../../../../src/lab/run/store/exits.ts';
-import { Ledger } from '../../../../src/lab/run/store/ledger.ts';
+import { ExpectedWrites } from '../../../../src/lab/run/store/ledger.ts';
 import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
 import { Nemesis } from '../../../../src/lab/run/store/nemesis.ts';
-import { happens } from '../../../../src/lab/run/store/sleep.ts';
+import { resolvesInTime } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock as clock } from '../../../../src/replica/index.ts';
 
 for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
@@ -18,7 +18,7 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
     mkdirSync(join(directory, 'data'));
     const names = ['n1', 'n2', 'n3'];
     const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
-    const ledger = new Ledger(members, 'own');
+    const ledger = new ExpectedWrites(members, 'own');
     const options = { clock, names, faults: [fault], nemesisIntervalSeconds: 1, seed: 2 };
     const nemesis = new Nemesis({ ...options, print: () => {} }, members, ledger);
     t.after(async () => {
@@ -26,14 +26,14 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
       await members.close();
     });
 
-    const recovery = nemesis.found().then(() => nemesis.untilHealthy());
-    assert.ok(await happens(clock, recovery), `see the logs in ${directory}`);
+    const recovery = nemesis.bootstrap().then(() => nemesis.untilHealthy());
+    assert.ok(await resolvesInTime(clock, recovery), `see the logs in ${directory}`);
 
     assert.deepEqual(
       nemesis.injected.map(({ kind }) => kind),
       [fault],
     );
-    const faults = [...(await ledger.judge()), ...(await nemesis.judge()), ...members.faults];
+    const faults = [...(await ledger.check()), ...(await nemesis.check()), ...members.faults];
     assert.deepEqual(faults, [], `see the logs in ${directory}`);
     await members.close();
     rmSync(directory, { recursive: true });

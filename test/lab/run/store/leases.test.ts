@@ -9,7 +9,11 @@ function lease(then: (times: LeaseTimes) => void): string {
   then(times);
   return times.faults.join();
 }
-const go = (times: LeaseTimes, ms: number, revisions: readonly [number, number] = [7, 7]): void => {
+const deleteKeys = (
+  times: LeaseTimes,
+  ms: number,
+  revisions: readonly [number, number] = [7, 7],
+): void => {
   for (const [at, key] of ['a', 'a/second'].entries()) {
     times.changed({ key, value: null, revision: revisions[at] ?? 0 }, ms);
   }
@@ -17,15 +21,15 @@ const go = (times: LeaseTimes, ms: number, revisions: readonly [number, number] 
 
 test('the lease checker allows expiry only after the TTL, with all keys deleted together', () => {
   assert.equal(
-    lease((times) => go(times, 6000)),
+    lease((times) => deleteKeys(times, 6000)),
     '',
   );
   assert.match(
-    lease((times) => go(times, 5900)),
+    lease((times) => deleteKeys(times, 5900)),
     /^the lease of a ended 100 ms early$/,
   );
   assert.match(
-    lease((times) => go(times, 6000, [7, 8])),
+    lease((times) => deleteKeys(times, 6000, [7, 8])),
     /were not deleted in one revision/,
   );
 });
@@ -33,7 +37,7 @@ test('the lease checker allows expiry only after the TTL, with all keys deleted 
 test('the lease checker requires a renewal at the deadline to restore the full TTL', () => {
   const renewed = (goneMs: number): string =>
     lease((times) => {
-      go(times, goneMs);
+      deleteKeys(times, goneMs);
       // The renewal response arrives after the deletion event.
       times.renewed('a', 5, 6010);
     });
@@ -43,11 +47,11 @@ test('the lease checker requires a renewal at the deadline to restore the full T
 
 test('the lease checker detects a lease that is reported as expired too early', () => {
   assert.match(
-    lease((times) => times.saidToBeOver('a', 5000)),
+    lease((times) => times.reportedExpired('a', 5000)),
     /was reported as expired 1000 ms early/,
   );
   assert.equal(
-    lease((times) => times.saidToBeOver('a', 6000)),
+    lease((times) => times.reportedExpired('a', 6000)),
     '',
   );
 });
@@ -73,7 +77,7 @@ test('the lease checker detects a lease far past its TTL, except after an outage
 
 test('the lease checker verifies the reported keys and remaining TTL of a lease', () => {
   const judge = (leftSeconds: number, keys: readonly string[]): string =>
-    lease((times) => times.told('a', 5, { leftSeconds, keys }, 5000));
+    lease((times) => times.checkTimeToLive('a', 5, { leftSeconds, keys }, 5000));
   assert.equal(judge(5, ['a', 'a/second']), '');
   assert.match(judge(15, ['a', 'a/second']), /was reported to have 15 s of 5 s/);
   assert.match(judge(5, ['a']), /was reported to have the keys a/);

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeClusterIds, judgeKeys } from '../../../../src/lab/run/store/ledger.ts';
+import { checkClusterIds, checkKeys } from '../../../../src/lab/run/store/ledger.ts';
 
 const mapOf = <Value>(values: { readonly [key: string]: Value }) => new Map(Object.entries(values));
 const acknowledged = mapOf({ 'kept/0': 2, 'kept/1': 3 });
 const judge = (keys: { readonly [key: string]: number }): string[] =>
-  judgeKeys('n1', mapOf(keys), acknowledged, ['stranger/']);
+  checkKeys('n1', mapOf(keys), acknowledged, ['stranger/']);
 
 test('the final key check allows writes that were not acknowledged', () => {
   assert.deepEqual(judge({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 }), []);
@@ -27,14 +27,14 @@ test('the final key check reports a key from the foreign cluster', () => {
 
 test('the final key check reports a write that took effect despite NOSPACE', () => {
   const keys = mapOf({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 });
-  assert.deepEqual(judgeKeys('n1', keys, acknowledged, [], new Set(['kept/2', 'kept/3'])), [
+  assert.deepEqual(checkKeys('n1', keys, acknowledged, [], new Set(['kept/2', 'kept/3'])), [
     'n1 has a write that was refused with NOSPACE: kept/2',
   ]);
 });
 
 test('the store test reports a cluster ID that changes', () => {
-  assert.deepEqual(judgeClusterIds(mapOf({ 11: 'n1' })), []);
-  assert.deepEqual(judgeClusterIds(mapOf({ 11: 'n1', 22: 'n3' })), [
+  assert.deepEqual(checkClusterIds(mapOf({ 11: 'n1' })), []);
+  assert.deepEqual(checkClusterIds(mapOf({ 11: 'n1', 22: 'n3' })), [
     'cluster_id has changed: n1 reported 11, then n3 reported 22',
   ]);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeLocks } from '../../../../src/lab/run/store/locks.ts';
+import { checkLocks } from '../../../../src/lab/run/store/locks.ts';
 
 /** The second client waits for the first one, and the third gives up. */
 const events = [
@@ -14,19 +14,19 @@ const first = { key: 'lock/a', revision: 2, fromMs: 10, untilMs: 30 };
 const second = { key: 'lock/b', revision: 6, fromMs: 40, untilMs: 50 };
 
 test('the lock checker requires mutual exclusion and FIFO order', () => {
-  assert.deepEqual(judgeLocks([second, first], events), []);
+  assert.deepEqual(checkLocks([second, first], events), []);
   assert.match(
-    judgeLocks([first, { ...second, fromMs: 25 }], events).join(),
+    checkLocks([first, { ...second, fromMs: 25 }], events).join(),
     /lock\/a and lock\/b both had the lock for 5 ms/,
   );
   for (const early of [
     { ...second, revision: 5 },
     { ...second, key: 'lock/c' },
   ]) {
-    assert.match(judgeLocks([first, early], events).join(), /was not first in the queue/);
+    assert.match(checkLocks([first, early], events).join(), /was not first in the queue/);
   }
 });
 
 test('the lock checker sees no overlap if a lease expired before its lock was acquired', () => {
-  assert.deepEqual(judgeLocks([first, { ...second, fromMs: 25, untilMs: 20 }], events), []);
+  assert.deepEqual(checkLocks([first, { ...second, fromMs: 25, untilMs: 20 }], events), []);
 });

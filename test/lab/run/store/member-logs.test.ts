@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeLog, marks } from '../../../../src/lab/run/store/member-logs.ts';
+import { checkMemberLog, logMarkers } from '../../../../src/lab/run/store/member-logs.ts';
 
 const line = (msg: string, fields: object): string => JSON.stringify({ msg, ...fields });
-const damaged = `${marks.damaged} lock`;
+const damaged = `${logMarkers.damaged} lock`;
 const cause = 'data/n1/store.json is damaged: its checksum is wrong';
 
 test('the log checker allows corruption reports only while injected corruption exists', () => {
@@ -14,8 +14,8 @@ test('the log checker allows corruption reports only while injected corruption e
     line('the member has stopped', { reason: cause }),
     line('a damaged file is written again', { cause }),
   ]) {
-    assert.deepEqual(judgeLog('n1', [damaged, claim, marks.whole]), []);
-    assert.deepEqual(judgeLog('n1', [damaged, marks.whole, claim]), [
+    assert.deepEqual(checkMemberLog('n1', [damaged, claim, logMarkers.whole]), []);
+    assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.whole, claim]), [
       'n1 reported corruption that was not injected: see line 3 of n1.log',
     ]);
   }
@@ -23,11 +23,12 @@ test('the log checker allows corruption reports only while injected corruption e
 
 test('the log checker allows a late report that a corrupted file was repaired', () => {
   const repair = line('a damaged file is written again', { cause: 'data/n1/lock is damaged: cut' });
-  assert.deepEqual(judgeLog('n1', [damaged, marks.whole, repair]), []);
+  assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.whole, repair]), []);
 });
 
 test('the log checker reports a write that hit ENOSPC, even if the member keeps running', () => {
-  assert.deepEqual(judgeLog('n2', [`${marks.noSpace} for 4096 bytes`, line('ready', {})]), [
-    'n2 has filled its own disk: see line 1 of n2.log',
-  ]);
+  assert.deepEqual(
+    checkMemberLog('n2', [`${logMarkers.noSpace} for 4096 bytes`, line('ready', {})]),
+    ['n2 has filled its own disk: see line 1 of n2.log'],
+  );
 });

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { blamesDisk } from '../../../../src/lab/run/store/exits.ts';
+import { isFatalDiskError } from '../../../../src/lab/run/store/exits.ts';
 import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
-import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { resolvesInTime, sleep } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
 
@@ -37,7 +37,10 @@ test('a disk fault can begin and end while a member is starting', async (t) => {
     rmSync(directory, { recursive: true });
   });
   members.breakDisk('n1', 'full');
-  assert.ok(await happens(realClock, members.mendDisk('n1')), 'the member has missed the order');
+  assert.ok(
+    await resolvesInTime(realClock, members.repairDisk('n1')),
+    'the member has missed the order',
+  );
   await untilServing(members, 'n1');
   assert.deepEqual(members.faults, []);
 });
@@ -67,7 +70,7 @@ test('a member waits on a full disk, exits on I/O errors, and recovers', async (
     await untilServing(members, name);
     members.breakDisk(name, state);
     while (!reason.test(readFileSync(join(directory, `${name}.log`), 'utf8'))) await put();
-    await members.mendDisk(name);
+    await members.repairDisk(name);
   }
   const others = connect({ endpoints: members.endpoints.slice(0, 2) });
   t.after(() => others.close());
@@ -78,7 +81,8 @@ test('a member waits on a full disk, exits on I/O errors, and recovers', async (
 });
 
 test('after a disk fault has ended, an exit is allowed only if the member logged an I/O error', () => {
-  const blames = (level: string, reason: string) => blamesDisk(JSON.stringify({ level, reason }));
+  const blames = (level: string, reason: string) =>
+    isFatalDiskError(JSON.stringify({ level, reason }));
   assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
   assert.ok(!blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
   assert.ok(!blames('fatal', 'EngineFault: data/state: the received file failed verification'));
@@ -111,10 +115,10 @@ test("a lease's TTL is unaffected when the wall clock jumps back ten years", asy
   );
   members.setClock('n1', -3653 * 86_400_000);
   // The member answers this after it has set its clock.
-  await members.mendDisk('n1');
+  await members.repairDisk('n1');
   const { TTL } = (await (await post('timetolive', { ID: 7 })).json()) as { TTL: string };
   assert.ok(Math.abs(Number(TTL) - 86_400) < 3600, TTL);
-  members.letEnd('n1');
+  members.allowExit('n1');
   members.signal('n1', 'SIGTERM');
   const lastWords = (): string | undefined =>
     /.*received signal.*\n/.exec(readFileSync(join(directory, 'n1.log'), 'utf8'))?.[0];

@@ -11,7 +11,7 @@ import { RunDirectory } from '../../../../src/lab/run/bench/run-directory.ts';
 import { writeReport } from '../../../../src/lab/run/store/report.ts';
 
 /** Fifty correct transactions that each read both keys and write one. */
-function rightCalls(): Call[] {
+function correctCalls(): Call[] {
   const values = new Map<string, string | null>([
     ['a', null],
     ['b', null],
@@ -57,7 +57,7 @@ function report(calls: readonly Call[], faults: readonly string[]) {
 }
 
 test('a valid store run gets a report, and a history that the register checker accepts', () => {
-  const { text, verdict, page } = report(rightCalls(), []);
+  const { text, verdict, page } = report(correctCalls(), []);
   assert.deepEqual([text, verdict], ['', 'valid']);
   assert.match(page, /store: 3 members/);
 });
@@ -72,7 +72,7 @@ test('the counterexample of an invalid store run has only a few operations', () 
     writes: [],
     answer: { kind: 'ok', revision: 51, succeeded: true, values: ['40.0'] },
   };
-  const { text, verdict, page } = report([...rightCalls(), late], ['a read is old']);
+  const { text, verdict, page } = report([...correctCalls(), late], ['a read is old']);
   assert.equal(verdict, 'invalid');
   assert.match(text, /1 of 1 key, [2-5] operations/);
   assert.match(text, /It returned "40.0"; .* can only have held "48.0"/);

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runStoreTest } from '../../../../src/lab/run/store/run.ts';
-import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
-import { Upkeep } from '../../../../src/lab/run/store/upkeep.ts';
+import { resolvesInTime, sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { MaintenanceTest } from '../../../../src/lab/run/store/upkeep.ts';
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';
@@ -47,7 +47,7 @@ test('the store test reports members that never list their client URLs, and stop
     mode: 0o755,
   });
   // The timeout is counted in one-second timers. Speed them up while the member lists are polled.
-  const asking = t.mock.method(Upkeep.prototype, 'areListed');
+  const asking = t.mock.method(MaintenanceTest.prototype, 'areListed');
   let hurried = 0;
   const after: Clock['after'] = (ms, action) => {
     const isHurried = ms === 1000 && asking.mock.callCount() > 0 && hurried++ < 120;
@@ -84,7 +84,7 @@ test('store test timeouts exclude time during which the machine is suspended', a
   const something = new Promise<void>((resolve) => {
     happen = resolve;
   });
-  const hasHappened = happens({ ...realClock, after }, something);
+  const hasHappened = resolvesInTime({ ...realClock, after }, something);
   // The machine resumes, and all timers are due.
   for (const fire of timers.splice(0)) fire();
   setImmediate(happen);

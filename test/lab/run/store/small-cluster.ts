@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { FaultContext } from '../../../../src/lab/run/store/fault-context.ts';
-import { Ledger } from '../../../../src/lab/run/store/ledger.ts';
+import { ExpectedWrites } from '../../../../src/lab/run/store/ledger.ts';
 import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
 import { sleep } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock as clock } from '../../../../src/replica/index.ts';
@@ -30,7 +30,7 @@ export async function withFaults(
   mkdirSync(join(directory, 'data'));
   const names = ['n1', 'n2', 'n3'];
   const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
-  const ledger = new Ledger(members, 'own');
+  const ledger = new ExpectedWrites(members, 'own');
   const context = new FaultContext({ clock, seed, faults: [], print: () => {} }, members, ledger);
   const hint = (): string => `${context.injected.at(-1)?.text}: see the logs in ${directory}`;
   const recover: Recover = async (fault) => {
@@ -39,13 +39,13 @@ export async function withFaults(
   };
   const time = { leftMs: 1, sleep: (ms: number) => sleep(clock, ms) };
   try {
-    members.letHeal();
+    members.enableSelfHealing();
     const writing = ledger.run(time);
     await cause(context, recover);
     time.leftMs = 0;
     await writing;
     await recover(context.untilHealthy(names));
-    const lost = await ledger.judge();
+    const lost = await ledger.check();
     await members.verify();
     assert.deepEqual(
       [...lost, ...members.faults].map((fault) => `${fault}; ${hint()}`),

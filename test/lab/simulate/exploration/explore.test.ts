@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explore, type World, worldOf } from '../../../../src/lab/simulate/exploration/index.ts';
-import { type Row, Space } from '../../../../src/lab/simulate/exploration/space.ts';
+import { type Row, StateSpace } from '../../../../src/lab/simulate/exploration/space.ts';
 import { StateSet } from '../../../../src/lab/simulate/exploration/state-set.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
 
@@ -14,7 +14,7 @@ function smallWorld(): World {
 }
 
 /** Finds all states by depth-first search, without symmetry reduction. */
-function allStates(space: Space): ReadonlyMap<string, Row> {
+function allStates(space: StateSpace): ReadonlyMap<string, Row> {
   const found = new Map([[space.initial.join(), space.initial]]);
   const waiting = [space.initial];
   for (let row = waiting.pop(); row !== undefined; row = waiting.pop()) {
@@ -30,7 +30,7 @@ function allStates(space: Space): ReadonlyMap<string, Row> {
 }
 
 test('symmetry reduction keeps exactly one state of each equivalence class', () => {
-  const space = new Space(smallWorld());
+  const space = new StateSpace(smallWorld());
   assert.equal(
     space.symmetries.length,
     5,
@@ -48,7 +48,7 @@ test('symmetry reduction does not swap nodes that the model treats differently',
   const [a] = ids;
   assert.ok(a !== undefined);
   const world = { ...smallWorld(), mayTimeOut: [a] };
-  assert.equal(new Space(world).symmetries.length, 1, 'only b and c can change names');
+  assert.equal(new StateSpace(world).symmetries.length, 1, 'only b and c can change names');
 });
 
 test('exploration stops at maxStates', () => {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { NodeFacts } from '../../../../src/lab/simulate/exploration/automaton.ts';
 import type { Disk } from '../../../../src/lab/simulate/exploration/disk.ts';
 import type { EntryKey } from '../../../../src/lab/simulate/exploration/entry-key.ts';
-import { BrokenRule, checkPromise } from '../../../../src/lab/simulate/exploration/promises.ts';
+import { BrokenRule, checkSentMessage } from '../../../../src/lab/simulate/exploration/promises.ts';
 import {
   advance,
   type Change,
@@ -142,9 +142,9 @@ test('the explorer rejects a vote that is not persisted, and a second vote in on
   const disk = (currentTerm: number, votedFor: string | null): Disk =>
     ({ hardState: { currentTerm, votedFor }, snapshot: null, entries: [] }) as unknown as Disk;
   const view = { currentTerm: 2 } as RaftView;
-  assert.throws(() => checkPromise(granted, view, disk(1, null), null), /is persisted before/);
-  assert.throws(() => checkPromise(granted, view, disk(2, 'c'), null), /is persisted before/);
+  assert.throws(() => checkSentMessage(granted, view, disk(1, null), null), /is persisted before/);
+  assert.throws(() => checkSentMessage(granted, view, disk(2, 'c'), null), /is persisted before/);
   const earlier = { term: 2, candidate: String(c) };
-  assert.throws(() => checkPromise(granted, view, disk(2, 'b'), earlier), /one vote per term/);
-  assert.deepEqual(checkPromise(granted, view, disk(2, 'b'), null), { term: 2, candidate: b });
+  assert.throws(() => checkSentMessage(granted, view, disk(2, 'b'), earlier), /one vote per term/);
+  assert.deepEqual(checkSentMessage(granted, view, disk(2, 'b'), null), { term: 2, candidate: b });
 });

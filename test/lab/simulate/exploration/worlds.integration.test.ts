@@ -43,12 +43,13 @@ const newRows: string[] = [];
 for (const world of worlds) {
   const expected = documented().get(world.name);
   // A bug in the core can make the state space far larger than expected.
-  const most = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
+  const maxStates = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
   const register = deepUnless((expected?.states ?? 0) <= largest);
   register(`exploration finds no violation in model ${world.name}: ${world.aim}`, () => {
-    const { verdict, figures } = explore(world, { maxStates: most });
-    const tale = verdict.kind === 'violation' ? [...verdict.tale.steps, verdict.tale.end] : [];
-    assert.equal(verdict.kind, 'complete', tale.join('\n'));
+    const { verdict, figures } = explore(world, { maxStates });
+    const counterexample =
+      verdict.kind === 'violation' ? [...verdict.tale.steps, verdict.tale.end] : [];
+    assert.equal(verdict.kind, 'complete', counterexample.join('\n'));
     if (isUpdate) newRows.push(rowOf(world, figures));
     else assert.equal(rowOf(world, figures), expected?.row);
   });

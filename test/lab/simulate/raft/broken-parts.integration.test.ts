@@ -18,7 +18,7 @@ type LinKvStore = LogStore<LoggedCommand>;
 type Write = StoreWrite<LoggedCommand>;
 
 /** Returns the first violation in up to 20 seeds. */
-async function findFault(system: System, changes: PlanChanges = {}): Promise<Violation> {
+async function findViolation(system: System, changes: PlanChanges = {}): Promise<Violation> {
   for (let seed = 1; seed <= 20; seed++) {
     const plan = drawPlan(seed, { faultyMs: 3000, ...changes });
     const { violation } = await new Simulation(plan, system).run();
@@ -55,7 +55,7 @@ function withMessages(change: (body: Body, src: string) => Body): System {
 }
 
 deepTest('the simulator reports no violation when no component is broken', async () => {
-  await assert.rejects(findFault(withWrites((write) => write)), /no violation was detected/);
+  await assert.rejects(findViolation(withWrites((write) => write)), /no violation was detected/);
 });
 
 test('the simulator detects a disk that acknowledges writes before they are durable', async () => {
@@ -67,7 +67,7 @@ test('the simulator detects a disk that acknowledges writes before they are dura
     },
   }));
   for (const files of [0, 1] as const) {
-    const { net, rule } = await findFault(eager, { faults: { diskMs: 10, files } });
+    const { net, rule } = await findViolation(eager, { faults: { diskMs: 10, files } });
     assert.equal(net, 'invariants');
     assert.match(rule, /is durable before|is acknowledged is durable|durable on a quorum/);
   }
@@ -77,12 +77,12 @@ test('the simulator detects a file format that alters commands', async () => {
   const { encode } = linKvSystem.commandFormat;
   const decode = (): LoggedCommand => ({ kind: 'openSession', owner: { node: 'n9', life: 9 } });
   const system = { ...linKvSystem, commandFormat: { encode, decode } };
-  const { rule } = await findFault(system, { faults: { files: 1 } });
+  const { rule } = await findViolation(system, { faults: { files: 1 } });
   assert.equal(rule, 'a store comes back with what it has acknowledged');
 });
 
 test('the simulator detects a disk that loses the vote', async () => {
-  const { rule } = await findFault(
+  const { rule } = await findViolation(
     withWrites((write) => ({
       ...write,
       hardState: write.hardState === null ? null : { ...write.hardState, votedFor: null },
@@ -92,12 +92,12 @@ test('the simulator detects a disk that loses the vote', async () => {
 });
 
 test('the simulator detects a disk that loses the term', async () => {
-  const { rule } = await findFault(withWrites((write) => ({ ...write, hardState: null })));
+  const { rule } = await findViolation(withWrites((write) => ({ ...write, hardState: null })));
   assert.match(rule, /durable before/);
 });
 
 deepTest('the simulator detects a disk that ignores log truncation', async () => {
-  const { net } = await findFault(
+  const { net } = await findViolation(
     withWrites((write) => ({ ...write, truncateFrom: null })),
     // Without deposed leaders nothing is truncated.
     { faults: { partitionEveryMs: 300, latencyMs: 20 } },
@@ -113,7 +113,7 @@ test('the simulator detects a disk that loses its last entry on restart', async 
       return { ...stored, entries: stored.entries.slice(0, -1) };
     },
   }));
-  const { rule } = await findFault(forgetful, { faults: { crashEveryMs: 300 } });
+  const { rule } = await findViolation(forgetful, { faults: { crashEveryMs: 300 } });
   assert.equal(rule, 'a node remembers its log');
 });
 
@@ -121,11 +121,11 @@ test('the simulator detects a network that alters terms', async () => {
   const raise = withMessages((body) =>
     body.type === 'appendResponse' ? { ...body, term: Number(body['term']) + 1 } : body,
   );
-  await findFault(raise);
+  await findViolation(raise);
 });
 
 test('the simulator detects a network that alters commands', async () => {
-  const { rule } = await findFault(
+  const { rule } = await findViolation(
     withMessages((body, src) =>
       body.type === 'appendRequest' && src === 'n1'
         ? JSON.parse(JSON.stringify(body).replaceAll('"value":3', '"value":4'))
@@ -137,7 +137,7 @@ test('the simulator detects a network that alters commands', async () => {
 
 test('the simulator detects a node that returns wrong values to reads', async () => {
   let reads = 0;
-  const { net } = await findFault(
+  const { net } = await findViolation(
     withMessages((body) =>
       body.type === 'read_ok' && ++reads % 20 === 0 ? { ...body, value: 9 } : body,
     ),
@@ -147,7 +147,7 @@ test('the simulator detects a node that returns wrong values to reads', async ()
 
 test('the simulator detects a node that reports a successful write as failed', async () => {
   let writes = 0;
-  const { net } = await findFault(
+  const { net } = await findViolation(
     withMessages((body) =>
       body.type === 'write_ok' && ++writes % 5 === 0
         ? { type: 'error', code: 11, text: 'no', in_reply_to: body.in_reply_to ?? 0 }
@@ -158,7 +158,7 @@ test('the simulator detects a node that reports a successful write as failed', a
 });
 
 test('the simulator detects a response of the wrong type', async () => {
-  const { net, rule } = await findFault(
+  const { net, rule } = await findViolation(
     withMessages((body) => (body.type === 'write_ok' ? { ...body, type: 'cas_ok' } : body)),
   );
   assert.deepEqual([net, rule], ['node', 'nodes answer what was asked']);
@@ -172,17 +172,17 @@ test('the simulator detects a missing or duplicate response', async () => {
     let answers = 0;
     const start = (context: Context) => {
       const send: typeof context.send = (message) => {
-        const isMeant = message.body.type === 'write_ok' && ++answers % 9 === 0;
-        for (let copy = 0; copy < (isMeant ? copies : 1); copy++) context.send(message);
+        const isAffected = message.body.type === 'write_ok' && ++answers % 9 === 0;
+        for (let copy = 0; copy < (isAffected ? copies : 1); copy++) context.send(message);
       };
       return linKvSystem.start({ ...context, send });
     };
-    assert.equal((await findFault({ ...linKvSystem, start })).rule, wanted);
+    assert.equal((await findViolation({ ...linKvSystem, start })).rule, wanted);
   }
 });
 
 test("the simulator reports a liveness violation if one node's messages are all unusable", async () => {
-  const { net } = await findFault(
+  const { net } = await findViolation(
     withMessages((body, src) => (src === 'n1' ? { type: 'nothing' } : body)),
     { nodes: 3 },
   );
@@ -197,7 +197,7 @@ test('the simulator detects a node that halts without a cause', async () => {
       return linKvSystem.start(context);
     },
   };
-  const { net, detail } = await findFault(stopping);
+  const { net, detail } = await findViolation(stopping);
   assert.deepEqual([net, detail], ['node', 'tired']);
 });
 
@@ -209,14 +209,14 @@ deepTest(
       saveSnapshot: (_meta, _data, done) => done(new Error('the disk is full')),
     }));
     await assert.rejects(
-      findFault(full, { settings: { snapshotEntries: 3 }, faultyMs: 1000 }),
+      findViolation(full, { settings: { snapshotEntries: 3 }, faultyMs: 1000 }),
       /no violation was detected/,
     );
   },
 );
 
 test('the simulator detects a node in an infinite loop', async () => {
-  const restless: System = {
+  const looping: System = {
     ...linKvSystem,
     start(context: Context) {
       const { observer } = context;
@@ -227,7 +227,7 @@ test('the simulator detects a node in an infinite loop', async () => {
       return linKvSystem.start({ ...context, observer: { ...observer, onDrain } });
     },
   };
-  const { rule } = await findFault(restless);
+  const { rule } = await findViolation(looping);
   assert.equal(rule, 'a node comes to an end of what it does');
 });
 
@@ -243,5 +243,5 @@ test('the simulator detects a state machine that applies two commands at one pos
         },
       }),
   };
-  assert.equal((await findFault(stuttering)).net, 'machine');
+  assert.equal((await findViolation(stuttering)).net, 'machine');
 });

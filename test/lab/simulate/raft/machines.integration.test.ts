@@ -42,18 +42,18 @@ class Bank implements StateMachine<Deposit, string, number, Accounts> {
   }
 }
 
-function askBank(random: () => number): Operation<Deposit, string> {
+function bankWorkload(random: () => number): Operation<Deposit, string> {
   const account = random() < 0.5 ? 'anna' : 'ben';
   if (random() < 0.4) return { kind: 'query', query: account };
   return { kind: 'command', command: { account, amount: 1 + Math.floor(random() * 9) } };
 }
 
-async function findFault(machine: () => Bank, seeds: number): Promise<Violation | null> {
+async function findViolation(machine: () => Bank, seeds: number): Promise<Violation | null> {
   for (let seed = 1; seed <= seeds; seed++) {
     const { violation } = await simulate({
       seed,
       machine,
-      workload: askBank,
+      workload: bankWorkload,
       plan: { faultyMs: 3000, settings: { snapshotEntries: 6 } },
     });
     if (violation !== null) return violation;
@@ -62,24 +62,29 @@ async function findFault(machine: () => Bank, seeds: number): Promise<Violation 
 }
 
 test('simulate finds no violation in a correct state machine', async () => {
-  assert.equal(await findFault(() => new Bank(), isDeep ? 12 : 3), null);
+  assert.equal(await findViolation(() => new Bank(), isDeep ? 12 : 3), null);
 });
 
 test('simulate gives the same run for the same seed and custom state machine', async () => {
   const run = () =>
-    simulate({ seed: 9, machine: () => new Bank(), workload: askBank, plan: { faultyMs: 1000 } });
+    simulate({
+      seed: 9,
+      machine: () => new Bank(),
+      workload: bankWorkload,
+      plan: { faultyMs: 1000 },
+    });
   assert.equal((await run()).traceHash, (await run()).traceHash);
 });
 
 test('simulate detects a nondeterministic state machine', async () => {
   let calls = 0;
-  class Gambler extends Bank {
+  class NondeterministicBank extends Bank {
     override apply(deposit: Deposit): number {
       // The counter is shared, so nodes compute different results.
       return super.apply(deposit) + (++calls % 7 === 0 ? 1 : 0);
     }
   }
-  const fault = await findFault(() => new Gambler(), 3);
+  const fault = await findViolation(() => new NondeterministicBank(), 3);
   assert.equal(fault?.rule, 'the same commands have the same results');
 });
 
@@ -106,12 +111,12 @@ test('simulate detects a snapshot that omits part of the state', async () => {
       return { anna };
     }
   }
-  const fault = await findFault(() => new Forgetful(), 10);
+  const fault = await findViolation(() => new Forgetful(), 10);
   assert.ok(fault !== null);
 });
 
 test('simulate detects a restore that keeps old state', async () => {
-  class Sharing extends Bank {
+  class MergingRestoreBank extends Bank {
     override restore(snapshot: Accounts): void {
       // Adds to the existing state instead of replacing it.
       for (const [account, balance] of Object.entries(snapshot)) {
@@ -119,47 +124,53 @@ test('simulate detects a restore that keeps old state', async () => {
       }
     }
   }
-  const fault = await findFault(() => new Sharing(), 20);
+  const fault = await findViolation(() => new MergingRestoreBank(), 20);
   assert.equal(fault?.net, 'machine');
 });
 
 test('simulate detects a query that modifies the state', async () => {
-  class Nosy extends Bank {
+  class MutatingQueryBank extends Bank {
     override query(account: string): number {
       this.balances[account] = super.query(account) + 1;
       return super.query(account);
     }
   }
-  const fault = await findFault(() => new Nosy(), 3);
+  const fault = await findViolation(() => new MutatingQueryBank(), 3);
   assert.ok(fault !== null);
 });
 
 test('simulate detects a state machine that throws, and reports its error', async () => {
-  class Fragile extends Bank {
+  class ThrowingBank extends Bank {
     override apply(deposit: Deposit): number {
       const balance = super.apply(deposit);
       if (balance > 60) throw new RangeError('no account holds so much');
       return balance;
     }
   }
-  const fault = await findFault(() => new Fragile(), 3);
+  const fault = await findViolation(() => new ThrowingBank(), 3);
   assert.equal(fault?.net, 'node');
   assert.match(fault?.detail ?? '', /no account holds so much/);
   // A run that only compares machines ends with a result, too.
   const plan = { faultyMs: 3000 };
-  const machine = () => new Fragile();
-  const result = await simulate({ seed: 1, machine, workload: askBank, plan, nets: ['machine'] });
+  const machine = () => new ThrowingBank();
+  const result = await simulate({
+    seed: 1,
+    machine,
+    workload: bankWorkload,
+    plan,
+    nets: ['machine'],
+  });
   assert.equal(result.violation, null);
 });
 
 test('simulate detects a state machine that mutates its command', async () => {
-  class Careless extends Bank {
+  class CommandMutatingBank extends Bank {
     override apply(deposit: Deposit): number {
       Object.assign(deposit, { amount: 0 });
       return super.apply(deposit);
     }
   }
-  const fault = await findFault(() => new Careless(), 3);
+  const fault = await findViolation(() => new CommandMutatingBank(), 3);
   assert.match(fault?.detail ?? '', /read only property 'amount'/);
 });
 
@@ -176,7 +187,7 @@ deepTest('explainFailure shrinks a failing run of a custom state machine', async
       plan,
       faults: plan.faults,
       machine: () => new Forgetful(),
-      workload: askBank,
+      workload: bankWorkload,
     });
   const isFailing = async (seed: number): Promise<boolean> =>
     (await run(drawPlan(seed, { faultyMs: 2000 }))).violation !== null;
@@ -201,6 +212,6 @@ test('simulate requires a workload and serializable snapshots for a custom state
       return new Map([['anna', 1]]) as unknown as Accounts;
     }
   }
-  const fault = await findFault(() => new WithMap(), 3);
+  const fault = await findViolation(() => new WithMap(), 3);
   assert.match(fault?.detail ?? '', /snapshotFormat is required/);
 });

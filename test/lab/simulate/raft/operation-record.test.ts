@@ -31,7 +31,7 @@ class Sum {
   }
 }
 
-type Word =
+type HistoryEvent =
   | { readonly ask: number; readonly add: number }
   | { readonly ask: number }
   | { readonly answer: number; readonly result: number; readonly index: number }
@@ -52,31 +52,31 @@ type Entry = number | SessionCommand<NumberedCommand<number>>;
 /**
  * @param log the log entries. A number n is shorthand for operation n, a command that adds n
  */
-function judge(log: readonly Entry[], words: readonly Word[]): string {
+function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
   const record = new OperationRecord<number, null, number>(() => new Sum(), {
     ...defaultSessionLimits,
     resultWeight: 100,
   });
   const asked = new Map<number, Parameters<typeof record.invoke>[2]>();
-  for (const word of words) {
-    if ('ask' in word) {
+  for (const event of events) {
+    if ('ask' in event) {
       const operation =
-        'add' in word
-          ? ({ kind: 'command', command: word.add } as const)
+        'add' in event
+          ? ({ kind: 'command', command: event.add } as const)
           : ({ kind: 'query', query: null } as const);
-      const numbered = { number: word.ask, operation };
-      asked.set(word.ask, numbered);
+      const numbered = { number: event.ask, operation };
+      asked.set(event.ask, numbered);
       record.invoke(0, 0, numbered);
       continue;
     }
-    const number = 'answer' in word ? word.answer : word.refuse;
+    const number = 'answer' in event ? event.answer : event.refuse;
     const numbered = asked.get(number);
     assert.ok(numbered !== undefined);
     const outcome: Outcome<number> =
-      'answer' in word
-        ? { kind: 'done', result: word.result, index: asLogIndex(word.index) }
+      'answer' in event
+        ? { kind: 'done', result: event.result, index: asLogIndex(event.index) }
         : { kind: 'refused', reason: 'noLeader' };
-    record.complete(0, 0, numbered, { type: 'answer' in word ? 'ok' : 'fail', outcome });
+    record.complete(0, 0, numbered, { type: 'answer' in event ? 'ok' : 'fail', outcome });
   }
   // Open the session at index 0, so that the commands start at index 1.
   const opening: LogEntry = {
@@ -90,27 +90,27 @@ function judge(log: readonly Entry[], words: readonly Word[]): string {
     const command = typeof entry === 'number' ? addition(entry, at + 1) : entry;
     return { kind: 'command', index: asLogIndex(at + 1), term: asTerm(1), command, bytes: 1 };
   });
-  const opinion = record.judge([opening, ...entries]);
-  return opinion.verdict === 'valid' ? 'valid' : opinion.rule;
+  const checked = record.check([opening, ...entries]);
+  return checked.verdict === 'valid' ? 'valid' : checked.rule;
 }
 
 const linearizable = 'what clients saw is linearizable';
 
 test('the history check compares each result with the state machine at that log index', () => {
-  const words = [
+  const events = [
     { ask: 1, add: 1 },
     { ask: 2, add: 2 },
     { answer: 2, result: 3, index: 2 },
     { answer: 1, result: 1, index: 1 },
   ];
-  assert.equal(judge([1, 2], words), 'valid');
-  assert.equal(judge([2, 1], words), 'what was answered is committed');
-  const wrong = [...words.slice(0, 3), { answer: 1, result: 2, index: 1 }];
-  assert.equal(judge([1, 2], wrong), 'answers are those of the machine');
+  assert.equal(check([1, 2], events), 'valid');
+  assert.equal(check([2, 1], events), 'what was answered is committed');
+  const wrong = [...events.slice(0, 3), { answer: 1, result: 2, index: 1 }];
+  assert.equal(check([1, 2], wrong), 'answers are those of the machine');
 });
 
 test('the history check rejects a command that takes effect twice', () => {
-  assert.equal(judge([1, 1], [{ ask: 1, add: 1 }]), 'a command takes effect once');
+  assert.equal(check([1, 1], [{ ask: 1, add: 1 }]), 'a command takes effect once');
 });
 
 test('the history check ignores a deduplicated retry, but accepts its index in the response', () => {
@@ -120,82 +120,82 @@ test('the history check ignores a deduplicated retry, but accepts its index in t
     { ask: 2, add: 2 },
     { answer: 2, result: 3, index: 2 },
   ];
-  assert.equal(judge(log, [...ask, { answer: 1, result: 1, index: 3 }]), 'valid');
+  assert.equal(check(log, [...ask, { answer: 1, result: 1, index: 3 }]), 'valid');
   assert.equal(
-    judge(log, [...ask, { answer: 1, result: 4, index: 3 }]),
+    check(log, [...ask, { answer: 1, result: 4, index: 3 }]),
     'answers are those of the machine',
   );
 });
 
 test('the history check ignores a command with an unknown session or an outdated sequence number', () => {
   const gone = [{ ask: 1, add: 1 }, { refuse: 1 }];
-  assert.equal(judge([addition(1, 1, 1, 9)], gone), 'valid');
-  assert.equal(judge([addition(2, 2, 2), addition(1, 1)], [...gone, { ask: 2, add: 2 }]), 'valid');
+  assert.equal(check([addition(1, 1, 1, 9)], gone), 'valid');
+  assert.equal(check([addition(2, 2, 2), addition(1, 1)], [...gone, { ask: 2, add: 2 }]), 'valid');
 });
 
 test('the history check requires acknowledged commands in the log, and rejected ones not in it', () => {
   const ask = { ask: 1, add: 1 };
   assert.equal(
-    judge([], [ask, { answer: 1, result: 1, index: 1 }]),
+    check([], [ask, { answer: 1, result: 1, index: 1 }]),
     'what was answered is committed',
   );
-  assert.equal(judge([1], [ask, { refuse: 1 }]), 'what was refused never takes effect');
-  assert.equal(judge([], [ask, { refuse: 1 }]), 'valid');
+  assert.equal(check([1], [ask, { refuse: 1 }]), 'what was refused never takes effect');
+  assert.equal(check([], [ask, { refuse: 1 }]), 'valid');
 });
 
 test('the history check accepts an unanswered command whether or not it takes effect', () => {
-  assert.equal(judge([1], [{ ask: 1, add: 1 }]), 'valid');
-  assert.equal(judge([], [{ ask: 1, add: 1 }]), 'valid');
+  assert.equal(check([1], [{ ask: 1, add: 1 }]), 'valid');
+  assert.equal(check([], [{ ask: 1, add: 1 }]), 'valid');
 });
 
 test('the history check rejects a log order that contradicts real-time order', () => {
-  const words = [
+  const events = [
     { ask: 1, add: 1 },
     { answer: 1, result: 3, index: 2 },
     { ask: 2, add: 2 },
     { answer: 2, result: 2, index: 1 },
   ];
-  assert.equal(judge([2, 1], words), linearizable);
+  assert.equal(check([2, 1], events), linearizable);
 });
 
 test('the history check requires a query to see all commands acknowledged before it', () => {
-  const words = (seen: number) => [
+  const events = (seen: number) => [
     { ask: 1, add: 1 },
     { answer: 1, result: 1, index: 1 },
     { ask: 7 },
     { answer: 7, result: seen, index: 1 },
   ];
-  assert.equal(judge([1], words(1)), 'valid');
-  assert.equal(judge([1], words(0)), linearizable);
+  assert.equal(check([1], events(1)), 'valid');
+  assert.equal(check([1], events(0)), linearizable);
 });
 
 test('the history check lets a query see concurrent commands, but not later ones', () => {
-  const beside = [{ ask: 7 }, { ask: 1, add: 1 }, { answer: 7, result: 1, index: 1 }];
-  assert.equal(judge([1], beside), 'valid');
+  const concurrent = [{ ask: 7 }, { ask: 1, add: 1 }, { answer: 7, result: 1, index: 1 }];
+  assert.equal(check([1], concurrent), 'valid');
   const later = [{ ask: 7 }, { answer: 7, result: 1, index: 1 }, { ask: 1, add: 1 }];
-  assert.equal(judge([1], later), linearizable);
+  assert.equal(check([1], later), linearizable);
 });
 
 test('the history check requires monotonic reads', () => {
-  const words = (first: number, second: number) => [
+  const events = (first: number, second: number) => [
     { ask: 1, add: 1 },
     { ask: 7 },
     { answer: 7, result: first, index: 1 },
     { ask: 8 },
     { answer: 8, result: second, index: 1 },
   ];
-  assert.equal(judge([1], words(0, 1)), 'valid');
-  assert.equal(judge([1], words(1, 0)), linearizable);
+  assert.equal(check([1], events(0, 1)), 'valid');
+  assert.equal(check([1], events(1, 0)), linearizable);
 });
 
 test('the history check rejects a query that sees a pending command but misses an acknowledged one', () => {
   // The query sees only the first command, although the second was already acknowledged at index 2.
-  const words = [
+  const events = [
     { ask: 1, add: 1 },
     { ask: 2, add: 2 },
     { answer: 2, result: 3, index: 2 },
     { ask: 7 },
     { answer: 7, result: 1, index: 1 },
   ];
-  assert.equal(judge([1, 2], words), linearizable);
+  assert.equal(check([1, 2], events), linearizable);
 });

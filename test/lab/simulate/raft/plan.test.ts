@@ -6,7 +6,7 @@ test('generated timeouts are long enough for nodes that defer their work', () =>
   // Regression: with the first seed, a client timed out after 50 ms, but its request took 70 ms.
   for (const seed of [4_411_314, ...Array.from({ length: 5000 }, (_, position) => position)]) {
     const { requestTimeoutMs, clientTimeoutMs, faults } = drawPlan(seed);
-    const least = Math.min(requestTimeoutMs, clientTimeoutMs);
-    assert.ok(least >= 10 * faults.deferMs, `seed ${seed}: ${least} ms`);
+    const minTimeoutMs = Math.min(requestTimeoutMs, clientTimeoutMs);
+    assert.ok(minTimeoutMs >= 10 * faults.deferMs, `seed ${seed}: ${minTimeoutMs} ms`);
   }
 });

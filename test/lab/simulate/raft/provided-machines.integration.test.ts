@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../src/lab/simulator.ts';
-import { drawnMachines } from '../../../machine/drawn-operations.ts';
+import { machineFixtures } from '../../../machine/drawn-operations.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
-for (const { name, kit, draw } of drawnMachines) {
+for (const { name, kit, draw } of machineFixtures) {
   test(`the ${name} state machine passes simulations with faults`, async () => {
     let ok = 0;
     for (let seed = 1; seed <= (isDeep ? 6 : 2); seed++) {

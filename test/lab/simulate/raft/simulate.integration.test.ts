@@ -77,15 +77,15 @@ test('drawPlan applies overrides without changing the other generated values', (
 
 test('the first 100 seeds enable every fault, some at maximum intensity', () => {
   const plans = Array.from({ length: 100 }, (_, at) => drawPlan(at + 1));
-  const most = (strength: (plan: (typeof plans)[number]) => number): number =>
+  const largest = (strength: (plan: (typeof plans)[number]) => number): number =>
     Math.max(...plans.map(strength));
-  assert.ok(most(({ faults }) => faults.loss) >= 0.3);
-  assert.ok(most(({ faults }) => faults.duplication) >= 0.5);
-  assert.ok(most(({ faults }) => faults.clockSpread) >= 0.5);
-  assert.ok(most(({ faults }) => faults.massCrash) > 0.3);
+  assert.ok(largest(({ faults }) => faults.loss) >= 0.3);
+  assert.ok(largest(({ faults }) => faults.duplication) >= 0.5);
+  assert.ok(largest(({ faults }) => faults.clockSpread) >= 0.5);
+  assert.ok(largest(({ faults }) => faults.massCrash) > 0.3);
   const electionMs = ({ settings, tickMs }: (typeof plans)[number]): number =>
     settings.electionTimeoutTicks.min * tickMs;
-  assert.ok(most((plan) => plan.faults.spikeMs / electionMs(plan)) > 9, 'ten election timeouts');
+  assert.ok(largest((plan) => plan.faults.spikeMs / electionMs(plan)) > 9, 'ten election timeouts');
   for (const fault of Object.keys(drawPlan(1).faults) as (keyof ReturnType<
     typeof drawPlan
   >['faults'])[]) {

@@ -40,46 +40,46 @@ function open(faults: Partial<DiskFaults> = {}, seed = 1) {
       onSnapshot() {},
     },
   );
-  const said: string[] = [];
+  const acks: string[] = [];
   const save = (...indices: readonly number[]): void =>
     store.write(write(...indices), (failure) => {
-      said.push(`${indices.join(' ')}: ${failure?.message ?? 'durable'}`);
+      acks.push(`${indices.join(' ')}: ${failure?.message ?? 'durable'}`);
     });
   const kept = async (): Promise<number[]> =>
     (await store.load()).entries.map(({ index }) => index);
-  return { clock, store, save, kept, said, durable };
+  return { clock, store, save, kept, said: acks, durable };
 }
 
 test('SimulatedLogStore acknowledges writes synchronously if diskMs is 0', async () => {
-  const { save, kept, said, durable } = open();
+  const { save, kept, said: acks, durable } = open();
   save(1, 2);
-  assert.deepEqual(said, ['1 2: durable']);
+  assert.deepEqual(acks, ['1 2: durable']);
   assert.deepEqual(durable, [1, 2]);
   assert.deepEqual(await kept(), [1, 2]);
 });
 
 test('a slow SimulatedLogStore acknowledges writes in order, with group commit', async () => {
-  const { clock, save, said, durable } = open({ diskMs: 10 });
+  const { clock, save, said: acks, durable } = open({ diskMs: 10 });
   save(1);
   save(2);
   save(3);
-  assert.deepEqual(said, []);
+  assert.deepEqual(acks, []);
   assert.deepEqual(durable, []);
-  while (said.length === 0) assert.ok(clock.runNext(100));
-  assert.deepEqual(said, ['1: durable']);
-  while (said.length === 1) assert.ok(clock.runNext(100));
-  assert.deepEqual(said, ['1: durable', '2: durable', '3: durable']);
+  while (acks.length === 0) assert.ok(clock.runNext(100));
+  assert.deepEqual(acks, ['1: durable']);
+  while (acks.length === 1) assert.ok(clock.runNext(100));
+  assert.deepEqual(acks, ['1: durable', '2: durable', '3: durable']);
   assert.deepEqual(durable, [1, 2, 3]);
 });
 
 test('a crash of SimulatedLogStore loses unsynced writes, and never calls their callbacks', async () => {
-  const { clock, store, save, kept, said } = open({ diskMs: 10 });
+  const { clock, store, save, kept, said: acks } = open({ diskMs: 10 });
   save(1);
-  while (said.length === 0) assert.ok(clock.runNext(100));
+  while (acks.length === 0) assert.ok(clock.runNext(100));
   save(2);
   store.crash();
   await clock.advance(100);
-  assert.deepEqual(said, ['1: durable']);
+  assert.deepEqual(acks, ['1: durable']);
   assert.deepEqual(await kept(), [1]);
 });
 
@@ -98,18 +98,18 @@ test('a crash of SimulatedLogStore may keep any prefix of the unsynced entries',
 });
 
 test('after a write failure, SimulatedLogStore fails all writes until the restart', async () => {
-  const { clock, store, save, kept, said } = open({ diskFailure: 1 });
+  const { clock, store, save, kept, said: acks } = open({ diskFailure: 1 });
   save(1);
   save(2);
   await clock.advance(100);
   assert.ok(
-    said.length >= 2 && said.every((line) => line.endsWith('simulated disk write failure')),
+    acks.length >= 2 && acks.every((line) => line.endsWith('simulated disk write failure')),
   );
   store.crash();
   store.setFaults(instant);
   assert.deepEqual(await kept(), []);
   save(1);
-  assert.equal(said.at(-1), '1: durable');
+  assert.equal(acks.at(-1), '1: durable');
 });
 
 test('a corrupted SimulatedLogStore fails to load', async () => {

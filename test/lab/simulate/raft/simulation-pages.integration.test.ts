@@ -52,16 +52,16 @@ test('a valid simulation writes a report whose operations link to its diagram', 
 });
 
 test('a non-linearizable history writes a counterexample page, which a later valid run removes', async () => {
-  let isTold = false;
+  let isAltered = false;
   const reads = new Set<number>();
   const { run } = await listenTo(5, (event) => {
     if (event.kind === 'invoke' && event.f === 'read') reads.add(event.operation);
     const isRead = event.kind === 'complete' && event.type === 'ok' && reads.has(event.operation);
-    if (!isRead || event.timeMs < 1000 || isTold) return event;
-    isTold = true;
+    if (!isRead || event.timeMs < 1000 || isAltered) return event;
+    isAltered = true;
     return { ...event, value: 99 };
   });
-  assert.ok(isTold);
+  assert.ok(isAltered);
   assert.equal(run.checked?.verdict, 'invalid');
   const files = ['report.html', 'diagram.html', 'counterexample.html'];
   assert.deepEqual(writeRunPages(directory, run), files);

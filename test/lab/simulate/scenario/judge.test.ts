@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scenarioCommand } from '../../../../src/lab/cli/scenario-command.ts';
-import { Judge } from '../../../../src/lab/simulate/scenario/judge.ts';
+import { ScenarioChecker } from '../../../../src/lab/simulate/scenario/judge.ts';
 import { playScenario, runScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { attemptScript } from '../../../../src/lab/simulate/shrinking/shrink-script.ts';
@@ -17,7 +17,7 @@ import {
   InvariantViolation,
   Raft,
 } from '../../../../src/raft/index.ts';
-import { withHastyCore } from '../shrinking/broken-core.ts';
+import { withSendBeforePersist } from '../shrinking/broken-core.ts';
 
 const script = ['cluster n1 n2', 'disk slow', 'timeout n1', 'deliver', 'deliver', 'sync', 'tick'];
 const election = [
@@ -48,7 +48,7 @@ async function capture(run: () => number): Promise<{ status: number; printed: st
 }
 
 test('a specification violation stops a scenario at the line that causes it', async () => {
-  await withHastyCore(() => {
+  await withSendBeforePersist(() => {
     const { breach, text } = playScenario(parseScript('it', election));
     assert.deepEqual([breach?.by, breach?.node, breach?.place], ['specification', 'n1', 'it:5']);
     assert.equal(breach?.rule, rule);
@@ -66,7 +66,7 @@ test('"expect broken" accepts only the named rule, directly after its violation'
   const whole = election.split('\n').slice(0, 5).join('\n');
   const run = (...more: readonly string[]) =>
     playScenario(parseScript('it', [whole, ...more].join('\n')));
-  await withHastyCore(() => {
+  await withSendBeforePersist(() => {
     const { breach, failures } = run(`expect broken ${rule}`, 'deliver nonsense');
     assert.deepEqual([breach, failures], [null, []]);
     assert.match(run('expect broken another').failures[0] ?? '', /but it: a candidate asks/);
@@ -80,7 +80,7 @@ test('"expect broken" accepts only the named rule, directly after its violation'
 });
 
 test('specification checks are off in scenarios that forge messages or preset logs or terms', async () => {
-  await withHastyCore(() => {
+  await withSendBeforePersist(() => {
     for (const line of ['term n1 1', 'log n1 1', 'receive n1 timeoutNow from n2 term=0']) {
       const lines = election.replace('\n\n', `\n${line}\n`);
       assert.equal(playScenario(parseScript('it', lines)).breach, null, line);
@@ -89,12 +89,12 @@ test('specification checks are off in scenarios that forge messages or preset lo
 });
 
 test('the scenario checker records a failed assertion of the core as a violation', () => {
-  const judge = new Judge(['n1']);
+  const checker = new ScenarioChecker(['n1']);
   const fail = (): never => {
     throw new InvariantViolation('it cannot be');
   };
-  assert.throws(() => judge.watch('n1', fail), /it cannot be/);
-  assert.deepEqual(judge.breach, { by: 'core', rule: 'it cannot be', node: 'n1', detail: '' });
+  assert.throws(() => checker.watch('n1', fail), /it cannot be/);
+  assert.deepEqual(checker.breach, { by: 'core', rule: 'it cannot be', node: 'n1', detail: '' });
 });
 
 test('the scenario checker records any other exception from the core as a violation', () => {
@@ -111,9 +111,9 @@ test('the scenario checker records any other exception from the core as a violat
 });
 
 test('the scenario checker keeps only the first violation', () => {
-  const judge = new Judge(['n1', 'n2', 'n3']);
+  const checker = new ScenarioChecker(['n1', 'n2', 'n3']);
   const vote = (to: string) => () =>
-    judge.sent({
+    checker.sent({
       kind: 'voteResponse',
       from: asNodeId('n1'),
       to: asNodeId(to),
@@ -124,7 +124,7 @@ test('the scenario checker keeps only the first violation', () => {
     });
   assert.throws(vote('n2'));
   assert.throws(vote('n3'));
-  assert.equal(judge.breach?.rule, 'a vote is durable before it is given');
+  assert.equal(checker.breach?.rule, 'a vote is durable before it is given');
 });
 
 test('raftwright scenario exits with 0 on success and 1 on failure, and rejects invalid scripts', async () => {
@@ -141,7 +141,9 @@ test('raftwright scenario exits with 0 on success and 1 on failure, and rejects 
     const wrong = await capture(() => scenarioCommand([file(`${election}\nexpect n1 leader`)]));
     assert.equal(wrong.status, 1);
     assert.match(wrong.printed, /script.txt:8: expect n1 leader\n {2}but n1: candidate\n$/);
-    const broken = await withHastyCore(() => capture(() => scenarioCommand([file(election)])));
+    const broken = await withSendBeforePersist(() =>
+      capture(() => scenarioCommand([file(election)])),
+    );
     assert.equal(broken.status, 1);
     assert.match(
       broken.printed,

@@ -11,7 +11,7 @@ import { formatMessage, parseForged } from '../../../../src/lab/simulate/scenari
 import { formatEntries, parseEntries } from '../../../../src/lab/simulate/scenario/notation.ts';
 import { Requests } from '../../../../src/lab/simulate/scenario/requests.ts';
 import { commands, runScenario } from '../../../../src/lab/simulate/scenario/run.ts';
-import { type Judged, Safety } from '../../../../src/lab/simulate/scenario/safety.ts';
+import { type CheckedNode, Safety } from '../../../../src/lab/simulate/scenario/safety.ts';
 import { parseScenario, type Scenario } from '../../../../src/lab/simulate/scenario/script.ts';
 import { printTrace } from '../../../../src/lab/simulate/scenario/trace.ts';
 import { asNodeId, asTerm, type Effect, type Message } from '../../../../src/raft/index.ts';
@@ -261,7 +261,7 @@ test('with "disk slowSnapshots", a snapshot stays pending until "save"', () => {
 });
 
 test('the scenario safety check detects two leaders in a term, and two commands at an index', () => {
-  const leads = (term: number): Judged['roleChanges'][number] => ({
+  const leads = (term: number): CheckedNode['roleChanges'][number] => ({
     kind: 'roleChange',
     role: 'leader',
     previousRole: 'candidate',
@@ -269,7 +269,7 @@ test('the scenario safety check detects two leaders in a term, and two commands 
     leader: null,
     reason: 'electionWon',
   });
-  const judge = (...nodes: readonly Omit<Judged, 'id'>[]) =>
+  const check = (...nodes: readonly Omit<CheckedNode, 'id'>[]) =>
     new Safety().check(nodes.map((node, at) => ({ id: asNodeId(`n${at + 1}`), ...node })));
   const nothing = { roleChanges: [], applied: [], restored: { index: 0, commands: [] } };
   const applied = (text: string) => ({ ...nothing, applied: parseEntries(text, 0) });
@@ -278,11 +278,11 @@ test('the scenario safety check detects two leaders in a term, and two commands 
     ...nothing,
     restored: { index, commands },
   });
-  assert.equal(judge(leading(1), leading(2), applied('1,2:a'), applied('1')), null);
-  assert.equal(judge(leading(2), leading(2)), 'n1 and n2 both lead term 2');
-  assert.match(`${judge(applied('1,2:a'), applied('1,2:b'))}`, /n2 commits 2@2:b where 2@2:a is/);
-  assert.equal(judge(applied('1:noop,2:a'), restored(2, 'a'), restored(3, 'a', 'b')), null);
-  assert.match(`${judge(applied('1:a,2:b'), restored(2, 'b'))}`, /n2 restores b where a b is/);
+  assert.equal(check(leading(1), leading(2), applied('1,2:a'), applied('1')), null);
+  assert.equal(check(leading(2), leading(2)), 'n1 and n2 both lead term 2');
+  assert.match(`${check(applied('1,2:a'), applied('1,2:b'))}`, /n2 commits 2@2:b where 2@2:a is/);
+  assert.equal(check(applied('1:noop,2:a'), restored(2, 'a'), restored(3, 'a', 'b')), null);
+  assert.match(`${check(applied('1:a,2:b'), restored(2, 'b'))}`, /n2 restores b where a b is/);
 });
 
 test('diffLines shows the changed lines with context', () => {
@@ -301,7 +301,7 @@ test('the scenario README documents every command and expectation', () => {
     /\s+/g,
     ' ',
   );
-  for (const { usage, does } of Object.values(commands)) {
+  for (const { usage, description: does } of Object.values(commands)) {
     assert.ok(
       page.includes(`- \`${usage}\`: ${does}`),
       `test/scenarios/README.md lacks: ${usage}: ${does}`,

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { TraceEvent } from '../../../../src/lab/simulate/raft/trace.ts';
 import { formatEvents } from '../../../../src/lab/simulate/shrinking/format-events.ts';
 
-function said(...texts: readonly string[]): TraceEvent[] {
+function notes(...texts: readonly string[]): TraceEvent[] {
   return texts.map((text, at) => ({
     timeMs: 100 * at,
     kind: 'fault',
@@ -16,26 +16,26 @@ function said(...texts: readonly string[]): TraceEvent[] {
   }));
 }
 
-function told(events: readonly TraceEvent[], count = 100): string[] {
+function formatted(events: readonly TraceEvent[], count = 100): string[] {
   const lines = formatEvents(events, count).trimEnd().split('\n');
   return lines.map((line) => line.replace('fault: note: ', ''));
 }
 
 test('formatEvents collapses repeated pairs of events, and prints their count', () => {
   const tries = [1, 2, 3, 4].flatMap((n) => [`asked (request ${n})`, `no request ${n}`]);
-  assert.deepEqual(told(said('begins', ...tries, 'ends')), [
+  assert.deepEqual(formatted(notes('begins', ...tries, 'ends')), [
     '0.0000 begins',
     '(3 earlier repetitions omitted)',
     '0.7000 asked (request 4)',
     '0.8000 no request 4',
     '0.9000 ends',
   ]);
-  assert.deepEqual(told(said(...tries)).slice(0, 1), ['(3 earlier repetitions omitted)']);
+  assert.deepEqual(formatted(notes(...tries)).slice(0, 1), ['(3 earlier repetitions omitted)']);
 });
 
 test('formatEvents does not collapse events that match only partly', () => {
   const texts = ['a', 'b', 'a', 'c', 'b', 'c', 'd'];
-  const lines = told(said(...texts));
+  const lines = formatted(notes(...texts));
   assert.deepEqual(
     lines.map((line) => line.slice(-1)),
     texts,
@@ -43,5 +43,5 @@ test('formatEvents does not collapse events that match only partly', () => {
 });
 
 test('formatEvents prints only the requested number of last lines', () => {
-  assert.deepEqual(told(said('a', 'b', 'c', 'd'), 2), ['0.2000 c', '0.3000 d']);
+  assert.deepEqual(formatted(notes('a', 'b', 'c', 'd'), 2), ['0.2000 c', '0.3000 d']);
 });

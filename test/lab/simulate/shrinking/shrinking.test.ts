@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { drawPlan, type Plan } from '../../../../src/lab/simulate/raft/plan.ts';
 import { listChanges, parseChanges } from '../../../../src/lab/simulate/raft/plan-changes.ts';
 import { runPlan, simulate } from '../../../../src/lab/simulate/raft/simulate.ts';
-import type { Breach } from '../../../../src/lab/simulate/scenario/judge.ts';
+import type { ScenarioViolation } from '../../../../src/lab/simulate/scenario/judge.ts';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { explainFailure } from '../../../../src/lab/simulate/shrinking/explain-failure.ts';
@@ -15,12 +15,12 @@ import {
   shrinkScript,
 } from '../../../../src/lab/simulate/shrinking/shrink-script.ts';
 import { deepTest } from '../../../support/tiers.ts';
-import { withHastyCore } from './broken-core.ts';
+import { withSendBeforePersist } from './broken-core.ts';
 
 const limits = { maxRuns: 60, seedsPerPlan: 2, maxScriptLines: 20_000 };
 
 test('a bug in the core shrinks to a small plan, and a command and short script that reproduce it', async () => {
-  await withHastyCore(async () => {
+  await withSendBeforePersist(async () => {
     const plan = drawPlan(3, { faultyMs: 2000 });
     const failure = await runPlan(plan);
     const report = await explainFailure(plan, runPlan, limits);
@@ -49,7 +49,7 @@ test('a bug in the core shrinks to a small plan, and a command and short script 
 });
 
 test('a script shrunk from a buggy core passes with the correct core', async () => {
-  const script = await withHastyCore(async () => {
+  const script = await withSendBeforePersist(async () => {
     return (await explainFailure(drawPlan(3, { faultyMs: 2000 }), runPlan, limits)).script ?? '';
   });
   const { breach, failures } = playScenario(parseScript('it', script));
@@ -57,7 +57,7 @@ test('a script shrunk from a buggy core passes with the correct core', async () 
 });
 
 test('shrinking is deterministic, and keeps to its limits', async () => {
-  await withHastyCore(async () => {
+  await withSendBeforePersist(async () => {
     let runs = 0;
     const counted: RunPlan = (...args) => {
       runs++;
@@ -129,7 +129,7 @@ test('explainFailure rejects a plan that does not fail', async () => {
 });
 
 test('shrinkScript removes unnecessary lines, and lines that can no longer run', async () => {
-  await withHastyCore(() => {
+  await withSendBeforePersist(() => {
     const lines = [
       'cluster n1 n2 n3 seed=4',
       'read n1 r7',
@@ -144,7 +144,7 @@ test('shrinkScript removes unnecessary lines, and lines that can no longer run',
     const { breach, lines: done } = attemptScript(lines);
     assert.equal(breach?.rule, 'a candidate asks for votes when its own is durable');
     assert.equal(done.length, 7, 'the rest is not run');
-    const short = shrinkScript(lines, breach as Breach);
+    const short = shrinkScript(lines, breach as ScenarioViolation);
     assert.deepEqual(short.lines, ['cluster n1 n2', 'elect n2']);
     const impossible = ['cluster n1', 'deliver timeoutNow', 'sync n1', 'nonsense', 'tick n1'];
     assert.deepEqual(attemptScript(impossible).lines, ['cluster n1', 'tick n1']);

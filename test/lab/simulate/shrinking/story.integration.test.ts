@@ -8,21 +8,24 @@ import type { StateSummary } from '../../../../src/lab/simulate/raft/trace.ts';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { Recording } from '../../../../src/lab/simulate/shrinking/explain-failure.ts';
-import { type Story, tellStory } from '../../../../src/lab/simulate/shrinking/story.ts';
+import {
+  type ConvertedRun,
+  convertToScript,
+} from '../../../../src/lab/simulate/shrinking/story.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
 const withoutSnapshots = { snapshotEntries: 100_000, snapshotBytes: 2 ** 40 };
 
 const short: PlanChanges = { faultyMs: 150, rate: 30, settings: withoutSnapshots };
 
-interface Retold {
+interface Conversion {
   readonly plan: Plan;
-  readonly story: Story;
+  readonly converted: ConvertedRun;
   /** The final state of each core that was running at the end. */
   readonly last: ReadonlyMap<string, StateSummary>;
 }
 
-async function retell(seed: number, changes: PlanChanges): Promise<Retold> {
+async function convert(seed: number, changes: PlanChanges): Promise<Conversion> {
   const plan = drawPlan(seed, changes);
   const recording = new Recording();
   const { verdict } = await runPlan(plan, { onEvent: recording.onEvent });
@@ -32,11 +35,11 @@ async function retell(seed: number, changes: PlanChanges): Promise<Retold> {
     if (event.kind === 'start' || event.kind === 'step') last.set(event.node, event.state);
     if (event.kind === 'crash') last.delete(event.node);
   }
-  return { plan, story: tellStory(plan, recording.events), last };
+  return { plan, converted: convertToScript(plan, recording.events), last };
 }
 
 /** Appends `expect` lines for the final state of each core. */
-function withExpectations(script: readonly string[], last: Retold['last']): string {
+function withExpectations(script: readonly string[], last: Conversion['last']): string {
   const expectations = Array.from(last, ([node, state]) => [
     `expect ${node} ${state.role}`,
     `expect ${node} term ${state.term}`,
@@ -49,10 +52,10 @@ function withExpectations(script: readonly string[], last: Retold['last']): stri
 
 test('a run converted to a script leaves all cores in the same final state', async () => {
   for (let seed = 1; seed <= (isDeep ? 50 : 10); seed++) {
-    const { story, last } = await retell(seed, short);
-    assert.equal(story.difference, null, `seed ${seed}`);
+    const { converted, last } = await convert(seed, short);
+    assert.equal(converted.difference, null, `seed ${seed}`);
     assert.ok(last.size > 0);
-    const script = parseScript(`seed ${seed}`, withExpectations(story.script, last));
+    const script = parseScript(`seed ${seed}`, withExpectations(converted.script, last));
     const { failures, breach, expectations } = playScenario(script);
     assert.deepEqual([failures, breach], [[], null]);
     assert.equal(expectations, 5 * last.size);
@@ -62,21 +65,21 @@ test('a run converted to a script leaves all cores in the same final state', asy
 test('a run with snapshots and crashes converts to a script without divergence', async () => {
   const settings = { ...withoutSnapshots, snapshotEntries: 4, maxSnapshotChunkBytes: 1_000_000 };
   const faults = { crashEveryMs: 300, downMs: 100, diskMs: 3, loss: 0, latencyMs: 1 };
-  const { story } = await retell(4, { faultyMs: 1200, rate: 60, settings, faults });
-  assert.equal(story.difference, null);
-  assert.ok(story.script.some((line) => line.startsWith('save ')));
-  assert.ok(story.script.some((line) => /^crash n\d/.test(line)));
+  const { converted } = await convert(4, { faultyMs: 1200, rate: 60, settings, faults });
+  assert.equal(converted.difference, null);
+  assert.ok(converted.script.some((line) => line.startsWith('save ')));
+  assert.ok(converted.script.some((line) => /^crash n\d/.test(line)));
 });
 
 test('duplicate deliveries and batched inputs convert to "duplicate" and "batch" commands', async () => {
-  const { story } = await retell(2, {
+  const { converted } = await convert(2, {
     ...short,
     faults: { duplication: 0.5, reordering: 1, deferMs: 8, crashEveryMs: 0, partitionEveryMs: 0 },
   });
-  assert.equal(story.difference, null);
+  assert.equal(converted.difference, null);
   for (const word of ['duplicate first ', 'deliver first ', 'batch ', 'drain ']) {
     assert.ok(
-      story.script.some((line) => line.startsWith(word)),
+      converted.script.some((line) => line.startsWith(word)),
       word,
     );
   }
@@ -92,7 +95,7 @@ test('converting a run with missing events to a script reports the divergence', 
     event.input.message.kind === 'voteResponse';
   const events = recording.events.filter((event) => !isVote(event));
   assert.match(
-    tellStory(plan, events).difference ?? '',
+    convertToScript(plan, events).difference ?? '',
     /^(line \d+: n\d is |message not in flight: )/,
   );
 });

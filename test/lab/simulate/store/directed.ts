@@ -1,6 +1,6 @@
 /** Directed plans: fixed plans that each lead to one situation, independent of the plans that seeds generate. */
 
-import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
 import type { Plan, StepKind } from '../../../../src/lab/simulate/store/plan.ts';
 import { simulatePlan } from '../../../../src/lab/simulate/store/run.ts';
@@ -8,7 +8,7 @@ import type { DrawnThresholds } from '../../../../src/lab/simulate/store/thresho
 import { ownLevel } from '../../../../src/store/server/config/version.ts';
 
 /** Overrides for the base plan, which has three members, no steps and no faults. */
-export interface Direction extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresholds'>> {
+export interface PlanOverrides extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresholds'>> {
   readonly steps?: readonly StepKind[];
   /** The time between two steps. */
   readonly gapMs?: number;
@@ -27,12 +27,19 @@ const smallFiles: DrawnThresholds = {
 };
 
 /** @param variant decides the timing, and the details of each step */
-export function directedPlan(direction: Direction, variant = 1): Plan {
-  const { steps = [], gapMs = 20, thresholds, flags = [], founders = 3, ...rest } = direction;
-  const dice = new Dice(variant);
+export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
+  const {
+    steps = [],
+    gapMs = 20,
+    thresholds,
+    flags = [],
+    initialMembers: founders = 3,
+    ...rest
+  } = overrides;
+  const rng = new Rng(variant);
   return {
-    seed: dice.seed(),
-    founders,
+    seed: rng.seed(),
+    initialMembers: founders,
     firstLevel: ownLevel,
     thresholds: Array(founders + 1).fill({ ...smallFiles, ...thresholds }),
     flags: ['--strict-reconfig-check=false', ...flags],
@@ -49,31 +56,31 @@ export function directedPlan(direction: Direction, variant = 1): Plan {
     diskMs: 0.5,
     capacities: null,
     spreadMs: 10,
-    steps: steps.map((kind, at) => ({ number: at + 1, atMs: at * gapMs, kind, seed: dice.seed() })),
-    weighedWrites: 0,
+    steps: steps.map((kind, at) => ({ number: at + 1, atMs: at * gapMs, kind, seed: rng.seed() })),
+    sizeCheckedWrites: 0,
     strandsWatches: false,
-    passingFaults: [],
+    transientFaults: [],
     ...rest,
   };
 }
 
 /** The first rule that a variant of a plan breaks, with its detail, or "nothing". */
-export async function brokenBy(direction: Direction, variants = 100): Promise<string> {
+export async function firstViolation(overrides: PlanOverrides, variants = 100): Promise<string> {
   for (let variant = 1; variant <= variants; variant++) {
-    const { violation } = await simulatePlan(directedPlan(direction, variant));
+    const { violation } = await simulatePlan(directedPlan(overrides, variant));
     if (violation !== null) return `${violation.rule}: ${violation.detail}, in variant ${variant}`;
   }
   return 'nothing';
 }
 
 /** Members that detect corruption quickly, and repair themselves. */
-export const healing: Direction = {
+export const healing: PlanOverrides = {
   flags: ['--rejoin', '--snapshot-count=10'],
   thresholds: { scrubPauseMs: 300, scrubBytesPerSecond: 1e7 },
 };
 
 /** Three members that fill disks of the minimum supported size, scaled down to keep the test fast. */
-export const filling: Direction = {
+export const filling: PlanOverrides = {
   capacities: [2_050_000, 2_050_000, 2_050_000],
   thresholds: { leastFileBytes: 500, reserveBytes: 512_000, stepBytes: 4000, apartBytes: 100 },
   maxRequestBytes: 12_000,
@@ -82,4 +89,7 @@ export const filling: Direction = {
 };
 
 /** Like `filling`, but one member has half the space of the others. */
-export const oneSmaller: Direction = { ...filling, capacities: [2_050_000, 4_100_000, 4_100_000] };
+export const oneSmaller: PlanOverrides = {
+  ...filling,
+  capacities: [2_050_000, 4_100_000, 4_100_000],
+};

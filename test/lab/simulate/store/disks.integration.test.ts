@@ -4,15 +4,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Guard } from '../../../../src/identity/index.ts';
 import { Scrub } from '../../../../src/startup/scrub.ts';
-import { brokenBy, type Direction, healing, repeat } from './directed.ts';
+import { firstViolation, healing, type PlanOverrides, repeat } from './directed.ts';
 
-const twoOfThree: Direction = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };
-const ofConsent = /^a repair needs the approval of an intact majority/;
+const twoOfThree: PlanOverrides = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };
+const approvalRule = /^a repair needs the approval of an intact majority/;
 
 test('the store simulator detects a repair that is approved without verifying files', async (t) => {
   t.mock.method(Scrub.prototype, 'checkNow', async () => {});
   // A long pause keeps the periodic scrub from finding the corruption first.
-  assert.match(await brokenBy({ ...twoOfThree, thresholds: { scrubPauseMs: 1e9 } }), ofConsent);
+  assert.match(
+    await firstViolation({ ...twoOfThree, thresholds: { scrubPauseMs: 1e9 } }),
+    approvalRule,
+  );
 });
 
 test('the store simulator detects a repair without approval', async (t) => {
@@ -20,7 +23,7 @@ test('the store simulator detects a repair without approval', async (t) => {
     if (this.cluster !== null) onConsent({ damage: 'some damage', cluster: this.cluster });
   };
   t.mock.method(Guard.prototype, 'petition', petition);
-  assert.match(await brokenBy(twoOfThree), ofConsent);
+  assert.match(await firstViolation(twoOfThree), approvalRule);
 });
 
 test('the store simulator detects a scrub that skips files', async (t) => {
@@ -29,6 +32,6 @@ test('the store simulator detects a scrub that skips files', async (t) => {
     begin.call(this, []);
   });
   // After two clean scrubs, the member counts as intact, so a later corruption report also reveals the bug.
-  const ofScrub = /^(a scrub detects all corruption|no intact member reports corruption)/;
-  assert.match(await brokenBy(twoOfThree), ofScrub);
+  const scrubRule = /^(a scrub detects all corruption|no intact member reports corruption)/;
+  assert.match(await firstViolation(twoOfThree), scrubRule);
 });

@@ -6,11 +6,11 @@ import type { StepKind } from '../../../../src/lab/simulate/store/plan.ts';
 import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import { Locks } from '../../../../src/store/server/locks/locks.ts';
 import { type Watch, WatchHub } from '../../../../src/store/server/watches/watch-hub.ts';
-import { brokenBy, repeat } from './directed.ts';
+import { firstViolation, repeat } from './directed.ts';
 
 /** The first rule that three members break, if all steps are of these kinds. */
 const brokenWith = (...kinds: readonly StepKind[]): Promise<string> =>
-  brokenBy({ steps: repeat(40, ...kinds) });
+  firstViolation({ steps: repeat(40, ...kinds) });
 
 const ofLocks = (method: string): RegExp =>
   RegExp(`^locks and elections .* v3\\w+pb.\\w+/${method} `);
@@ -43,7 +43,7 @@ test('the store simulator detects an election leader that is returned with a wro
 });
 
 test('the store simulator detects a lock that two clients hold', async (t) => {
-  const { win } = Locks.prototype;
+  const { acquire: win } = Locks.prototype;
   const hasty: typeof win = async function (this: Locks, name, lease, value, signal) {
     const owner = (await this.first(name)).kv;
     if (owner === undefined || lease === 0n) return win.call(this, name, lease, value, signal);
@@ -56,12 +56,12 @@ test('the store simulator detects a lock that two clients hold', async (t) => {
       wonAt: (await this.first(name)).revision,
     };
   };
-  t.mock.method(Locks.prototype, 'win', hasty);
+  t.mock.method(Locks.prototype, 'acquire', hasty);
   assert.match(await brokenWith('lock'), ofLocks('Lock'));
 });
 
 test('the store simulator detects a lock that is granted after its key was deleted', async (t) => {
-  const { win } = Locks.prototype;
+  const { acquire: win } = Locks.prototype;
   const careless: typeof win = async function (this: Locks, name, lease, value, signal) {
     try {
       return await win.call(this, name, lease, value, signal);
@@ -74,7 +74,7 @@ test('the store simulator detects a lock that is granted after its key was delet
       return { key, lease, revision, enteredAt: revision, wonAt: revision };
     }
   };
-  t.mock.method(Locks.prototype, 'win', careless);
+  t.mock.method(Locks.prototype, 'acquire', careless);
   assert.match(await brokenWith('grant', 'lock', 'lock', 'delete'), ofLocks('Lock'));
 });
 

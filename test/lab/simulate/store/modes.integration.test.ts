@@ -4,18 +4,25 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
 import { allModes, type Reached } from '../../../../src/lab/simulate/store/world.ts';
-import { type Direction, directedPlan, filling, healing, oneSmaller, repeat } from './directed.ts';
+import {
+  directedPlan,
+  filling,
+  healing,
+  oneSmaller,
+  type PlanOverrides,
+  repeat,
+} from './directed.ts';
 
 /** If the last test misses a mode, add a plan that leads to it. */
-const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
+const rareModes: readonly (readonly [readonly Reached[], PlanOverrides])[] = [
   [
     ['a member is out of service'],
-    { passingFaults: [{ kind: 'a partition', target: 'follower', restarts: false }] },
+    { transientFaults: [{ kind: 'a partition', target: 'follower', restarts: false }] },
   ],
   [
     ['a read waits for a long slot', 'a read waits for a streaming slot'],
     {
-      founders: 1,
+      initialMembers: 1,
       keyCount: 300,
       gapMs: 1,
       thresholds: {
@@ -35,7 +42,7 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
   [
     ['events come in fragments', 'a group of watches is postponed'],
     {
-      founders: 1,
+      initialMembers: 1,
       maxRequestBytes: 3000,
       flags: ['--max-request-bytes=3000'],
       thresholds: { messageOverheadBytes: 0, revisionBytes: 20_000, liveBytes: 200 },
@@ -60,7 +67,7 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
   [
     ['a write is refused for the quota', 'the leader compacts by itself'],
     {
-      founders: 1,
+      initialMembers: 1,
       gapMs: 200,
       quotaBytes: 10_000,
       flags: ['--quota-backend-bytes=10000', '--auto-compaction-retention=1s'],
@@ -78,16 +85,16 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
   [['keys are deleted in parts'], { ...filling, firstLevel: 0 }],
   [
     ['little space causes a compaction'],
-    { ...filling, founders: 1, flags: ['--auto-compaction-mode=space'] },
+    { ...filling, initialMembers: 1, flags: ['--auto-compaction-mode=space'] },
   ],
   [
     ['a deletion has no space for its copies'],
-    { ...filling, founders: 1, thresholds: { ...filling.thresholds, deferredDeletions: 0 } },
+    { ...filling, initialMembers: 1, thresholds: { ...filling.thresholds, deferredDeletions: 0 } },
   ],
   [
     ['the member waits for space', 'a file system has a hidden limit', 'a merge loses its space'],
     {
-      founders: 1,
+      initialMembers: 1,
       capacities: [300_000],
       gapMs: 100,
       keyCount: 1000,
@@ -98,7 +105,7 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
   [
     ['results beyond the reserve fail a snapshot'],
     {
-      founders: 1,
+      initialMembers: 1,
       capacities: [200_000],
       // Values that can be compressed are much larger in a result than in a table.
       longChance: 0.3,
@@ -140,7 +147,7 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
       'a member is added, promoted and removed in time',
     ],
     {
-      founders: 5,
+      initialMembers: 5,
       largeValueBytes: 30_000,
       network: { links: new Map(), electionMs: 1000 },
       flags: ['--heartbeat-interval=100', '--election-timeout=1000'],

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Connection } from '../../../../src/lab/ground/network/host-connection.ts';
 import { type Link, perfectLink, Wire } from '../../../../src/lab/ground/network/wire.ts';
-import { Copies } from '../../../../src/lab/simulate/store/copies.ts';
+import { RetransmissionCheck } from '../../../../src/lab/simulate/store/copies.ts';
 import { drawPlan } from '../../../../src/lab/simulate/store/plan.ts';
 import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
@@ -12,10 +12,10 @@ import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { RelayingTransport } from '../../../../src/replica/index.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { brokenBy, type Direction, directedPlan } from './directed.ts';
+import { directedPlan, firstViolation, type PlanOverrides } from './directed.ts';
 
 /** Three members without faults, whose links are alike. */
-function planWith(link: Partial<Link>, largeValueBytes = 30_000): Direction {
+function planWith(link: Partial<Link>, largeValueBytes = 30_000): PlanOverrides {
   const whole = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
   const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, whole]));
   return {
@@ -27,7 +27,7 @@ function planWith(link: Partial<Link>, largeValueBytes = 30_000): Direction {
 
 test('the store makes progress with a 600 ms round trip, 1 Mbit/s and 2 % packet loss', async () => {
   const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
-  const { violation, story, reached } = await simulatePlan(directedPlan(plan));
+  const { violation, trace: story, reached } = await simulatePlan(directedPlan(plan));
   assert.equal(violation, null);
   assert.match(story[0] ?? '', /n1-n2, n1-n3, n2-n3: 600 ms of round trip, 1 Mbit\/s, 2 % lost/);
   assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));
@@ -39,7 +39,10 @@ test('the store simulator detects lease renewals that queue behind large values'
     return send.call(this, message, 'main');
   });
   const plan = planWith({ bitsPerSecond: 1e6 }, 300_000);
-  assert.match(await brokenBy(plan), /^the cluster makes progress: a (renewal|read) at n\d takes/);
+  assert.match(
+    await firstViolation(plan),
+    /^the cluster makes progress: a (renewal|read) at n\d takes/,
+  );
 });
 
 test('the store simulator detects a lease that expires although it is renewed', async (t) => {
@@ -49,14 +52,14 @@ test('the store simulator detects a lease that expires although it is renewed', 
     return this.remaining(id) > 2 ? 600 : 2;
   });
   const plan = planWith({ bitsPerSecond: 1e6 }, 100_000);
-  assert.match(await brokenBy(plan), /^no lease expires early/);
+  assert.match(await firstViolation(plan), /^no lease expires early/);
 });
 
 test('the store simulator detects an unnecessary election', async (t) => {
   t.mock.method(SteadyClients.prototype, 'keepWorking', function (this: SteadyClients) {
     void this.root.connection.offer.member.replica.transferLeadership();
   });
-  assert.match(await brokenBy(planWith({})), /^no needless election: n\d begins term/);
+  assert.match(await firstViolation(planWith({})), /^no needless election: n\d begins term/);
 });
 
 function sendAppendsTwice(t: TestContext): void {
@@ -70,13 +73,13 @@ function sendAppendsTwice(t: TestContext): void {
 
 test('the store simulator detects a large entry that is sent twice', async (t) => {
   sendAppendsTwice(t);
-  assert.match(await brokenBy(planWith({})), /^nothing large is sent twice: .* entry \d+/);
+  assert.match(await firstViolation(planWith({})), /^nothing large is sent twice: .* entry \d+/);
 });
 
 test('the store simulator detects a follower catch-up that sends too many bytes', async (t) => {
   sendAppendsTwice(t);
-  t.mock.method(Copies.prototype, 'follow', () => {});
-  assert.match(await brokenBy(planWith({}, 100_000)), /^catching up sends little more than/);
+  t.mock.method(RetransmissionCheck.prototype, 'follow', () => {});
+  assert.match(await firstViolation(planWith({}, 100_000)), /^catching up sends little more than/);
 });
 
 test('store simulation seeds cover 3 and 5 members, timer flags, a remote member and the worst links', () => {
@@ -84,9 +87,9 @@ test('store simulation seeds cover 3 and 5 members, timer flags, a remote member
   const slow = plans.filter(({ network }) => network.links.size > 0);
   const links = slow.flatMap(({ network }) => [...network.links.values()]);
   assert.equal(slow.length, 40);
-  assert.deepEqual(new Set(slow.map(({ founders }) => founders)), new Set([3, 5]));
+  assert.deepEqual(new Set(slow.map(({ initialMembers: founders }) => founders)), new Set([3, 5]));
   assert.ok(slow.some(({ flags }) => flags.includes('--election-timeout=5000')));
-  assert.ok(slow.some(({ network, founders }) => network.links.size === founders));
+  assert.ok(slow.some(({ network, initialMembers: founders }) => network.links.size === founders));
   assert.ok(
     links.some(
       (link) => link.roundTripMs === 600 && link.bitsPerSecond === 1e6 && link.loss === 0.02,
@@ -100,11 +103,11 @@ test('a failing store simulation shrinks to the slow links that the failure need
   const defective: typeof open = function (this: Wire, ...rest) {
     // A member might catch an exception, and then break another rule.
     const world = until.mock.calls.at(-1)?.this as World;
-    if (this.link !== perfectLink) world.break('a rule', 'a defect');
+    if (this.link !== perfectLink) world.fail('a rule', 'a defect');
     return open.apply(this, rest);
   };
   t.mock.method(Wire.prototype, 'open', defective);
   const { selection, result } = await reduce(await simulateStore(5));
   assert.equal(selection.links.length, 1);
-  assert.deepEqual(result.story.join().match(/n\d-n\d/g), selection.links);
+  assert.deepEqual(result.trace.join().match(/n\d-n\d/g), selection.links);
 });

@@ -6,25 +6,25 @@ import { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import {
   type FaultKind,
   faults,
-  type PassingFault,
+  type TransientFault,
 } from '../../../../src/lab/simulate/store/passing-faults.ts';
-import { Troubles } from '../../../../src/lab/simulate/store/troubles.ts';
+import { ActiveFaults } from '../../../../src/lab/simulate/store/troubles.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
 import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
 import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';
-import { brokenBy, type Direction, repeat } from './directed.ts';
+import { firstViolation, type PlanOverrides, repeat } from './directed.ts';
 
 /** The first rule that three members with some keys break, in several timings. */
-function brokenWith(fault: PassingFault, timings = isDeep ? 10 : 1): Promise<string> {
-  const direction: Direction = {
+function brokenWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {
+  const direction: PlanOverrides = {
     thresholds: { memtableBytes: 4000, cacheBytes: 0 },
     flags: ['--rejoin', '--snapshot-count=30'],
     steps: repeat(5, 'fill'),
-    passingFaults: [fault],
+    transientFaults: [fault],
   };
-  return brokenBy(direction, timings);
+  return firstViolation(direction, timings);
 }
 
 for (const kind of Object.keys(faults) as FaultKind[])
@@ -81,8 +81,8 @@ test('the store simulator detects a health condition that is not cleared after i
 });
 
 test('the store simulator detects leadership transfers between equally slow members', async (t) => {
-  t.mock.method(Troubles.prototype, 'has', () => true);
-  t.mock.method(LogDisk.prototype, 'look', function (this: LogDisk) {
+  t.mock.method(ActiveFaults.prototype, 'has', () => true);
+  t.mock.method(LogDisk.prototype, 'poll', function (this: LogDisk) {
     this.isBehindMajority = this.slowness !== null;
   });
   const fault = { kind: 'a slow disk', target: 'all', restarts: false } as const;

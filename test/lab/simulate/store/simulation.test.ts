@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from '../../../../src/lab/simulate/store/cluster.ts';
-import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import { type Exemption, exemptions } from '../../../../src/lab/simulate/store/exemptions.ts';
 import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
@@ -12,7 +12,7 @@ import { allModes } from '../../../../src/lab/simulate/store/world.ts';
 import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
-import { type Direction, directedPlan, healing, repeat } from './directed.ts';
+import { directedPlan, healing, type PlanOverrides, repeat } from './directed.ts';
 
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
@@ -22,7 +22,7 @@ test('every response matches the model in store simulation seed 1', async () => 
 });
 
 /** Runs variants of a plan until one has needed an operator. Its audit has then found all members intact. */
-async function needs(exemption: Exemption, direction: Direction): Promise<void> {
+async function needs(exemption: Exemption, direction: PlanOverrides): Promise<void> {
   for (let variant = 1; variant <= 100; variant++) {
     const { violation, excused } = await simulatePlan(directedPlan(direction, variant));
     assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
@@ -66,7 +66,7 @@ integrationTest(
 
 integrationTest('a store simulation seed gives the same trace in another process', async () => {
   for (const seed of [2, 3]) {
-    const { story } = await simulateStore(seed);
+    const { trace: story } = await simulateStore(seed);
     const { status, stdout } = await simulate('--seed', String(seed));
     assert.equal(status, 0);
     assert.ok(story.length > 100 && stdout.startsWith(story.join('\n')), `seed ${seed}`);
@@ -75,7 +75,7 @@ integrationTest('a store simulation seed gives the same trace in another process
 
 test('simulated members get different thresholds, except for the cluster-wide ones', () => {
   for (let seed = 1; seed <= 20; seed++) {
-    const [one, other] = drawThresholds(new Dice(seed), 2);
+    const [one, other] = drawThresholds(new Rng(seed), 2);
     assert.notDeepEqual(one, other);
     assert.deepEqual(
       [one?.longLeaseMs, one?.resultBytes],

@@ -6,13 +6,13 @@ import { LifeCycle } from '../../../../src/startup/life-cycle.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { SpaceReports, verdicts } from '../../../../src/store/server/space/reports.ts';
 import { Volume } from '../../../../src/store/server/space/volume.ts';
-import { brokenBy, type Direction, filling, oneSmaller, repeat } from './directed.ts';
+import { filling, firstViolation, oneSmaller, type PlanOverrides, repeat } from './directed.ts';
 
-const alone: Direction = { ...filling, founders: 1 };
+const alone: PlanOverrides = { ...filling, initialMembers: 1 };
 
 test('the store simulator detects a member that admits writes until its disk is full', async (t) => {
   t.mock.method(SpaceReports.prototype, 'ask', () => verdicts.pass);
-  assert.match(await brokenBy(alone, 5), /^a member does not fill its disk/);
+  assert.match(await firstViolation(alone, 5), /^a member does not fill its disk/);
 });
 
 test('the store simulator detects a member that exits on ENOSPC', async (t) => {
@@ -24,9 +24,16 @@ test('the store simulator detects a member that exits on ENOSPC', async (t) => {
       run.call(this).then(resolve, reject);
     });
   });
-  t.mock.method(Volume.prototype, 'makeRoom', () => new Promise(() => exit(new Error('ENOSPC'))));
-  const direction: Direction = { founders: 1, steps: repeat(10, 'breakDisk', 'fill', 'fill') };
-  assert.match(await brokenBy(direction, 30), /^no member exits for lack of space/);
+  t.mock.method(
+    Volume.prototype,
+    'freeOrAwaitSpace',
+    () => new Promise(() => exit(new Error('ENOSPC'))),
+  );
+  const direction: PlanOverrides = {
+    initialMembers: 1,
+    steps: repeat(10, 'breakDisk', 'fill', 'fill'),
+  };
+  assert.match(await firstViolation(direction, 30), /^no member exits for lack of space/);
 });
 
 test('the store simulator detects NOSPACE on a disk with enough free space', async (t) => {
@@ -35,7 +42,7 @@ test('the store simulator detects NOSPACE on a disk with enough free space', asy
     return roomFor.call(this, work) - (work === 'puts' ? this.totalBytes / 4 : 0);
   };
   t.mock.method(Volume.prototype, 'roomFor', timid);
-  assert.match(await brokenBy(alone, 5), /^NOSPACE is returned only when space is short/);
+  assert.match(await firstViolation(alone, 5), /^NOSPACE is returned only when space is short/);
 });
 
 test('the store simulator detects one full member that blocks the puts of the majority', async (t) => {
@@ -44,15 +51,19 @@ test('the store simulator detects one full member that blocks the puts of the ma
   };
   t.mock.method(SpaceReports.prototype, 'ofQuorum', ofAll);
   // A start counts as a fault for some seconds.
-  const direction: Direction = { ...oneSmaller, steps: ['put', 'flood'], gapMs: 6000 };
-  assert.match(await brokenBy(direction, 5), /^a faulty minority never blocks the majority/);
+  const direction: PlanOverrides = { ...oneSmaller, steps: ['put', 'flood'], gapMs: 6000 };
+  assert.match(await firstViolation(direction, 5), /^a faulty minority never blocks the majority/);
 });
 
 test('the store simulator detects a size estimate that omits the copies made at a low feature level', async (t) => {
-  const direction: Direction = { firstLevel: 0, steps: repeat(5, 'fill'), weighedWrites: 20 };
-  assert.equal(await brokenBy(direction, 2), 'nothing');
+  const direction: PlanOverrides = {
+    firstLevel: 0,
+    steps: repeat(5, 'fill'),
+    sizeCheckedWrites: 20,
+  };
+  assert.equal(await firstViolation(direction, 2), 'nothing');
   t.mock.getter(Keyspace.prototype, 'copyBytes', () => 0);
-  assert.match(await brokenBy(direction, 5), /^a write uses no more space than was reserved/);
+  assert.match(await firstViolation(direction, 5), /^a write uses no more space than was reserved/);
 });
 
 test('simulated members recover from failing and full disks', async () => {
@@ -62,5 +73,5 @@ test('simulated members recover from failing and full disks', async () => {
     thresholds: { memtableBytes: 4000 },
     steps: repeat(12, 'fill', 'transact', 'breakDisk'),
   };
-  assert.equal(await brokenBy(direction, 25), 'nothing');
+  assert.equal(await firstViolation(direction, 25), 'nothing');
 });

@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
-import { brokenBy, type Direction } from './directed.ts';
+import { firstViolation, type PlanOverrides } from './directed.ts';
 
-const stranding: Direction = {
+const stranding: PlanOverrides = {
   strandsWatches: true,
   flags: ['--snapshot-count=10'],
   thresholds: { unreadBytes: 1000 },
 };
 
 test('a stalled watch does not block other watches after a snapshot is installed', async () => {
-  assert.equal(await brokenBy(stranding, 3), 'nothing');
+  assert.equal(await firstViolation(stranding, 3), 'nothing');
 });
 
 test('the store simulator detects retained watch history that survives a snapshot install', async (t) => {
@@ -21,7 +21,7 @@ test('the store simulator detects retained watch history that survives a snapsho
     if (Number.isFinite(first)) dropBefore.call(this, first);
   });
   assert.match(
-    await brokenBy(stranding, 10),
+    await firstViolation(stranding, 10),
     /^the cluster makes progress: a watch that shares its member/,
   );
 });

@@ -1,6 +1,6 @@
 /** Runs in a build: executes the named crash tests, or all, and prints the failures as JSON. */
 
-import { fileStoreTrials } from '../../../persistence/file-store-trials.ts';
+import { fileStoreCases } from '../../../persistence/file-store-trials.ts';
 
 const say = (problem: string | null): void => void process.stdout.write(JSON.stringify(problem));
 
@@ -12,7 +12,7 @@ process.once('uncaughtException', (error) => {
 });
 
 async function problemIn(names: readonly string[]): Promise<string | null> {
-  for (const { name, run } of fileStoreTrials) {
+  for (const { name, run } of fileStoreCases) {
     if (names.length > 0 && !names.includes(name)) continue;
     current = name;
     const problem = await run().then(() => null, firstLine);

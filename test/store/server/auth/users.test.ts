@@ -4,7 +4,7 @@ import { realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { AccessControl, root } from '../../../../src/store/mvcc/access.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
-import { withUsers } from '../../../../src/store/server/auth/users.ts';
+import { withAuthentication } from '../../../../src/store/server/auth/users.ts';
 import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member, type MemberOptions } from '../../../../src/store/server/member/member.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
@@ -24,7 +24,9 @@ test('a call is not started if its client disconnects before it is authenticated
     return receiver;
   };
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers({ '/Watch': { kind: 'stream', handle } }, options).get('/Watch');
+  const method = withAuthentication({ '/Watch': { kind: 'stream', handle } }, options).get(
+    '/Watch',
+  );
   assert.equal(method?.kind, 'stream');
   // This member has not yet applied the entry of this token.
   const start = (name: string) => {
@@ -53,13 +55,15 @@ test('a client certificate identifies the user of a stream opened before authent
   const call = { certificateName: root, metadata: () => undefined } as unknown as StreamCall;
   const handle = () => ({ onMessage() {}, onEnd() {} });
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers({ '/Watch': { kind: 'stream', handle } }, options).get('/Watch');
+  const method = withAuthentication({ '/Watch': { kind: 'stream', handle } }, options).get(
+    '/Watch',
+  );
   assert.equal(method?.kind, 'stream');
   method.handle(call);
   access.addUser(root, '');
   access.grantRole(root, root);
   access.enable();
-  member.rightsOf(call)?.demandRoot();
+  member.rightsOf(call)?.requireRoot();
 });
 
 test('after a restart, streams wait until log replay shows whether authentication is enabled', () => {
@@ -73,7 +77,9 @@ test('after a restart, streams wait until log replay shows whether authenticatio
   } as unknown as Member;
   const handle = () => assert.fail('it has begun');
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers({ '/Observe': { kind: 'stream', handle } }, options).get('/Observe');
+  const method = withAuthentication({ '/Observe': { kind: 'stream', handle } }, options).get(
+    '/Observe',
+  );
   assert.equal(method?.kind, 'stream');
   method.handle({ metadata: () => undefined } as unknown as StreamCall);
   assert.equal(waiting.length, 1);
@@ -90,7 +96,9 @@ test('a malformed message buffered during authentication releases the resources 
   const onMessage = (): void => assert.fail('malformed');
   const handle = () => ({ onMessage, onEnd() {} });
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers({ '/Watch': { kind: 'stream', handle } }, options).get('/Watch');
+  const method = withAuthentication({ '/Watch': { kind: 'stream', handle } }, options).get(
+    '/Watch',
+  );
   assert.equal(method?.kind, 'stream');
   const aborts: unknown[] = [];
   const call = { metadata: () => 'secret.2', abort: (error: unknown) => aborts.push(error) };

@@ -15,7 +15,7 @@ import {
   newestFirst,
   parseBackupName,
 } from '../../../../src/store/server/backup/names.ts';
-import { hangingMs } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
+import { callTimeoutMs } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
 import { BackupSchedule } from '../../../../src/store/server/backup-schedule/schedule.ts';
 import type { Source } from '../../../../src/store/server/backup-schedule/source.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
@@ -117,7 +117,7 @@ export class Schedules {
       every: (ms, action) => clock.every(ms, () => during(action())),
       after: (ms, action) => {
         const cancel = clock.after(ms, action);
-        if (ms === hangingMs) this.#calls.add(cancel);
+        if (ms === callTimeoutMs) this.#calls.add(cancel);
         return () => {
           this.#calls.delete(cancel);
           cancel();

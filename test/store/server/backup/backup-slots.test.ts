@@ -12,8 +12,8 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { MemoryStore } from '../../../../src/persistence/index.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
-import { spareOnDisk } from '../../../../src/store/server/backup/room.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
+import { availableOnDisk } from '../../../../src/store/server/backup/room.ts';
 import { memberScratch, ScratchFault } from '../../../../src/store/server/backup/scratch.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
@@ -57,7 +57,8 @@ class Client {
 /** A member with 2 MB of values, which sends one backup at a time. */
 async function started() {
   const machine = new StoreMachine(keyspaceInMemory);
-  for (let at = 0; at < 20; at++) atOnce(machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000))));
+  for (let at = 0; at < 20; at++)
+    runSync(machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000))));
   const node = asNodeId('a');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
     id: node,
@@ -80,7 +81,7 @@ async function started() {
       clock,
       problems,
       dataDir: '',
-      spare: spareOnDisk,
+      spare: availableOnDisk,
       budgetBytes: 2 ** 28,
     }),
   );
@@ -159,7 +160,7 @@ test('a backup does not use up the disk space that the WAL needs', async (t) => 
   let bavail = 256_000;
   t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 2_560_000, bsize: 4096 }));
   syncBuiltinESMExports();
-  const scratch = memberScratch(directory, spareOnDisk);
+  const scratch = memberScratch(directory, availableOnDisk);
   await scratch.write(Buffer.from('abc'), 0);
   assert.equal(`${await scratch.read(1, 2)}`, 'bc');
   bavail = 25_600;

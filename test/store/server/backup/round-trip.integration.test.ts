@@ -10,7 +10,7 @@ import { AccessControl } from '../../../../src/store/mvcc/access.ts';
 import { type History, type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { everything, type OrderedMap } from '../../../../src/store/mvcc/ordered-map.ts';
-import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { runSync, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import type { Versions } from '../../../../src/store/mvcc/versions.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
@@ -31,7 +31,7 @@ const sortBytes = 1000;
 function allEvents(keyspace: Keyspace): KeyEvent[] {
   const events: KeyEvent[] = [];
   for (let next: number | null = keyspace.compactRevision; next !== null; ) {
-    const read: History = atOnce(readHistory(keyspace.view(), next));
+    const read: History = runSync(readHistory(keyspace.view(), next));
     for (const revision of read.revisions) events.push(...revision.events);
     next = read.next;
   }
@@ -107,19 +107,19 @@ function randomStore(random: Random): Keyspace {
     const put = operationOf({ requestPut: pair });
     const deletion = { key, rangeEnd, prevKv: false };
     const chosen = nextInteger(random, 0, 5);
-    if (chosen === 0) atOnce(keyspace.delete(deletion));
+    if (chosen === 0) runSync(keyspace.delete(deletion));
     else if (chosen === 1) {
       const success = [put, operationOf({ requestDeleteRange: deletion })];
-      atOnce(keyspace.transact(txnOf({ success })));
+      runSync(keyspace.transact(txnOf({ success })));
     } else if (chosen === 3) {
       const success = ['z', key, 'y'].map((each) =>
         operationOf({ requestPut: putOf(each, value) }),
       );
-      atOnce(keyspace.transact(txnOf({ success })));
-    } else atOnce(keyspace.put(pair));
+      runSync(keyspace.transact(txnOf({ success })));
+    } else runSync(keyspace.put(pair));
     if (chosen === 2 && keyspace.revision > keyspace.compactRevision) {
       keyspace.compact(nextInteger(random, keyspace.compactRevision + 1, keyspace.revision));
-      atOnce(keyspace.collect(nextInteger(random, 1, 5)));
+      runSync(keyspace.collect(nextInteger(random, 1, 5)));
     }
   }
   return keyspace;
@@ -139,8 +139,8 @@ test('a backup contains every uncompacted revision and event of the store', asyn
     }
     assert.deepEqual(allEvents(copy), allEvents(keyspace), `seed ${seed}`);
     assert.deepEqual([...copy.leases.all()], [...keyspace.leases.all()], `seed ${seed}`);
-    while (atOnce(copy.collect()));
-    while (atOnce(keyspace.collect()));
+    while (runSync(copy.collect()));
+    while (runSync(keyspace.collect()));
     const sizes = [keyspace, copy].map((each) => [
       each.bytes,
       ...(['live', 'old', 'changes', 'values'] as const).map((map) => countIn(each, map)),
@@ -151,12 +151,12 @@ test('a backup contains every uncompacted revision and event of the store', asyn
 
 test('a key that one revision has deleted and put again can be replaced after a restore', async () => {
   const keyspace = keyspaceInMemory();
-  atOnce(keyspace.put(putOf('a', 'first')));
+  runSync(keyspace.put(putOf('a', 'first')));
   const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });
   const success = [deletion, operationOf({ requestPut: putOf('a', 'second') })];
-  atOnce(keyspace.transact(txnOf({ success })));
+  runSync(keyspace.transact(txnOf({ success })));
   const [expected, found] = [keyspace, await restored(keyspace)].map((each) => {
-    atOnce(each.put(putOf('a', 'third')));
+    runSync(each.put(putOf('a', 'third')));
     return [each.bytes, each.view().old.read(everything, 10)];
   });
   assert.deepEqual(found, expected);
@@ -181,11 +181,11 @@ test('the external sort returns all strings in order on every read, and leaves n
   for (const runBytes of [2000, 100_000, 1e9]) {
     const own = mkdtempSync(join(directory, 'sort-'));
     const sort = new ExternalSort(blockingScratch(own), runBytes);
-    for (const text of texts) atOnce(sort.add(text));
-    atOnce(sort.finish());
+    for (const text of texts) runSync(sort.add(text));
+    runSync(sort.finish());
     for (const read of [sort.reader(), sort.reader()]) {
       const found: string[] = [];
-      for (let part = atOnce(read()); part.length > 0; part = atOnce(read())) found.push(...part);
+      for (let part = runSync(read()); part.length > 0; part = runSync(read())) found.push(...part);
       assert.deepEqual(found, texts.toSorted());
     }
     assert.deepEqual(readdirSync(own), []);

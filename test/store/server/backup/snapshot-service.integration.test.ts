@@ -13,7 +13,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { snapshotResponse } from '../../../../src/store/api/maintenance.ts';
-import { spareOnDisk } from '../../../../src/store/server/backup/room.ts';
+import { availableOnDisk } from '../../../../src/store/server/backup/room.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
@@ -116,7 +116,7 @@ test('a member whose linearizable read times out sends a backup of its local sta
       snapshotService(member, {
         clock: realClock,
         problems: { note() {} },
-        spare: spareOnDisk,
+        spare: availableOnDisk,
         dataDir: '',
         budgetBytes: 2 ** 28,
       }),

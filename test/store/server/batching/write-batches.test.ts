@@ -13,7 +13,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { Locks, type LocksOptions } from '../../../../src/store/server/locks/locks.ts';
 import {
   BatchResult,
@@ -30,8 +30,8 @@ import {
 import { decodeResult } from '../../../../src/store/server/machine/results.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import {
-  type Answering,
   Member,
+  type RequestContext,
   requestTimeoutMs,
 } from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
@@ -41,7 +41,7 @@ import { repositoryFile } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
 import { accountOf, clientsOf } from '../net/accounts.ts';
@@ -60,7 +60,7 @@ interface Submitted {
 /** A member whose commands stay in flight until the test completes them. */
 function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const machine = new StoreMachine(keyspaceInMemory);
-  if (isNew) machine.apply(allAreNew);
+  if (isNew) machine.apply(raiseLevelCommand);
   const log: Submitted[] = [];
   const replica = {
     status: () => ({ currentTerm: 1 }),
@@ -84,14 +84,18 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const loop = { ...realLoop, afterRequests: queueMicrotask };
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, clock, loop });
   /** Resolves to the revision, or to the text of the error. */
-  const write = (kind: CommandKind, request: Uint8Array, from: Partial<Answering> = {}) =>
+  const write = (kind: CommandKind, request: Uint8Array, from: Partial<RequestContext> = {}) =>
     new Promise<unknown>((resolve) => {
-      const call: Answering = { timeoutMs: 5000, fail: ({ message }) => resolve(message), ...from };
+      const call: RequestContext = {
+        timeoutMs: 5000,
+        fail: ({ message }) => resolve(message),
+        ...from,
+      };
       member.command(kind, request, call, (_, revision) => resolve(revision));
       // The request buffer is only valid during the call.
       request.fill(0);
     });
-  const put = (fields: Partial<PutRequest>, from?: Partial<Answering>) =>
+  const put = (fields: Partial<PutRequest>, from?: Partial<RequestContext>) =>
     write(commandKinds.put, putRequest.encode(fields), from);
   /** The number of writes in each command so far. */
   const sizes = async (): Promise<number[]> => {
@@ -200,12 +204,12 @@ test('a small write does not overtake a medium one that was sent just before it'
 test('the cleanup of a failed Lock call bypasses the queued writes of its connection', async (t) => {
   const { member, machine, log, put, sizes } = setUp();
   machine.apply(commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })));
-  t.mock.method(member, 'query', (_: unknown, call: Answering) =>
+  t.mock.method(member, 'query', (_: unknown, call: RequestContext) =>
     call.fail({ code: 14, message: timedOut }),
   );
   const from = { account: accountOf(clientsOf()) };
   const locks = new Locks({ member } as LocksOptions).as(from);
-  const failing = assert.rejects(locks.win('lock', 7n, '', new AbortController().signal));
+  const failing = assert.rejects(locks.acquire('lock', 7n, '', new AbortController().signal));
   await sizes();
   for (let count = 0; count < 5000; count++) void put({ key: 'a' }, from);
   const lockKeys = (): number => machine.leases.get(7n)?.keys.size ?? 0;
@@ -309,7 +313,7 @@ async function openMachine(loop = realLoop) {
     const answers = results.map((each) => decodeResult(each as Uint8Array));
     return { isAtOnce: !(result instanceof Promise), answers };
   };
-  await apply([allAreNew]);
+  await apply([raiseLevelCommand]);
   return { state, machine, apply };
 }
 
@@ -356,7 +360,7 @@ test('batch results beyond the size limit are omitted, except for the first', ()
     resultBytes: 3,
   });
   for (const text of ['long', 'a']) results.add(Buffer.from(text));
-  assert.deepEqual(resultsIn(atOnce(results.encode()), 2), [Buffer.from('long'), null]);
+  assert.deepEqual(resultsIn(runSync(results.encode()), 2), [Buffer.from('long'), null]);
 });
 
 test('the encodings of a write batch and its result are stable', () => {

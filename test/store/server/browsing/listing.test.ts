@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { AccessControl, permissionTypes } from '../../../../src/store/mvcc/access.ts';
 import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { listKeys, listVersions } from '../../../../src/store/server/browsing/listing.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
@@ -17,7 +17,7 @@ test('a paginated key listing returns each readable key and folder exactly once'
       Array.from({ length: nextInteger(random, 1, most + 1) }, () => pick('\0./0ab\xff')).join('');
     const keys = [...new Set(Array.from({ length: 800 }, () => word(5)))].sort();
     const keyspace = keyspaceInMemory();
-    for (const key of keys) atOnce(keyspace.put(putOf(key)));
+    for (const key of keys) runSync(keyspace.put(putOf(key)));
     const access = new AccessControl();
     for (const user of ['root', 'ann']) access.addUser(user, '');
     access.grantRole('root', 'root');
@@ -63,9 +63,9 @@ test('a paginated key listing returns each readable key and folder exactly once'
 
 test('a key listing page stays small with long keys and values, and does not scan inside folders', async () => {
   const keyspace = keyspaceInMemory();
-  for (let at = 0; at < 5000; at++) atOnce(keyspace.put(putOf(`a/${at}`)));
+  for (let at = 0; at < 5000; at++) runSync(keyspace.put(putOf(`a/${at}`)));
   for (let at = 0; at < 10; at++)
-    atOnce(keyspace.put(putOf(`b${at}`.padEnd(100_000), 'v'.repeat(100_000))));
+    runSync(keyspace.put(putOf(`b${at}`.padEnd(100_000), 'v'.repeat(100_000))));
   const state = keyspace.view();
   let pairs = 0;
   const read: typeof state.live.read = async (...asked) => {
@@ -88,7 +88,7 @@ test('a key listing page stays small with long keys and values, and does not sca
 test('a key listing page has fewer rows when values are large', async () => {
   const keyspace = keyspaceInMemory();
   const value = 'v'.repeat(1024 * 1024);
-  for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
+  for (let at = 100; at < 200; at++) runSync(keyspace.put(putOf(`k${at}`, value)));
 
   const { next } = await listKeys(keyspace.view(), [everything], { prefix: '', from: '' });
 
@@ -104,17 +104,17 @@ test("a key's version history includes deletions, and excludes compacted version
       (more ? '…' : '')
     );
   };
-  const remove = (): unknown => atOnce(keyspace.delete({ key: 'k', rangeEnd: '', prevKv: false }));
-  for (const value of 'ab') atOnce(keyspace.put(putOf('k', value)));
+  const remove = (): unknown => runSync(keyspace.delete({ key: 'k', rangeEnd: '', prevKv: false }));
+  for (const value of 'ab') runSync(keyspace.put(putOf('k', value)));
   remove();
-  atOnce(keyspace.put(putOf('k', 'c')));
-  for (const value of 'xy') atOnce(keyspace.put(putOf('k\0', value)));
+  runSync(keyspace.put(putOf('k', 'c')));
+  for (const value of 'xy') runSync(keyspace.put(putOf('k\0', value)));
   assert.equal(await history(), 'c-ba');
   keyspace.compact(3);
   assert.equal(await history(), 'c-b');
   keyspace.compact(4);
   remove();
   assert.equal(await history(), '-c');
-  for (let at = 0; at < 60; at++) atOnce(keyspace.put(putOf('k', 'd')));
+  for (let at = 0; at < 60; at++) runSync(keyspace.put(putOf('k', 'd')));
   assert.equal(await history(), `${'d'.repeat(50)}…`);
 });

@@ -11,21 +11,21 @@ import {
 import type { Entries } from '../../../../src/store/mvcc/ordered-map.ts';
 import { everything, type KeyRange } from '../../../../src/store/mvcc/ordered-map.ts';
 import { databaseBytesOf } from '../../../../src/store/mvcc/sizes.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import type { Version } from '../../../../src/store/mvcc/versions.ts';
-import { SpaceSurvey } from '../../../../src/store/server/browsing/space-survey.ts';
+import { UsageScanner } from '../../../../src/store/server/browsing/space-survey.ts';
 import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 /** A usage scanner whose reads of the newest keys each take `readMs`, and fail while `fault` is set. */
-class Surveyed {
+class ScannerFixture {
   readonly keyspace = keyspaceInMemory();
   readonly clock = new VirtualClock();
   readMs = 0;
   reads = 0;
   fault: Error | null = null;
-  readonly #survey = new SpaceSurvey({
+  readonly #survey = new UsageScanner({
     clock: this.clock,
     header: () => new Uint8Array(0),
     view: () => {
@@ -43,7 +43,7 @@ class Surveyed {
   /** @param maxMessages the client disconnects after this many messages */
   ask(
     ranges: readonly KeyRange[] = [everything],
-    { isFresh = false, patience = 1000 } = {},
+    { isFresh = false, patience: maxMessages = 1000 } = {},
   ): Promise<SpaceResponse[]> {
     return new Promise((resolve, fail) => {
       const messages: SpaceResponse[] = [];
@@ -51,7 +51,7 @@ class Surveyed {
         isOver: false,
         waitingBytes: 0,
         send(...parts: readonly Uint8Array[]): void {
-          if (messages.push(spaceResponse.decode(Buffer.concat(parts))) === patience) call.end();
+          if (messages.push(spaceResponse.decode(Buffer.concat(parts))) === maxMessages) call.end();
         },
         end(): void {
           call.isOver = true;
@@ -67,9 +67,9 @@ class Surveyed {
   }
 }
 
-function withSlowReads(): Surveyed {
-  const surveyed = new Surveyed();
-  for (let at = 0; at < 200; at++) atOnce(surveyed.keyspace.put(putOf(`k${at}`)));
+function withSlowReads(): ScannerFixture {
+  const surveyed = new ScannerFixture();
+  for (let at = 0; at < 200; at++) runSync(surveyed.keyspace.put(putOf(`k${at}`)));
   surveyed.readMs = 200;
   return surveyed;
 }
@@ -77,13 +77,13 @@ function withSlowReads(): Surveyed {
 test('the space usage of a prefix sums all its versions, and the total equals the database size', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
-    const surveyed = new Surveyed();
+    const surveyed = new ScannerFixture();
     const { keyspace } = surveyed;
     for (let at = 0; at < 1000; at++) {
       const letter = (): string => '\0/:1ab\xff'.charAt(nextInteger(random, 0, 7));
       const key = Array.from({ length: nextInteger(random, 1, 6) }, letter).join('');
-      if (at % 7 === 0) atOnce(keyspace.delete({ key, rangeEnd: '', prevKv: false }));
-      else atOnce(keyspace.put(putOf(key, 'v'.repeat(nextInteger(random, 0, 500)))));
+      if (at % 7 === 0) runSync(keyspace.delete({ key, rangeEnd: '', prevKv: false }));
+      else runSync(keyspace.put(putOf(key, 'v'.repeat(nextInteger(random, 0, 500)))));
     }
     const sumOf = (isMeant: (key: string) => boolean): Omit<Usage, 'name' | 'isKey'> => {
       const [live = [], old = []] = [keyspace.view().live, keyspace.view().old].map((map) =>

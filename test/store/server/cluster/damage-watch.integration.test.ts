@@ -10,7 +10,7 @@ import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
 import type { Network } from '../../../../src/transport/index.ts';
-import { changeBit } from '../../../library/damaged-site.ts';
+import { flipBit } from '../../../library/damaged-site.ts';
 import { post } from '../members.ts';
 import { keysAt, put, untilVoters } from '../operator.ts';
 
@@ -25,7 +25,7 @@ interface StartOptions {
   readonly wrapNetwork?: (network: Network) => Network;
 }
 
-class Site {
+class TestMember {
   readonly directory: string;
   readonly port: number;
   readonly lines: string[] = [];
@@ -80,18 +80,18 @@ class Site {
   }
 }
 
-async function threeSites(t: TestContext): Promise<[Site, Site, Site]> {
+async function threeMembers(t: TestContext): Promise<[TestMember, TestMember, TestMember]> {
   const root = fs.mkdtempSync(join(tmpdir(), 'raftwright-healing-'));
   const ports = await freePorts(6);
   const peerUrl = (at: number): string => `http://127.0.0.1:${ports[3 + at]}`;
   const cluster = `--initial-cluster=${[0, 1, 2].map((at) => `n${at}=${peerUrl(at)}`)}`;
-  const site = (at: number): Site =>
-    new Site(join(root, `n${at}`), ports[at] ?? 0, [
+  const site = (at: number): TestMember =>
+    new TestMember(join(root, `n${at}`), ports[at] ?? 0, [
       `--name=n${at}`,
       `--listen-peer-urls=${peerUrl(at)}`,
       cluster,
     ]);
-  const sites: [Site, Site, Site] = [site(0), site(1), site(2)];
+  const sites: [TestMember, TestMember, TestMember] = [site(0), site(1), site(2)];
   t.after(async () => {
     await Promise.all(sites.map(({ member }) => member?.stop()));
     fs.rmSync(root, { recursive: true });
@@ -99,7 +99,7 @@ async function threeSites(t: TestContext): Promise<[Site, Site, Site]> {
   return sites;
 }
 
-const alarmsAt = async ({ port }: Site): Promise<string[]> => {
+const alarmsAt = async ({ port }: TestMember): Promise<string[]> => {
   const { alarms = [] } = (await post(port, 'maintenance/alarm', {})).body;
   return (alarms as readonly { readonly alarm: string }[]).map(({ alarm }) => alarm);
 };
@@ -107,7 +107,7 @@ const alarmsAt = async ({ port }: Site): Promise<string[]> => {
 const rejoin = { flags: ['--rejoin'] };
 
 test('a corrupt leader transfers leadership, is not ready, and heals after a restart with --rejoin', async (t) => {
-  const [a, b, c] = await threeSites(t);
+  const [a, b, c] = await threeMembers(t);
   await Promise.all([a, b, c].map((site) => site.start({ flags: ['--preferred-leader=n0'] })));
   await put(a.port, 'kept');
   await until(async () => (await a.member?.leads(1000)) === true);
@@ -127,7 +127,7 @@ test('a corrupt leader transfers leadership, is not ready, and heals after a res
 });
 
 test('when a repair request uncovers corruption on a peer, no files are quarantined until the operator acts', async (t) => {
-  const [a, b, c] = await threeSites(t);
+  const [a, b, c] = await threeMembers(t);
   const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
   await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
   await put(a.port, 'kept');
@@ -147,7 +147,7 @@ test('when a repair request uncovers corruption on a peer, no files are quaranti
 });
 
 test("a member whose keys diverge heals itself once, even if its directory also holds etcd's files", async (t) => {
-  const [a, b, c] = await threeSites(t);
+  const [a, b, c] = await threeMembers(t);
   let isFaulty = true;
   /** Changes a key in memory, before a checksum covers it. */
   const wrapNetwork = (network: Network): Network => ({
@@ -176,10 +176,10 @@ test("a member whose keys diverge heals itself once, even if its directory also 
 });
 
 test('corruption on all members takes none out of service, and the warning clears when it is fixed', async (t) => {
-  const sites = await threeSites(t);
+  const sites = await threeMembers(t);
   const [a, b, c] = sites;
   await Promise.all(sites.map((site) => site.start()));
-  const flip = ({ directory }: Site) => changeBit(join(directory, '0000000001.wal'), 300);
+  const flip = ({ directory }: TestMember) => flipBit(join(directory, '0000000001.wal'), 300);
   const readiness = async (): Promise<string> =>
     (await Promise.all(sites.map((site) => site.isReady()))).join();
   await Promise.all(sites.map(flip));

@@ -9,7 +9,7 @@ import { realClock } from '../../../../src/replica/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { withDiscovered } from '../../../../src/store/server/cluster/discovery.ts';
-import { membersInDns, type Names } from '../../../../src/store/server/cluster/dns-discovery.ts';
+import { membersInDns, type Resolver } from '../../../../src/store/server/cluster/dns-discovery.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
@@ -24,7 +24,7 @@ const parse = (...args: string[]) =>
 const discover = (...args: string[]) => withDiscovered(parse(...args), realClock, () => {});
 
 /** @param records the hosts of each name, all with port 1 */
-function names(records: { [name: string]: string[] }, settings = ''): Names {
+function names(records: { [name: string]: string[] }, settings = ''): Resolver {
   const hosts: { [host: string]: string[] } = { a: ['10.0.0.1'], alias: ['10.0.0.1'] };
   return {
     resolveSrv: async (name) =>

@@ -34,7 +34,7 @@ for (const size of [3, 5]) {
       await cluster.call(7000, follower, 'Cluster/MemberAdd', addition, api.memberAddResponse);
       joining.ownFlags = ['--initial-cluster-state=existing'];
       joining.start();
-      await cluster.until('joining', () => joining.life?.isReady, 30_000);
+      await cluster.until('joining', () => joining.process?.isReady, 30_000);
       const { id: ID, node } = memberAt(joining);
       const request = api.memberUpdateRequest.encode({ ID });
       await cluster.call(7000, follower, 'Cluster/MemberPromote', request, api.memberListResponse);
@@ -54,12 +54,12 @@ for (const size of [3, 5]) {
       await cluster.call(5000, first, 'Maintenance/MoveLeader', move, api.emptyMessage);
       assert.equal(memberAt(first).replica.leader, next.name);
       await cluster.pass(3000);
-      const stopping = next.life?.running?.stop();
+      const stopping = next.process?.running?.stop();
       await cluster.within(5000, Promise.resolve(stopping));
       next.wipe();
       await cluster.call(5000, first, 'KV/Put', smallPut, putResponse);
       next.start();
-      await cluster.until('the rejoin', () => next.life?.isReady && isVoter(first, next.name));
+      await cluster.until('the rejoin', () => next.process?.isReady && isVoter(first, next.name));
     });
   }
 }
@@ -80,7 +80,10 @@ test('a member with a long catch-up publishes its name only once, and then serve
   }
   const { lastIndex } = memberAt(leader).replica.status();
   behind.start();
-  await cluster.until('catching up', () => behind.life?.isReady && behind.life.offer !== null);
+  await cluster.until(
+    'catching up',
+    () => behind.process?.isReady && behind.process.offer !== null,
+  );
   const entries = memberAt(leader).replica.status().lastIndex - lastIndex;
   assert.equal(entries, 2, 'its session and its name');
 });
@@ -106,8 +109,8 @@ test("with etcd's timer flags, a member is isolated after two to three election 
   const [, follower] = cluster.byRole;
   const member = memberAt(follower);
   let isIsolated = false;
-  assert.ok(follower.life?.offer);
-  const { health } = follower.life.offer.services;
+  assert.ok(follower.process?.offer);
+  const { health } = follower.process.offer.services;
   new Isolation(member, cluster.world.clock, health).during({ isOver: false }, () => {
     isIsolated = true;
   });
@@ -136,9 +139,9 @@ test('a rejoining member corrects a stale peer address that it received at boots
     `--initial-cluster=n1=${peerUrlOf('n1')},n2=${rejoining.peerUrl}`,
   ];
   rejoining.start();
-  await cluster.until('the start', () => Boolean(rejoining.life?.member));
+  await cluster.until('the start', () => Boolean(rejoining.process?.member));
 
   outdated.mock.restore();
 
-  await cluster.until('the rejoin', () => rejoining.life?.isReady);
+  await cluster.until('the rejoin', () => rejoining.process?.isReady);
 });

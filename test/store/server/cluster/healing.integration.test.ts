@@ -12,21 +12,21 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { changeBit } from '../../../library/damaged-site.ts';
+import { flipBit } from '../../../library/damaged-site.ts';
 import { run } from '../../../support/process.ts';
 import { Members, program } from '../members.ts';
 import { headerAt, keysAt, put, untilVoters } from '../operator.ts';
 
 const segment = '0000000001.wal';
 
-function flipBit(path: string, offset = 700): void {
+function flipBitSync(path: string, offset = 700): void {
   const bytes = readFileSync(path);
   bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
   writeFileSync(path, bytes);
 }
 
 /** Members that all have twenty keys. */
-async function used(count: number, flags: readonly string[] = []): Promise<Members> {
+async function startWithKeys(count: number, flags: readonly string[] = []): Promise<Members> {
   const members = await Members.start(count, flags);
   for (let at = 0; at < 20; at++) await put(members.ports[0], `key-${at}`);
   for (const port of members.ports) await keysAt(port);
@@ -37,11 +37,11 @@ const healingsOf = (directory: string): string[] =>
   readdirSync(join(directory, 'damaged')).map((name) => join(directory, 'damaged', name));
 
 test('a member with a corrupt log recommends --rejoin, and heals itself when given that flag', async () => {
-  const members = await used(3);
+  const members = await startWithKeys(3);
   const directory = members.dataOf(2);
   const before = await headerAt(members.ports[2]);
   await members.kill(2);
-  flipBit(join(directory, segment));
+  flipBitSync(join(directory, segment));
   const damaged = readFileSync(join(directory, segment));
   assert.match(await members.refusal(2), /0000000001\.wal, byte \d+ is damaged.*with --rejoin/);
   assert.ok(!existsSync(join(directory, 'damaged')));
@@ -60,10 +60,10 @@ test('a member with a corrupt log recommends --rejoin, and heals itself when giv
 });
 
 test('two corrupt members of three quarantine no files until one of them is intact again', async () => {
-  const members = await used(3, ['--rejoin']);
+  const members = await startWithKeys(3, ['--rejoin']);
   const paths = [1, 2].map((at) => join(members.dataOf(at), segment));
   await Promise.all([members.kill(1), members.kill(2)]);
-  for (const path of paths) flipBit(path);
+  for (const path of paths) flipBitSync(path);
   await Promise.all([
     members.restart(1, /to approve its repair.*n0 is intact, n2 is damaged too/),
     members.restart(2, /to approve its repair.*n0 is intact, n1 is damaged too/),
@@ -71,16 +71,16 @@ test('two corrupt members of three quarantine no files until one of them is inta
   for (const at of [1, 2]) assert.ok(!existsSync(join(members.dataOf(at), 'damaged')));
 
   await members.kill(1);
-  flipBit(paths[0] ?? '');
+  flipBitSync(paths[0] ?? '');
   await members.restart(1);
   await members.untilLogged(2, /ready to serve/);
   assert.equal((await keysAt(members.ports[2])).length, 20);
 });
 
 test('a corrupt single member keeps its files, and recommends restoring a backup', async () => {
-  const members = await used(1, ['--rejoin']);
+  const members = await startWithKeys(1, ['--rejoin']);
   await members.kill(0);
-  flipBit(join(members.dataOf(0), segment));
+  flipBitSync(join(members.dataOf(0), segment));
   const names = readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock'));
   assert.match(await members.refusal(0), /\.wal, byte \d+ is damaged.*restore a backup/);
   assert.deepEqual(
@@ -90,7 +90,7 @@ test('a corrupt single member keeps its files, and recommends restoring a backup
 });
 
 test('a member heals at most three times a day, unless the operator deletes the quarantine folder', async () => {
-  const members = await used(3, ['--rejoin']);
+  const members = await startWithKeys(3, ['--rejoin']);
   const directory = members.dataOf(2);
   await members.kill(2);
   const time = new Date().toISOString().replace(/:|\.\d+/g, '');
@@ -108,13 +108,13 @@ test('a member heals at most three times a day, unless the operator deletes the 
 });
 
 test('a log in --wal-dir is quarantined there, and stays linked to the quarantined data directory', async () => {
-  const members = await used(3, ['--rejoin']);
+  const members = await startWithKeys(3, ['--rejoin']);
   const walDir = join(members.directory, 'wal');
   await members.kill(2);
   members.setFlags(2, '--wal-dir', walDir);
   await members.restart(2);
   await members.kill(2);
-  flipBit(join(walDir, segment));
+  flipBitSync(join(walDir, segment));
   await members.restart(2);
   assert.equal((await keysAt(members.ports[2])).length, 20);
   assert.ok(existsSync(join(walDir, segment)));
@@ -124,21 +124,21 @@ test('a log in --wal-dir is quarantined there, and stays linked to the quarantin
 });
 
 test('a corrupt voter in a two-member cluster does not claim that it will heal, and each suggested remedy works', async () => {
-  const members = await used(2, ['--rejoin']);
+  const members = await startWithKeys(2, ['--rejoin']);
   const state = join(members.dataOf(1), 'cluster.json');
   await members.kill(1);
-  flipBit(state, 30);
+  flipBitSync(state, 30);
   assert.match(await members.refusal(1), /To recover, delete \S+cluster\.json/);
   rmSync(state);
   await members.restart(1);
 
   await members.kill(1);
-  flipBit(join(members.dataOf(1), segment));
+  flipBitSync(join(members.dataOf(1), segment));
   assert.match(await members.refusal(1), /needs three voters/);
-  flipBit(join(members.dataOf(1), segment));
+  flipBitSync(join(members.dataOf(1), segment));
   await members.restart(1);
 
-  await changeBit(join(members.dataOf(1), segment), 700);
+  await flipBit(join(members.dataOf(1), segment), 700);
   await members.untilLogged(1, /is damaged.*add a third voter/);
   await members.add();
   await members.untilLogged(1, /has replaced its previous incarnation/);
@@ -146,7 +146,7 @@ test('a corrupt voter in a two-member cluster does not claim that it will heal, 
 });
 
 test('the doctor diagnoses members that were wiped too quickly, and the old directory restores the quorum', async () => {
-  const members = await used(3, ['--rejoin']);
+  const members = await startWithKeys(3, ['--rejoin']);
   await Promise.all([members.kill(1), members.kill(2)]);
   for (const at of [1, 2]) {
     renameSync(members.dataOf(at), `${members.dataOf(at)}.old`);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import { selfIn } from '../../../../src/store/server/cluster/introduction.ts';
+import { findSelf } from '../../../../src/store/server/cluster/introduction.ts';
 import { awaitOwnNames } from '../../../../src/store/server/cluster/own-names.ts';
 import { Search } from '../../../../src/store/server/cluster/search.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
@@ -56,7 +56,7 @@ test('a member does not rejoin by name a cluster that has a different token', ()
   const member = { node: 'a', name: 'a', peerURLs: ['http://a.test:2380'], hasStarted: true };
   const found = { cluster: 'test', isNewest: true, first: ['a'], members: [member] };
   const line = '--name a --initial-cluster a=http://a.live:2380 --initial-cluster-state existing';
-  const selfWith = (more: string): unknown => selfIn(found, flagsOf(`${line} --rejoin${more}`));
+  const selfWith = (more: string): unknown => findSelf(found, flagsOf(`${line} --rejoin${more}`));
   assert.equal(selfWith(' --initial-cluster-token live'), undefined);
   assert.equal(selfWith(' --initial-cluster-token test'), member);
   assert.equal(selfWith(''), member);

@@ -16,7 +16,7 @@ import { commandKinds, neededLevels } from '../../../../src/store/server/machine
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
-import { freeAddresses, openStation, turningClock } from '../../../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, openTestNode } from '../../../transport/tcp-world.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members } from '../members.ts';
 
@@ -44,7 +44,7 @@ function leader() {
   const needed = new Map([[commandKinds.put, 1]]);
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, neededLevels: needed });
   const levels = new Levels('2.0.0', () => machine.roster.level);
-  levels.keep(member, clock);
+  levels.startRaising(member, clock);
   const put = (value = 'v'): Promise<string> =>
     new Promise((resolve) => {
       const call = { timeoutMs: 1000, fail: (error: object) => resolve(String(error)) };
@@ -134,7 +134,7 @@ test('a member that is too old for a cluster does not join it', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const known = { cluster: 'x', isNewest: true, first: ['a'], members: [], level: ownLevel + 1 };
   const introduction = async (): Promise<string> => JSON.stringify(known);
-  const station = await openStation('a', addresses, { introduction });
+  const station = await openTestNode('a', addresses, { introduction });
   t.after(() => station.links.close());
   const cluster = `a=http://${addresses['a']},b=http://${addresses['b']}`;
   const flags = ['--name', 'b', '--data-dir', '/nowhere', '--initial-cluster-state', 'existing'];
@@ -142,7 +142,7 @@ test('a member that is too old for a cluster does not join it', async (t) => {
   await assert.rejects(
     findBootstrap(parseMemberFlags([...flags, ...more], {}), null, {
       ...realHost,
-      clock: turningClock,
+      clock: eventLoopClock,
     }),
     remedy,
   );

@@ -7,9 +7,9 @@ import { createServer, type Server, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
 import {
-  callerProblem,
   type Failure,
   linkProblem,
+  unknownPeerProblem,
 } from '../../../../src/store/server/cluster/link-problems.ts';
 import type { Fault } from '../../../../src/store/server/net/fault-codes.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
@@ -19,18 +19,18 @@ import {
   type TcpNetworkOptions,
   type TcpObserver,
 } from '../../../../src/transport/index.ts';
-import { callFault } from '../../../../src/transport/tcp/faults.ts';
+import { dialFault } from '../../../../src/transport/tcp/faults.ts';
 import { frame } from '../../../../src/transport/tcp/frames.ts';
 import { helloBody } from '../../../../src/transport/tcp/hello.ts';
 import { clientOnly, foreign, own, serverOnly } from '../../../transport/certificates.ts';
 import {
   addressOf,
+  eventLoopClock,
   freeAddresses,
   listening,
-  openStation,
-  Stranger,
+  openTestNode,
+  RawClient,
   stoppedClock,
-  turningClock,
   until,
 } from '../../../transport/tcp-world.ts';
 
@@ -58,7 +58,7 @@ async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   const observer: TcpObserver = {
     onTurnedAway: (_peer, reason, _about, caller) => faults.push({ reason, cause: caller?.cause }),
   };
-  const node = await openStation('a', addresses, {
+  const node = await openTestNode('a', addresses, {
     ...(tls && { tls }),
     clock,
     introduction,
@@ -67,7 +67,7 @@ async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   t.after(() => node.links.close());
   const remedy = async (): Promise<string> => {
     await until('the caller is refused', () => faults.length > 0);
-    return faults.map((fault) => callerProblem(fault).remedy).join();
+    return faults.map((fault) => unknownPeerProblem(fault).remedy).join();
   };
   return { address: addresses['a'] ?? '', faults, remedy };
 }
@@ -80,7 +80,7 @@ async function served(t: TestContext, server: Server): Promise<string> {
 test('a closed port, a silent port and an HTTP port each produce the matching remedy', async (t) => {
   assert.match(await remedyAt((await freeAddresses('a'))['a'] ?? ''), /^start a/);
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
-  assert.match(await remedyAt(await served(t, silent), undefined, turningClock), /not stopped/);
+  assert.match(await remedyAt(await served(t, silent), undefined, eventLoopClock), /not stopped/);
   assert.match(await remedyAt(await served(t, createHttpServer())), /not the peer port/);
 });
 
@@ -141,7 +141,7 @@ for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
 
 test('an inbound connection that never starts its handshake is closed without a warning', async (t) => {
   const node = await nodeWith(t, { ...own, ca: own.cert });
-  const stranger = new Stranger(node.address);
+  const stranger = new RawClient(node.address);
   await until('it is closed', () => stranger.isClosed);
   assert.deepEqual(node.faults, []);
 });
@@ -153,7 +153,7 @@ test('synthetic network errors map to their remedies', () => {
     ['ETIMEDOUT', /firewall/],
     ['EMFILE', /ulimit/],
   ] as const) {
-    const cause = callFault(new Socket(), Object.assign(new Error(code), { code }));
+    const cause = dialFault(new Socket(), Object.assign(new Error(code), { code }));
     assert.match(remedyOf({ kind: 'unreachable', reason: cause.message, cause }), remedy);
   }
 });

@@ -13,7 +13,7 @@ import { Members, post } from '../members.ts';
 import { headerAt } from '../operator.ts';
 
 /** The member a, which follows b and is up to date. */
-function world(preferredLeader = 'a') {
+function setUp(preferredLeader = 'a') {
   const clock = new VirtualClock();
   const status = {
     role: 'follower',
@@ -51,7 +51,7 @@ function world(preferredLeader = 'a') {
 
 for (const index of ['durableIndex', 'appliedIndex'] as const) {
   test(`the preferred leader requests leadership only while its ${index} keeps up`, async () => {
-    const { clock, status, asks } = world();
+    const { clock, status, asks } = setUp();
     status[index] = 4;
     await clock.advance(60_000);
     status[index] = 5;
@@ -61,7 +61,7 @@ for (const index of ['durableIndex', 'appliedIndex'] as const) {
 }
 
 test('the preferred leader doubles its backoff after each request, and resets it after leading for a long time', async () => {
-  const { clock, status, asks } = world();
+  const { clock, status, asks } = setUp();
   await clock.advance(30_000);
   status.role = 'leader';
   await clock.advance(600_000);
@@ -71,7 +71,7 @@ test('the preferred leader doubles its backoff after each request, and resets it
 });
 
 test('after move-leader, the preferred leader stops requesting leadership until it has led again', async () => {
-  const { clock, status, asks, preference } = world();
+  const { clock, status, asks, preference } = setUp();
   preference.noteMoved();
   await clock.advance(600_000);
   assert.equal(asks.length, 0);
@@ -83,7 +83,7 @@ test('after move-leader, the preferred leader stops requesting leadership until 
 });
 
 test('a drained preferred leader stops requesting leadership, and gives it back if a transfer was in flight', async () => {
-  const { clock, status, asks, transfers, preference } = world();
+  const { clock, status, asks, transfers, preference } = setUp();
   await clock.advance(2000);
   preference.withdraw();
   status.role = 'leader';
@@ -94,21 +94,21 @@ test('a drained preferred leader stops requesting leadership, and gives it back 
 });
 
 test('a preferred leader with corrupt keys does not request leadership', async () => {
-  const { clock, asks, roster } = world();
+  const { clock, asks, roster } = setUp();
   roster.noteCorrupt('a');
   await clock.advance(60_000);
   assert.deepEqual(asks, []);
 });
 
 test('if two members both claim to be preferred, the current leader stays and logs a warning', () => {
-  const { status, transfers, problems, preference } = world();
+  const { status, transfers, problems, preference } = setUp();
   status.role = 'leader';
   preference.receive('b');
   assert.deepEqual([transfers, problems.open[0]?.peer], [[], 'b']);
 });
 
 test('a --preferred-leader that is not a voter is reported until it becomes one', async () => {
-  const { clock, roster, problems } = world('c');
+  const { clock, roster, problems } = setUp('c');
   await clock.advance(5000);
   assert.equal(problems.open[0]?.remedy, 'name one of a, b, or leave the flag out');
   roster.change({ kind: 'add', node: '17', peerURLs: [], isLearner: true });

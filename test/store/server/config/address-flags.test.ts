@@ -12,10 +12,10 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { hostNameOf } from '../../../../src/store/server/config/http-flags.ts';
 import {
   bindingsOf,
-  dialled,
+  dialAddressOf,
   hostOf,
   isSecure,
-  listened,
+  listenAddressesOf,
   urlOf,
 } from '../../../../src/store/server/config/urls.ts';
 import { parseAddress } from '../../../../src/transport/index.ts';
@@ -119,7 +119,7 @@ test('listen URLs share a socket only if that enables no protocol that was not r
   assert.deepEqual(sockets('https://0.0.0.0:1', 'http://[::1]:1'), ['[::1]:1 plain', '*:1 tls']);
   assert.deepEqual(sockets('http://h:0', 'https://h:0'), ['h:0 plain', 'h:0 tls']);
   assert.equal(
-    listened(['https://0.0.0.0:443', 'http://localhost:1', 'unixs:/s']),
+    listenAddressesOf(['https://0.0.0.0:443', 'http://localhost:1', 'unixs:/s']),
     'tcp://127.0.0.1:1,unixs:///s,*:443',
   );
 });
@@ -132,7 +132,7 @@ test('a peer URL converts to a host and a TLS flag and back, and to a dial addre
     'unixs:///run/s',
   ]) {
     assert.equal(urlOf(hostOf(url), isSecure(url)), url);
-    const { isPlain, path } = parseAddress(dialled(url));
+    const { isPlain, path } = parseAddress(dialAddressOf(url));
     assert.deepEqual([isPlain, path !== undefined], [!isSecure(url), url.startsWith('unix')]);
   }
 });
@@ -144,8 +144,8 @@ test('an IPv6 zone is preserved from the flag to the socket, and omitted from ce
     const address = { host: `fe80::1%${zone}`, port: 2380, isPlain: false };
     assert.deepEqual(flags.advertisePeerUrls, [url]);
     assert.equal(urlOf(hostOf(url), true), `https://[fe80::1%25${zone}]:2380`);
-    assert.deepEqual(parseAddress(dialled(url)), address);
-    assert.deepEqual(parseAddress(listened([url])), address);
+    assert.deepEqual(parseAddress(dialAddressOf(url)), address);
+    assert.deepEqual(parseAddress(listenAddressesOf([url])), address);
     assert.deepEqual(flags.peerTls?.own?.hosts, ['fe80::1']);
   }
   assert.equal(parseAddress('[fe80::1%eth0]:7000').host, 'fe80::1%eth0');

@@ -29,7 +29,12 @@ test('certificate files take precedence over auto-TLS', () => {
 });
 
 test('empty TLS flags enable nothing, and are not logged', () => {
-  const { clientTls, peerTls, undoneChecks, remarks } = parse(`--cert-file= --key-file=
+  const {
+    clientTls,
+    peerTls,
+    disabledChecks: undoneChecks,
+    remarks,
+  } = parse(`--cert-file= --key-file=
     --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-crl-file=
     --peer-cert-file= --peer-key-file= --peer-client-cert-auth=false --peer-cert-allowed-cn=
     --cipher-suites= --tls-min-version= --tls-max-version= --self-signed-cert-validity=0`);
@@ -56,9 +61,9 @@ test('client certificates are required as in etcd, and a port that stays open de
   ];
   for (const [line, side, isDemanded, told] of table) {
     const flags = parse(line);
-    assert.equal(flags[`${side}Tls`]?.isDemanded ?? false, isDemanded, line);
+    assert.equal(flags[`${side}Tls`]?.requiresClientCert ?? false, isDemanded, line);
     const warnings = flags.remarks.flatMap(({ level, msg }) => (level === 'warn' ? msg : []));
-    const causes = [...flags.undoneChecks.values()].map(({ cause }) => cause);
+    const causes = [...flags.disabledChecks.values()].map(({ cause }) => cause);
     assert.match([...warnings, ...causes].join(), told, line);
   }
 });

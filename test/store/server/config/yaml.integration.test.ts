@@ -59,8 +59,8 @@ const pieces = [
   ...['&a ', '*a', '!', '%', '---', '...', '\n  ', '\n- ', '>-\n', '|+\n', 'k: '],
 ];
 
-const textOf = (random: Random, most: number): string =>
-  Array.from({ length: nextInteger(random, 0, most) }, () => pick(random, pieces)).join('');
+const textOf = (random: Random, max: number): string =>
+  Array.from({ length: nextInteger(random, 0, max) }, () => pick(random, pieces)).join('');
 
 function dataOf(random: Random, depth: number): unknown {
   const kind = depth === 0 ? 0 : nextInteger(random, depth < 3 ? 0 : 2, 4);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { damageOf } from '../../../../src/persistence/file-damage.ts';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
-import { sealed } from '../../../../src/store/server/directory/sealed-json.ts';
+import { stringifyWithChecksum } from '../../../../src/store/server/directory/sealed-json.ts';
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
 
 const bootstrap = {
@@ -30,7 +30,7 @@ const stored = `{"checksum":"485b83bf",
 const read = (text: string) => readBootstrap({ dataDir: '/d' }, { ...realFiles, read: () => text });
 
 test('members.json keeps its format', () => {
-  assert.equal(sealed(bootstrap, 2), stored);
+  assert.equal(stringifyWithChecksum(bootstrap, 2), stored);
   assert.deepEqual(read(stored), bootstrap);
 });
 

@@ -10,7 +10,7 @@ import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
 import { earlier, gone, reportOf, three } from './reports.ts';
 
 /** Fake members with these reports. Messages take one millisecond by default. */
-class World {
+class FakeCluster {
   readonly clock = new VirtualClock();
   readonly #doctors = new Map<string, Doctor>();
   readonly answers: Diagnosis[] = [];
@@ -58,14 +58,14 @@ class World {
 
 test('the doctor does not wait for reports from dead members or older versions', async () => {
   for (const n3 of [gone, earlier]) {
-    const world = new World(three({ sees: { n3 } }).slice(0, 2));
+    const world = new FakeCluster(three({ sees: { n3 } }).slice(0, 2));
     world.ask();
     assert.deepEqual(await world.after(2), [2]);
   }
 });
 
 test("a paused member delays the doctor's response by one second", async () => {
-  const world = new World(three().slice(0, 2));
+  const world = new FakeCluster(three().slice(0, 2));
   world.ask();
   assert.deepEqual(await world.after(999), []);
   assert.deepEqual(await world.after(1), [2]);
@@ -74,16 +74,16 @@ test("a paused member delays the doctor's response by one second", async () => {
 });
 
 test('the doctor waits for high-latency members, but responds before the client times out', async () => {
-  const far = new World(three(), { delayMs: 700, patienceMs: 1200 });
+  const far = new FakeCluster(three(), { delayMs: 700, patienceMs: 1200 });
   far.ask();
   assert.deepEqual(await far.after(1400), [3]);
-  const paused = new World(three().slice(0, 2), { patienceMs: 5000 });
+  const paused = new FakeCluster(three().slice(0, 2), { patienceMs: 5000 });
   paused.ask();
   assert.deepEqual(await paused.after(3000), [2]);
 });
 
 test('the doctor resends a lost report request', async () => {
-  const world = new World(three());
+  const world = new FakeCluster(three());
   world.isLosing = true;
   world.ask();
   world.isLosing = false;
@@ -91,7 +91,7 @@ test('the doctor resends a lost report request', async () => {
 });
 
 test('concurrent doctor calls share one round of reports, up to a limit', async () => {
-  const world = new World(three());
+  const world = new FakeCluster(three());
   for (let count = 0; count < 101; count++) world.ask();
   assert.equal((await world.after(2)).length, 100);
   assert.deepEqual([world.messages, world.errors], [4, ['etcdserver: too many requests']]);
@@ -99,7 +99,7 @@ test('concurrent doctor calls share one round of reports, up to a limit', async 
 
 test('the doctor shows problem details only to root, even on a member that does not yet know that auth is enabled', async () => {
   const problems = [{ kind: 'x', peer: '', what: 'slow', cause: 'secret', remedy: 'secret' }];
-  const world = new World([reportOf('n1'), reportOf('n2', { hasUsers: true, problems })]);
+  const world = new FakeCluster([reportOf('n1'), reportOf('n2', { hasUsers: true, problems })]);
   for (const user of ['root', 'ann', undefined]) world.ask(user);
   await world.after(1000);
   const isShown = world.answers.map((answer) => diagnosis.encode(answer).includes('secret'));
@@ -109,7 +109,7 @@ test('the doctor shows problem details only to root, even on a member that does 
 test('the reported fsync latency covers only recent fsyncs, and ignores a single outlier', async () => {
   const clock = new VirtualClock();
   const syncs = new LogDisk(clock);
-  const { onPersisted } = syncs.beside({});
+  const { onPersisted } = syncs.wrapObserver({});
   for (const ms of [...Array<number>(200).fill(900), ...Array<number>(127).fill(2)]) {
     onPersisted(1, 0, ms);
   }

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultOf, screenOf } from '../../../../src/cli/ctl/doctor.ts';
+import { formatResult, resultOf } from '../../../../src/cli/ctl/doctor.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { LinkMeasures } from '../../../../src/replica/index.ts';
 import type { Link, Report } from '../../../../src/store/api/doctor.ts';
-import { Backlogs, lookMs } from '../../../../src/store/server/doctor/backlogs.ts';
+import { Backlogs, pollMs } from '../../../../src/store/server/doctor/backlogs.ts';
 import { diagnose } from '../../../../src/store/server/doctor/diagnose.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { gone, three } from './reports.ts';
 
-const linkOf = (from: string, to: string, figures: Partial<Link> = {}): Link => ({
+const linkOf = (from: string, to: string, overrides: Partial<Link> = {}): Link => ({
   from,
   to,
   roundTripMicros: 300,
@@ -19,7 +19,7 @@ const linkOf = (from: string, to: string, figures: Partial<Link> = {}): Link => 
   backlogMs: 0,
   fullMs: 0,
   bytesPerSecond: 0,
-  ...figures,
+  ...overrides,
 });
 
 /** The state of a link for some seconds. Null means that the peer is unresponsive. */
@@ -34,7 +34,7 @@ function logAfter(...phases: readonly Phase[]): string[] {
   const backlogs = new Backlogs(problems);
   for (const [seconds, link] of phases) {
     const links = new Map(link === null ? [] : [['n3', { ...idle, ...link }]]);
-    for (let ms = 0; ms < 1000 * seconds; ms += lookMs) backlogs.look(links);
+    for (let ms = 0; ms < 1000 * seconds; ms += pollMs) backlogs.poll(links);
   }
   return lines;
 }
@@ -122,9 +122,9 @@ test('the doctor shows each round trip that is measured', () => {
       n3: { links: [linkOf('n3', 'n1', far)] },
     },
   );
-  const result = resultOf({ reports, failures: [], strangers: [] });
+  const result = resultOf({ reports, failures: [], foreignEndpoints: [] });
   assert.equal(result.verdict, 'well');
-  assert.deepEqual(screenOf(result, 100).split('\n\n')[2]?.split('\n'), [
+  assert.deepEqual(formatResult(result, 100).split('\n\n')[2]?.split('\n'), [
     'ROUND TRIP  n1      n2      n3',
     'n1          -       0.3 ms  600 ms',
     'n2          -       -       -',

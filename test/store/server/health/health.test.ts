@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReadFailure } from '../../../../src/persistence/read-failure.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
-import type { Damaged } from '../../../../src/startup/prospect.ts';
+import type { DamageStatus } from '../../../../src/startup/prospect.ts';
 import { Leadership } from '../../../../src/store/server/cluster/leadership.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Health, type HealthOptions } from '../../../../src/store/server/health/health.ts';
@@ -11,13 +11,13 @@ import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/
 import { Quota } from '../../../../src/store/server/kv/quota.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
-import { ended, told } from '../log/told.ts';
+import { ended, recordProblems } from '../log/told.ts';
 
 const nodes = (names: string) => [...names].map(asNodeId);
 
 /** Member a, the leader of b and c, with health inputs that a test can change. */
-function examined(electionMs = 1000) {
-  const world = told();
+function setUp(electionMs = 1000) {
+  const world = recordProblems();
   const membership = membershipOf(nodes('abc'));
   const indices = { lastIndex: 5, durableIndex: 5, commitIndex: 5, leaderCommit: 0 };
   const status = {
@@ -61,7 +61,7 @@ function examined(electionMs = 1000) {
     peers,
     flags: parseMemberFlags([], {}),
     leadership: new Leadership({ ...world, peers }),
-    files: { damaged: null as Damaged | null, unreadable: null as ReadFailure | null },
+    files: { damaged: null as DamageStatus | null, unreadable: null as ReadFailure | null },
     logDisk: new LogDisk(world.clock),
     stalls: { isStalled: false, poll() {}, hasNoticeFrom: () => false },
     quota: new Quota(member, 100, { isShort: false }),
@@ -74,7 +74,7 @@ function examined(electionMs = 1000) {
 }
 
 test('a member without a leader becomes unready at once, and warns only after a while', async () => {
-  const { clock, lines, textOf, status, failing } = examined();
+  const { clock, lines, textOf, status, failing } = setUp();
   status.leader = null;
   assert.deepEqual([failing(), lines], ['linearizable_read', []]);
   await clock.advance(30_000);
@@ -84,7 +84,7 @@ test('a member without a leader becomes unready at once, and warns only after a 
 });
 
 test('a member reports that it is waiting for the cluster to bootstrap', async () => {
-  const { clock, textOf, status, guard } = examined();
+  const { clock, textOf, status, guard } = setUp();
   status.leader = null;
   guard.standing.kind = 'founding';
   await clock.advance(11_000);
@@ -92,7 +92,7 @@ test('a member reports that it is waiting for the cluster to bootstrap', async (
 });
 
 test('one wiped voter of three can rejoin, but not while another is still being promoted', async () => {
-  const { clock, textOf, status, guard } = examined();
+  const { clock, textOf, status, guard } = setUp();
   status.leader = null;
   guard.hasLostData = (node) => node === 'b';
   await clock.advance(30_000);
@@ -103,7 +103,7 @@ test('one wiped voter of three can rejoin, but not while another is still being 
 });
 
 test('frequent elections are reported until they stop, and rare ones are not', async () => {
-  const { clock, textOf, leadership } = examined();
+  const { clock, textOf, leadership } = setUp();
   for (let term = 1; term <= 20; term++) {
     leadership.follow('b', term);
     await clock.advance(term < 15 ? 100_000 : 1000);
@@ -115,7 +115,7 @@ test('frequent elections are reported until they stop, and rare ones are not', a
 });
 
 test('a member is ready only after the joint configuration has ended and its address is recorded', async () => {
-  const { clock, status, peers, health } = examined();
+  const { clock, status, peers, health } = setUp();
   const whole = status.membership;
   let isReady = false;
   status.committedMembership = { ...whole, voters: nodes('bc'), learners: nodes('a') };
@@ -136,7 +136,7 @@ test('a member is ready only after the joint configuration has ended and its add
 
 for (const electionMs of [2000, 10_000]) {
   test(`a leader with the only stalled disk transfers leadership after an election timeout of ${electionMs} ms`, async () => {
-    const { clock, status, transfers, lines, failing } = examined(electionMs);
+    const { clock, status, transfers, lines, failing } = setUp(electionMs);
     status.commitIndex = ++status.lastIndex;
     await clock.advance(electionMs);
     assert.deepEqual([transfers, failing()], [[], '']);
@@ -151,7 +151,7 @@ for (const electionMs of [2000, 10_000]) {
 }
 
 test('if all disks are equally slow, the leader keeps leadership, stays ready, and warns once', async () => {
-  const { clock, status, transfers, lines, failing } = examined();
+  const { clock, status, transfers, lines, failing } = setUp();
   for (let at = 0; at < 20; at++) {
     status.lastIndex++;
     await clock.advance(2500);
@@ -165,7 +165,7 @@ test('if all disks are equally slow, the leader keeps leadership, stays ready, a
 });
 
 test('a leader keeps leadership if the other disks stall one entry after its own', async () => {
-  const { clock, status, transfers, failing } = examined();
+  const { clock, status, transfers, failing } = setUp();
   status.commitIndex = ++status.lastIndex;
   await clock.advance(500);
   status.lastIndex++;
@@ -174,8 +174,8 @@ test('a leader keeps leadership if the other disks stall one entry after its own
 });
 
 test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do not', async () => {
-  const { clock, logDisk, health } = examined();
-  const { onPersisted } = logDisk.beside({});
+  const { clock, logDisk, health } = setUp();
+  const { onPersisted } = logDisk.wrapObserver({});
   for (let at = 0; at < 100; at++) onPersisted(1, 0, at % 5 === 4 ? 1 : 400);
   assert.equal(health.examine().size, 0);
   for (let at = 0; at < 10; at++) onPersisted(1, 50, 150);
@@ -185,7 +185,7 @@ test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do 
 });
 
 test('file problems take a member out of service only while another member is healthier', () => {
-  const { files, guard, health, failing } = examined();
+  const { files, guard, health, failing } = setUp();
   files.unreadable = new ReadFailure('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);
   const damage = { where: 'b.table', what: 'its checksum is wrong' };
@@ -196,7 +196,7 @@ test('file problems take a member out of service only while another member is he
 });
 
 test('the quota and alarms are reported while they last', async () => {
-  const { clock, machine, problems } = examined();
+  const { clock, machine, problems } = setUp();
   const openAt = async (bytes: number): Promise<string> => {
     machine.size.databaseBytes = bytes;
     await clock.advance(1000);
@@ -213,7 +213,7 @@ test('the quota and alarms are reported while they last', async () => {
 });
 
 test('a corrupt member, a learner and a stalled member are reported as not healthy', async () => {
-  const { member, machine, health, stalls } = examined();
+  const { member, machine, health, stalls } = setUp();
   const roster = (corrupt: string[], isLearner = false): void => {
     const members = [{ node: 'a', name: 'a', peerURLs: [], clientURLs: [], isLearner }];
     machine.roster = new Roster({ members, removed: [], corrupt });

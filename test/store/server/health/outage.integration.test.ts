@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
-import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { authenticateRequest } from '../../../../src/store/api/auth.ts';
 import { leaderRequest, lockRequest } from '../../../../src/store/api/concurrency.ts';
@@ -28,7 +28,7 @@ const watch = watchRequest.encode({ createRequest: watchCreateRequest.create({ k
 const rejected = /etcdserver: (no leader|unhealthy cluster)$/;
 const lockPath = '/v3lockpb.Lock/Lock';
 
-async function found(options: Partial<FarOptions> = {}): Promise<FarCluster> {
+async function startCluster(options: Partial<FarOptions> = {}): Promise<FarCluster> {
   const thresholds = {
     reserveBytes: 40_000,
     leastFileBytes: 1000,
@@ -44,7 +44,7 @@ const call = (cluster: FarCluster, ...what: Parameters<FarCluster['begin']>): Pr
   cluster.within(2000, cluster.begin(...what), what[1]);
 
 function keepWriting(cluster: FarCluster, machine: Machine, bytes = 5000): () => void {
-  const dice = new Dice(1);
+  const dice = new Rng(1);
   return cluster.world.clock.every(100, () => {
     const request = putRequest.encode({ key: 'key', value: dice.bytes(bytes).toString('latin1') });
     cluster.begin(machine, 'KV/Put', request).catch(() => {});
@@ -52,7 +52,7 @@ function keepWriting(cluster: FarCluster, machine: Machine, bytes = 5000): () =>
 }
 
 /** Begins a call that stays open. */
-function open({ life }: Machine, path: string, request: Uint8Array) {
+function open({ process: life }: Machine, path: string, request: Uint8Array) {
   assert.ok(life?.offer);
   const result = { path, messages: [] as Buffer[], error: '' };
   const sender = new Connection(life, life.offer, Number.POSITIVE_INFINITY).call(path, {
@@ -71,7 +71,11 @@ const outagesOf = ({ world }: FarCluster): number =>
   world.reached.get('a member is out of service') ?? 0;
 
 /** Makes each batch of commands wait. */
-function delayCommands(t: TestContext, { life }: Machine, delay: () => Promise<void>): void {
+function delayCommands(
+  t: TestContext,
+  { process: life }: Machine,
+  delay: () => Promise<void>,
+): void {
   assert.ok(life?.offer);
   const { machine } = life.offer;
   const { prepare } = MemberState.prototype;
@@ -104,7 +108,7 @@ const faults = {
 for (const [fault, begin] of Object.entries(faults)) {
   for (const role of ['leader', 'follower']) {
     test(`a ${role} with ${fault} aborts open calls and rejects new ones until it has caught up`, async (t) => {
-      const cluster = await found();
+      const cluster = await startCluster();
       const [leader, follower] = cluster.byRole;
       const [victim, other] = role === 'leader' ? [leader, follower] : [follower, leader];
       const lock = lockRequest.encode({ name: 'lock' });
@@ -146,7 +150,7 @@ for (const [fault, begin] of Object.entries(faults)) {
 
 for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as const) {
   test(`no member leaves service if all have ${fault}`, async (t) => {
-    const cluster = await found();
+    const cluster = await startCluster();
     keepWriting(cluster, cluster.byRole[1]);
     for (const machine of cluster.machines) faults[fault](machine, cluster, t);
     await cluster.pass(10_000);
@@ -155,14 +159,14 @@ for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as 
 }
 
 test('a member stays in service if the others are stopped', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   for (const machine of cluster.machines.slice(1)) machine.kill(false);
   await cluster.pass(20_000);
   assert.equal(outagesOf(cluster), 0);
 });
 
 test('a follower that applies slowly stays in service', async (t) => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   delayCommands(t, follower, () => cluster.world.sleep(1500));
   keepWriting(cluster, leader, 10);
@@ -172,7 +176,7 @@ test('a follower that applies slowly stays in service', async (t) => {
 });
 
 test('a follower with a very slow disk does not flap', async () => {
-  const cluster = await found({ thresholds: { segmentBytes: 20_000 } });
+  const cluster = await startCluster({ thresholds: { segmentBytes: 20_000 } });
   const [leader, follower] = cluster.byRole;
   const speedUp = follower.volume.slowDown(2500);
   keepWriting(cluster, leader, 10);
@@ -183,7 +187,7 @@ test('a follower with a very slow disk does not flap', async () => {
 });
 
 test('a follower that sheds all requests stays in service', async (t) => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const { replica } = memberAt(cluster.byRole[1]);
   t.mock.getter(replica, 'openRequests', () => Number.POSITIVE_INFINITY);
   await cluster.pass(10_000);
@@ -191,20 +195,20 @@ test('a follower that sheds all requests stays in service', async (t) => {
 });
 
 test('a follower that restarts on a full disk answers Status', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   follower.volume.fill(false);
   keepWriting(cluster, leader);
   await cluster.pass(3000);
   follower.kill(false);
   follower.start();
-  await cluster.until('the open port', () => Boolean(follower.life?.offer), 10_000);
+  await cluster.until('the open port', () => Boolean(follower.process?.offer), 10_000);
   await call(cluster, follower, 'Maintenance/Status', empty);
   await assert.rejects(call(cluster, follower, 'KV/Range', read), rejected);
 });
 
 test('a partitioned member rejects waiting and new logins', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [, follower] = cluster.byRole;
   const request = authenticateRequest.encode({ name: 'user' });
   const logIn = () => cluster.begin(follower, 'Auth/Authenticate', request);
@@ -216,7 +220,7 @@ test('a partitioned member rejects waiting and new logins', async () => {
 test('a follower is out of service during a long snapshot transfer', async () => {
   const linkOf: FarOptions['linkOf'] = (...ends) =>
     ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {};
-  const cluster = await found({
+  const cluster = await startCluster({
     linkOf,
     flags: ['--snapshot-count=10', '--snapshot-catchup-entries=1'],
   });
@@ -230,11 +234,11 @@ test('a follower is out of service during a long snapshot transfer', async () =>
   await cluster.pass(5000);
   await assert.rejects(call(cluster, far, 'KV/Range', read), rejected);
   await cluster.until('the recovery', () => memberAt(far).outage === null);
-  assert.deepEqual([far.life?.counts.snapshots, outagesOf(cluster)], [1, 1]);
+  assert.deepEqual([far.process?.counts.snapshots, outagesOf(cluster)], [1, 1]);
 });
 
 test('a follower with a full disk serves calls that free space, but no stale reads', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   follower.volume.fill(true);
   keepWriting(cluster, leader);
@@ -248,7 +252,7 @@ test('a follower with a full disk serves calls that free space, but no stale rea
 });
 
 test('a partitioned member serves serializable reads', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [, follower] = cluster.byRole;
   cluster.hosts.partition([follower.address]);
   await cluster.until('the outage', () => memberAt(follower).outage === 'partitioned');
@@ -257,7 +261,7 @@ test('a partitioned member serves serializable reads', async () => {
 });
 
 test('an interrupted Lock call does not delete the key with which its client acquires the lock on another member', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   const lockWith = (lease: bigint) => lockRequest.encode({ name: 'lock', lease });
   for (const ID of [1n, 2n])
@@ -278,7 +282,7 @@ test('an interrupted Lock call does not delete the key with which its client acq
 });
 
 test('a follower with a full disk revokes the lease that it granted for a waiting Lock call', async () => {
-  const cluster = await found();
+  const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   const lock = lockRequest.encode({ name: 'lock' });
   await call(cluster, leader, lockPath, lock);

@@ -20,7 +20,7 @@ const wrongValues = [
   '1e30',
 ];
 
-export class DrawnJson {
+export class RandomJson {
   readonly #random: Random;
   /** The latest revision. Small numbers are chosen close to it. */
   revision = 1;

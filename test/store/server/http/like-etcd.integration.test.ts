@@ -10,7 +10,7 @@ import { type Route, routes } from '../../../../src/store/server/http/gateway-ro
 import { hangMs } from '../../../support/process.ts';
 import { needsEtcd, startEtcd } from '../../client/stores.ts';
 import { Members } from '../members.ts';
-import { DrawnJson } from './drawn-json.ts';
+import { RandomJson } from './drawn-json.ts';
 import { base64, frame, handshake, type Request, Wire } from './wire.ts';
 
 interface Probe extends Request {
@@ -325,7 +325,7 @@ test('random gateway requests get the same responses as from etcd', needsEtcd, a
   await pair.compare(call('kv/compaction', { revision: 1 }));
   let revision = 1;
   for (let seed = 1; seed <= Number(process.env['GATEWAY_SEEDS'] ?? 5); seed++) {
-    const drawn = new DrawnJson(seed);
+    const drawn = new RandomJson(seed);
     for (let count = 0; count < 200; count++) {
       drawn.revision = revision;
       const path = drawn.pick(paths);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { Registry } from '../../../../src/observe/metrics/index.ts';
-import { RecentFigures } from '../../../../src/store/server/http/recent-figures.ts';
+import { RecentMetrics } from '../../../../src/store/server/http/recent-figures.ts';
 import { registerStoreMetrics } from '../../../../src/store/server/maintenance/metrics.ts';
 
 test('a member keeps five minutes of metric samples, and returns only those that the reader lacks', async () => {
@@ -12,7 +12,7 @@ test('a member keeps five minutes of metric samples, and returns only those that
   let readings = 0;
   const call = (method: string, code: number): void =>
     calls.onStarted?.(`/etcdserverpb.KV/${method}`, { kind: 'unary', handle() {} })(code, 1);
-  const recent = new RecentFigures(registry, clock);
+  const recent = new RecentMetrics(registry, clock);
   recent.begin();
   await clock.advance(400_000);
   const { life, nowMs, moments } = recent.after(null, 0);

@@ -14,21 +14,21 @@ import {
 } from '../../../../src/store/api/watch.ts';
 import { type Identity, root } from '../../../../src/store/mvcc/access.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
-import { withUsers } from '../../../../src/store/server/auth/users.ts';
+import { withAuthentication } from '../../../../src/store/server/auth/users.ts';
 import { accessChanges } from '../../../../src/store/server/machine/access-changes.ts';
 import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { watchService } from '../../../../src/store/server/watches/watch-service.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
-import { createHub, tellHub, turn } from '../watching-client.ts';
+import { createHub, notifyHub, turn } from '../watching-client.ts';
 
 const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
 
 /** A member that applies its leader's entries and serves reads only when `catchUp` is called. */
 class LateMember {
   readonly machine: StoreMachine = new StoreMachine(keyspaceInMemory, null, (event) =>
-    tellHub(this.hub, this.machine, event),
+    notifyHub(this.hub, this.machine, event),
   );
   readonly hub = createHub(this.machine);
   readonly #leader = new StoreMachine(keyspaceInMemory);
@@ -151,7 +151,7 @@ test('calls need no authentication as soon as `auth disable` is acknowledged', a
   late.catchUp();
   await late.changeAccess('AuthDisable', undefined, { user: root, since: null });
   let answered = 0;
-  const method = withUsers(
+  const method = withAuthentication(
     { '/Range': { kind: 'unary', handle: () => answered++ } },
     {
       member: late.member,

@@ -28,7 +28,7 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 import { drawOperation, drawRevision } from '../drawn-requests.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
 import { PlainService } from '../plain-service.ts';
@@ -226,7 +226,7 @@ test('random KV requests to an on-disk store get the same responses as from a re
     const state = new MemberState(new MemoryDisk(), { shortKeys: 2 });
     const { machine } = state;
     await state.open(null);
-    await new Service(machine).apply(allAreNew);
+    await new Service(machine).apply(raiseLevelCommand);
     await run(seed, machine);
     await state.close();
   }

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
-import type { Answering } from '../../../../src/store/server/member/member.ts';
+import type { RequestContext } from '../../../../src/store/server/member/member.ts';
 import { accountOf } from '../net/accounts.ts';
 
 function setUp() {
-  const queries: (Answering & { readonly confirm: () => void })[] = [];
+  const queries: (RequestContext & { readonly confirm: () => void })[] = [];
   const reads = new ReadBatches({
     loop: realLoop,
     query: (read, call) => queries.push({ ...call, confirm: read as () => void }),

@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId, createRandom, membershipOf, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import type { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { type LeaseTime, LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
@@ -96,7 +96,7 @@ class Cluster {
     for (const { keyspace, leaseClock } of this.#members.values()) {
       leaseClock.ages.follow(written);
       const ending = expiry.ids.flatMap((id) => keyspace.leases.get(id) ?? []);
-      atOnce(keyspace.expire(expiry.term, expiry.ids));
+      runSync(keyspace.expire(expiry.term, expiry.ids));
       for (const lease of ending) leaseClock.ended(lease);
     }
     return true;

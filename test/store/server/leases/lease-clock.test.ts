@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { leaseRequest } from '../../../../src/store/api/lease.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { leaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
@@ -166,7 +166,7 @@ test('a new leader resets each lease to its full TTL, and the old leader can no 
   leaseClock.lead(null);
   leaseClock.lead(3);
   await clock.advance(10);
-  atOnce(keyspace.expire(1, [1n]));
+  runSync(keyspace.expire(1, [1n]));
   await clock.advance(5000);
   assert.equal(keyspace.leases.size, 1);
   await clock.advance(1500);
@@ -224,7 +224,7 @@ test('ten thousand simultaneous lease expiries are proposed in small batches', a
   await clock.advance(10);
   for (let id = 1n; id <= 10_000n; id++) {
     grant(id, 2);
-    atOnce(keyspace.put({ ...putOf(`${id}`), lease: id }));
+    runSync(keyspace.put({ ...putOf(`${id}`), lease: id }));
   }
   await clock.advance(3000);
   assert.equal(keyspace.leases.size, 0);

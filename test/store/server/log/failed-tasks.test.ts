@@ -8,7 +8,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
-import { surviving } from '../../../../src/store/server/log/failed-tasks.ts';
+import { catchingClock } from '../../../../src/store/server/log/failed-tasks.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import type { HttpExchange } from '../../../../src/store/server/net/http-exchange.ts';
@@ -23,7 +23,7 @@ function start() {
   const problems = new Problems(virtual, (_, msg, fields) =>
     lines.push(`${fields?.['cause'] ?? msg}`),
   );
-  return { virtual, lines, problems, clock: new TimerScope(surviving(virtual, problems)) };
+  return { virtual, lines, problems, clock: new TimerScope(catchingClock(virtual, problems)) };
 }
 
 test('a background task that throws is logged once, and runs again', async () => {

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ended, told } from './told.ts';
+import { ended, recordProblems } from './told.ts';
 
 const problem = (what: string) => ({ what, cause: 'a cause', remedy: 'a remedy' });
 
 test('a problem is logged when it begins, every ten minutes, and when it ends', async () => {
-  const { clock, problems, lines } = told();
+  const { clock, problems, lines } = recordProblems();
   clock.every(1000, () => problems.set('a', clock.now() < 15 * 60_000 ? problem('bad') : null));
   await clock.advance(60 * 60_000);
   assert.deepEqual(lines, ['warn: bad', 'warn: bad', ended]);
 });
 
 test("a problem's new cause is visible immediately, and logged after a delay", async () => {
-  const { clock, problems, lines, textOf } = told();
+  const { clock, problems, lines, textOf } = recordProblems();
   problems.set('a', problem('bad'));
   problems.set('a', problem('worse'));
   assert.match(textOf('a'), /worse/);
@@ -23,7 +23,7 @@ test("a problem's new cause is visible immediately, and logged after a delay", a
 });
 
 test('event-based problems are limited per kind, and clear automatically', async () => {
-  const { clock, problems, textOf } = told();
+  const { clock, problems, textOf } = recordProblems();
   for (let at = 0; at < 1000; at++) problems.note(`caller:${at}`, problem('many'));
   problems.note('other', problem('one'));
   assert.equal(problems.open.length, 21);

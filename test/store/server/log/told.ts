@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { Log } from '../../../../src/store/server/log/logger.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 
-export interface Told {
+export interface RecordedProblems {
   readonly clock: VirtualClock;
   readonly log: Log;
   readonly problems: Problems;
@@ -16,7 +16,7 @@ export interface Told {
 
 export const ended = 'info: a problem has ended';
 
-export function told(): Told {
+export function recordProblems(): RecordedProblems {
   const clock = new VirtualClock();
   const lines: string[] = [];
   const log: Log = (level, message) => void lines.push(`${level}: ${message}`);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { headerResponse, responseHeader, txnResponse } from '../../../../src/store/api/kv.ts';
 import type { TxnResult } from '../../../../src/store/mvcc/requests.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { encodeHeader, encodeTxn } from '../../../../src/store/server/machine/answers.ts';
 
 test('a large transaction response encoded in parts equals the response encoded at once', () => {
@@ -29,7 +29,7 @@ test('a large transaction response encoded in parts equals the response encoded 
       ...within,
       responses: [...responses, { kind: 'txn', result: within } as const],
     };
-    const parts = atOnce(encodeTxn(result, 1000));
+    const parts = runSync(encodeTxn(result, 1000));
     return { parts: parts.length, answer: txnResponse.decode(Buffer.concat(parts)) };
   };
   const [few, many] = [decoded(pairs.slice(0, 1)), decoded(pairs)];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
   CorruptionCheck,
@@ -40,7 +40,7 @@ async function findOne(
     const keyspace = keyspaceInMemory();
     for (let at = 0; at < 2000; at++) {
       const value = node === 'b' && at === 1234 ? 'rotten' : 'sound';
-      atOnce(keyspace.put({ ...put, key: `k${at}`, value }));
+      runSync(keyspace.put({ ...put, key: `k${at}`, value }));
     }
     const status = () => ({ membership: { voters: names, learners: [] } });
     const member = {

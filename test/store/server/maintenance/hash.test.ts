@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../../../src/persistence/crc32c.ts';
 import type { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import { type RangeState, takeRange } from '../../../../src/store/mvcc/ranges.ts';
-import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { type RangeState, streamRange } from '../../../../src/store/mvcc/ranges.ts';
+import { runSync, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { hashOf } from '../../../../src/store/server/maintenance/hash.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
@@ -13,18 +13,18 @@ import { putOf } from '../../mvcc/requests.ts';
 /** Long values are read a few at a time, short ones in thousands. */
 function filled(): Keyspace {
   const keyspace = keyspaceInMemory();
-  for (let at = 0; at < 3000; at++) atOnce(keyspace.put(putOf(`short ${at}`, `${at}`)));
-  for (let at = 0; at < 300; at++) atOnce(keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000))));
+  for (let at = 0; at < 3000; at++) runSync(keyspace.put(putOf(`short ${at}`, `${at}`)));
+  for (let at = 0; at < 300; at++) runSync(keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000))));
   return keyspace;
 }
 
 test('the keyspace hash is stable across versions', async () => {
   const keyspace = keyspaceInMemory();
-  atOnce(keyspace.put(putOf('a', '\xff')));
-  atOnce(keyspace.put(putOf('b', 'second')));
+  runSync(keyspace.put(putOf('a', '\xff')));
+  runSync(keyspace.put(putOf('b', 'second')));
   const bytes = Buffer.from('a\x002\x002\x001\x000\0\xffb\x003\x003\x001\x000\0second', 'latin1');
   assert.equal(await hashOf(keyspace.view(), 0, () => null), crc32c(bytes));
-  atOnce(keyspace.put(putOf('a', 'other')));
+  runSync(keyspace.put(putOf('a', 'other')));
   assert.equal(
     await hashOf(keyspace.view(), 3, () => null),
     crc32c(bytes),
@@ -38,11 +38,11 @@ test('hashing a large keyspace uses bounded memory', async () => {
   const keyspace = filled();
   const state: RangeState = keyspace.view();
   const newest = await hashOf(state, 0, () => null);
-  atOnce(keyspace.put(putOf('long 7', 'changed')));
+  runSync(keyspace.put(putOf('long 7', 'changed')));
   assert.equal(await hashOf(keyspace.view(), state.revision, () => null), newest);
   for (const revision of [0, state.revision]) {
     let most = 0;
-    const all = takeRange(keyspace.view(), { from: '', to: null }, revision, {
+    const all = streamRange(keyspace.view(), { from: '', to: null }, revision, {
       limit: Number.POSITIVE_INFINITY,
       take(kvs) {
         most = Math.max(

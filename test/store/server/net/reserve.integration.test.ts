@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
-import { CallNotBegun, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { CallNotStarted, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { putRequest, rangeRequest } from '../../../../src/store/api/kv.ts';
 import { run } from '../../../support/process.ts';
-import { Authority } from '../../client/certificates.ts';
+import { TestCa } from '../../client/certificates.ts';
 import { Members, program } from '../members.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-reserve-'));
@@ -23,7 +23,7 @@ const limited = join(directory, 'limited');
 writeFileSync(limited, `#!/bin/sh\nulimit -n 220\nexec '${program}' "$@"\n`, { mode: 0o755 });
 
 const host = '127.0.0.1';
-const authority = new Authority();
+const authority = new TestCa();
 const { certFile, keyFile } = authority.issue('member', { names: `IP:${host}` });
 const trusting = { host, ca: authority.cert };
 const empty = new Uint8Array(0);
@@ -78,9 +78,9 @@ for (const scheme of ['http', 'https']) {
 
     assert.equal(await watch(), 503);
     const put = call('/etcdserverpb.KV/Put', putRequest.encode({ key: 'a' }));
-    await assert.rejects(put, CallNotBegun);
+    await assert.rejects(put, CallNotStarted);
     const get = call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
-    await assert.rejects(get, CallNotBegun);
+    await assert.rejects(get, CallNotStarted);
     assert.doesNotMatch(members.logOf(0), /EMFILE|handshake of a client/);
   });
 }

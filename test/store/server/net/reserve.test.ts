@@ -72,7 +72,7 @@ test('a rejected gRPC client that reconnects immediately is throttled, and a hea
   const greeted: string[] = [];
   const comeBack = (): void => {
     const { client, socket } = connect();
-    clients.greetInTurn(client, () => {
+    clients.schedulePreface(client, () => {
       greeted.push('client');
       clients.admitCall(client, false);
       socket.destroy();
@@ -83,7 +83,7 @@ test('a rejected gRPC client that reconnects immediately is throttled, and a hea
   await clock.advance(1010);
   assert.equal(greeted.splice(0).length, 11);
   const { client } = connect();
-  clients.greetInTurn(client, () => greeted.push('probe'));
+  clients.schedulePreface(client, () => greeted.push('probe'));
   await clock.advance(100);
   assert.deepEqual(greeted, ['probe', 'client']);
 });
@@ -93,7 +93,7 @@ test('a gRPC client that is throttled for too long is disconnected, so that it b
   clients.admitCall(connect().client, false);
   const arrive = () => {
     const { client, socket } = connect();
-    clients.greetInTurn(client, () => {});
+    clients.schedulePreface(client, () => {});
     return socket;
   };
   const passed = arrive();

@@ -22,7 +22,7 @@ after(() => fs.rmSync(directory, { recursive: true }));
 const textOf = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
 
 /** A real file on a disk that has `room` bytes left, and answers when `ready` resolves. */
-async function world(name: string) {
+async function setUp(name: string) {
   const path = join(directory, name);
   const clock = new VirtualClock();
   const problems = new Problems(clock, () => {});
@@ -52,7 +52,7 @@ async function world(name: string) {
 }
 
 test('the audit log continues at its path after the file is renamed, deleted or truncated', async () => {
-  const { path, ...options } = await world('rotated');
+  const { path, ...options } = await setUp('rotated');
   const file = new AuditFile(options);
   const rotations = [() => {}, () => fs.renameSync(path, `${path}.1`), fs.rmSync, fs.truncateSync];
   for (const [at, rotate] of rotations.entries()) {
@@ -67,7 +67,7 @@ test('the audit log continues at its path after the file is renamed, deleted or 
 
 test('an audit line truncated by a crash does not corrupt the next line', async () => {
   fs.writeFileSync(join(directory, 'cut'), '{"ti');
-  const { path, ...options } = await world('cut');
+  const { path, ...options } = await setUp('cut');
   const file = new AuditFile(options);
   file.add('next');
   await file.close();
@@ -76,7 +76,7 @@ test('an audit line truncated by a crash does not corrupt the next line', async 
 
 for (const isEmptied of [false, true]) {
   test(`audit lines are buffered while the disk is full, and stay intact${isEmptied ? ' in an emptied file' : ''}`, async () => {
-    const { path, until, disk, ...options } = await world(`full-${isEmptied}`);
+    const { path, until, disk, ...options } = await setUp(`full-${isEmptied}`);
     const file = new AuditFile(options);
     const { problems } = options;
     disk.room = 9;
@@ -96,7 +96,7 @@ for (const isEmptied of [false, true]) {
 }
 
 test('a stalled audit log uses bounded memory, raises a warning, and records the gap', async () => {
-  const { path, until, disk, ...options } = await world('stalled');
+  const { path, until, disk, ...options } = await setUp('stalled');
   const { problems } = options;
   let answer = (): void => {};
   disk.ready = new Promise((resolve) => {

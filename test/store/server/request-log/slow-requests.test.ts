@@ -10,7 +10,7 @@ import { firstKeys } from '../../../../src/store/server/request-log/first-keys.t
 import { withSlowRequests } from '../../../../src/store/server/request-log/slow-requests.ts';
 import { Members, post } from '../members.ts';
 
-function world(roundTripMs = 0) {
+function setUp(roundTripMs = 0) {
   const clock = new VirtualClock();
   const lines: { readonly [field: string]: unknown }[] = [];
   const problems = new Problems(clock, (_, msg, fields) =>
@@ -39,7 +39,7 @@ function world(roundTripMs = 0) {
 }
 
 test('a slow request explained by network latency is not blamed on disks', () => {
-  const { lines, ask } = world(600);
+  const { lines, ask } = setUp(600);
   ask('Put', putRequest.encode({ key: 'a' }), 1250);
   ask('Range', rangeRequest.encode({ key: 'a' }), 4000);
   assert.deepEqual(
@@ -49,7 +49,7 @@ test('a slow request explained by network latency is not blamed on disks', () =>
 });
 
 test('a slow request is logged once with its range, sizes, user and cause', async () => {
-  const { clock, lines, ask } = world();
+  const { clock, lines, ask } = setUp();
   const range = (): Buffer => rangeRequest.encode({ key: 'pods/', rangeEnd: 'pods0' });
   ask('Range', range(), 300);
   ask('Lock', range(), 60_000);
@@ -79,7 +79,7 @@ test('a slow request is logged once with its range, sizes, user and cause', asyn
 });
 
 test('without a leader, slow requests of all methods share one log line, which contains no values', () => {
-  const { lines, member, ask } = world();
+  const { lines, member, ask } = setUp();
   member.replica.leader = null;
   ask('Put', putRequest.encode({ key: 'a', value: 'SECRET' }), 7000);
   ask('Range', rangeRequest.encode({ key: 'a' }), 7000);

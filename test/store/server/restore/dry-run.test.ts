@@ -7,17 +7,23 @@ import { test } from 'node:test';
 import { userEntries } from '../../../../src/store/server/backup/users.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { dryRun } from '../../../../src/store/server/restore/dry-run.ts';
-import { judgeCertificates } from '../../../../src/store/server/start/key-material.ts';
+import { checkMemberCertificates } from '../../../../src/store/server/start/key-material.ts';
 import { run } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
 import { written } from '../../bolt/files.ts';
 import { program } from '../members.ts';
-import { directoryWith, firstSegment, lived, newDirectory, restored } from '../takeover/states.ts';
+import {
+  directoryWith,
+  firstSegment,
+  newDirectory,
+  recordedEtcd,
+  restored,
+} from '../takeover/states.ts';
 
 /** The findings that are not `ok`, one on each line. */
 async function complaints(source: string, ...flags: readonly string[]): Promise<string> {
   const options = { source, skipHashCheck: true, bumpRevision: undefined, onProgress() {} };
-  const { findings } = await dryRun(options, parseMemberFlags(flags, {}), judgeCertificates);
+  const { findings } = await dryRun(options, parseMemberFlags(flags, {}), checkMemberCertificates);
   return findings
     .filter(({ verdict }) => verdict !== 'ok')
     .map(({ verdict, topic, text }) => `${verdict} ${topic}: ${text}`)
@@ -26,7 +32,7 @@ async function complaints(source: string, ...flags: readonly string[]): Promise<
 
 /** A directory of etcd, and the flags that it had. */
 function etcdWithFlags(story: string): readonly [data: string, ...flags: string[]] {
-  const { data, name, served } = lived(story);
+  const { data, name, served } = recordedEtcd(story);
   const peer = served.voters.find((it) => it.startsWith(`${name}=`))?.split('=')[1];
   return [data, `--data-dir=${data}`, `--name=${name}`, `--listen-peer-urls=${peer}`];
 }

@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { member } from '../../../../src/store/api/maintenance.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
-import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { runSync, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { backupName } from '../../../../src/store/server/backup/names.ts';
@@ -28,7 +28,7 @@ after(() => rmSync(root, { recursive: true }));
 /** A backup of a cluster whose only member has this id. */
 async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
   const keyspace = keyspaceInMemory();
-  while (keyspace.revision < revision) atOnce(keyspace.put(putOf('a', 'x'.repeat(1000))));
+  while (keyspace.revision < revision) runSync(keyspace.put(putOf('a', 'x'.repeat(1000))));
   const contents = new BackupContents({
     ...{
       keys: keyspace,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
 import { campaignRequest } from '../../../../src/store/api/concurrency.ts';
@@ -31,7 +31,7 @@ const thresholds = {
 const smallBytes = 250_000;
 
 /** A cluster whose last member has a small disk. */
-async function found(
+async function startCluster(
   size: number,
   valueBytes = 2000,
   flags: readonly string[] = [],
@@ -42,11 +42,13 @@ async function found(
   const [first, small] = [cluster.machines[0], cluster.machines.at(-1)] as [Machine, Machine];
   small.volume.capacityBytes = smallBytes;
   small.onNoSpace = () => {
-    if (small.volume.takenMs < 0)
-      cluster.world.break('a member does not fill its disk', small.name);
+    if (small.volume.filledUntilMs < 0)
+      cluster.world.fail('a member does not fill its disk', small.name);
   };
   for (const machine of cluster.machines) machine.start();
-  await cluster.until('the founding', () => cluster.machines.every(({ life }) => life?.isReady));
+  await cluster.until('the founding', () =>
+    cluster.machines.every(({ process: life }) => life?.isReady),
+  );
   // Wait for the cluster's level to rise.
   await cluster.pass(500);
   const loadAt = (machine: Machine): Load =>
@@ -55,20 +57,20 @@ async function found(
       valueBytes,
       () => cluster.pass(500),
     );
-  const problemsOf = ({ life }: Machine): string =>
+  const problemsOf = ({ process: life }: Machine): string =>
     (life?.offer?.problems.open ?? []).map(({ what, remedy }) => `${what}: ${remedy}`).join('\n');
   const untilLogged = (sign: RegExp): Promise<void> =>
-    cluster.until(`${sign}`, () => cluster.world.story.some((line) => sign.test(line)));
+    cluster.until(`${sign}`, () => cluster.world.trace.some((line) => sign.test(line)));
   const untilCaughtUp = (): Promise<void> =>
     cluster.until('the catching up', () => {
-      const revision = small.life?.offer?.member.machine.keys.revision;
+      const revision = small.process?.offer?.member.machine.keys.revision;
       return revision === memberAt(first).machine.keys.revision;
     });
   return { cluster, first, small, load: loadAt(first), problemsOf, untilLogged, untilCaughtUp };
 }
 
 test('a member with a full disk rejects puts and leases, and a deletion plus a compaction frees space', async () => {
-  const { cluster, small, load, problemsOf } = await found(1);
+  const { cluster, small, load, problemsOf } = await startCluster(1);
   const fullBytes = await load.fill(1);
   assert.ok(fullBytes > 0.5 * smallBytes, `${fullBytes}`);
   await assert.rejects(
@@ -86,7 +88,7 @@ test('a member with a full disk rejects puts and leases, and a deletion plus a c
 });
 
 test('a deletion that returns all previous values does not fill the disk with its result', async () => {
-  const { cluster, load } = await found(2);
+  const { cluster, load } = await startCluster(2);
   await load.fill(1);
   const deletion = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0', prevKv: true });
   await load.call('KV/DeleteRange', deletion);
@@ -99,7 +101,7 @@ test('a deletion that returns all previous values does not fill the disk with it
 });
 
 test('a compaction alone frees a disk that overwrites have filled with history', async () => {
-  const { load } = await found(1, 300);
+  const { load } = await startCluster(1, 300);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 10) % 100) await load.put(at, 10);
   }, noSpace);
@@ -109,7 +111,7 @@ test('a compaction alone frees a disk that overwrites have filled with history',
 });
 
 test('deletions that are not compacted are refused before they fill the disk', async () => {
-  const { load } = await found(1, 20);
+  const { load } = await startCluster(1, 20);
   load.suffixBytes = 50;
   await load.fill(5);
   await assert.rejects(async () => {
@@ -121,12 +123,12 @@ test('deletions that are not compacted are refused before they fill the disk', a
 });
 
 test('garbage collection leaves space for rewriting tables while a read view pins old ones', async () => {
-  const { cluster, small, load, problemsOf } = await found(1, 1);
+  const { cluster, small, load, problemsOf } = await startCluster(1, 1);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
   }, noSpace);
-  assert.ok(small.life?.offer);
-  const view = small.life.offer.machine.keyspace.versions.view();
+  assert.ok(small.process?.offer);
+  const view = small.process.offer.machine.keyspace.versions.view();
 
   await load.compact();
   await cluster.pass(8000);
@@ -145,7 +147,7 @@ test('garbage collection leaves space for rewriting tables while a read view pin
 });
 
 test('a lease can end even if its keys have filled the disk', async () => {
-  const { load } = await found(1, 300);
+  const { load } = await startCluster(1, 300);
   load.lease = 7n;
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: load.lease }));
   await load.fill(10);
@@ -157,7 +159,7 @@ test('a lease can end even if its keys have filled the disk', async () => {
 });
 
 test('a follower with a full disk blocks no puts, and becomes ready once it gets the space that it reports needing', async () => {
-  const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
+  const { cluster, first, small, load, problemsOf, untilCaughtUp } = await startCluster(3);
   const need = (): string | undefined =>
     /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
   while (need() === undefined) {
@@ -167,7 +169,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
   }
   assert.equal(problemsOf(first), '');
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
-  assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
+  assert.equal(small.process?.offer?.services.health.obstacles.length, 1);
 
   // The member cannot know how much it has missed, so it may ask again.
   for (let round = 0; round < 3; round++) {
@@ -175,11 +177,11 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
     await cluster.pass(6000);
   }
   await untilCaughtUp();
-  assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
+  assert.deepEqual(small.process?.offer?.services.health.obstacles, []);
 });
 
 test('a leader with a full disk transfers leadership once, and no put is rejected', async () => {
-  const { cluster, small, load } = await found(3);
+  const { cluster, small, load } = await startCluster(3);
   void memberAt(cluster.byRole[0]).replica.transferLeadership(asNodeId(small.name));
   await cluster.pass(1000);
   assert.equal(cluster.byRole[0], small);
@@ -190,7 +192,7 @@ test('a leader with a full disk transfers leadership once, and no put is rejecte
 });
 
 test('puts are rejected while the quorum depends on a voter with a full disk', async () => {
-  const { cluster, first, load, problemsOf } = await found(3);
+  const { cluster, first, load, problemsOf } = await startCluster(3);
   const away = cluster.machines[1] as Machine;
   away.kill(false);
   await cluster.pass(5000);
@@ -204,7 +206,7 @@ test('puts are rejected while the quorum depends on a voter with a full disk', a
 });
 
 test('at feature level 0, a deletion that needs too much space is rejected, and the suggested remedy works', async () => {
-  const { first, load } = await found(2, 2000, [], 3);
+  const { first, load } = await startCluster(2, 2000, [], 3);
   assert.equal(memberAt(first).machine.roster.level, 0);
   const fullBytes = await load.fill(1);
   await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each part/);
@@ -218,9 +220,9 @@ test('at feature level 0, a deletion that needs too much space is rejected, and 
 });
 
 test('values written through the election API are subject to the same disk limit as puts', async () => {
-  const { load } = await found(1);
+  const { load } = await startCluster(1);
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: 7n }));
-  const dice = new Dice(1);
+  const dice = new Rng(1);
   await assert.rejects(async () => {
     for (;;) {
       const request = { name: 'a', lease: 7n, value: dice.bytes(2000).toString('latin1') };
@@ -232,7 +234,7 @@ test('values written through the election API are subject to the same disk limit
 });
 
 test('a single deletion frees a disk filled by a few very long keys', async () => {
-  const { small, load } = await found(1, 1);
+  const { small, load } = await startCluster(1, 1);
   Object.assign(memberAt(small).thresholds, { shortKeys: 1000 });
   load.suffixBytes = 300;
   await load.fill(1);
@@ -241,7 +243,7 @@ test('a single deletion frees a disk filled by a few very long keys', async () =
 
 /** A cluster whose small member has missed more keys than it has room for. */
 async function leftBehind(missed: 'entries' | 'tables') {
-  const founded = await found(3);
+  const founded = await startCluster(3);
   const { cluster, small, load, untilLogged } = founded;
   while (load.end < 80) assert.ok(await load.add(1));
   await founded.untilCaughtUp();
@@ -257,27 +259,27 @@ async function leftBehind(missed: 'entries' | 'tables') {
 for (const missed of ['entries', 'tables'] as const) {
   test(`the cluster continues without a follower that lacks disk space for ${missed}`, async () => {
     const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
-    const { life } = small;
+    const { process: life } = small;
     await cluster.pass(1000);
     assert.ok(await load.add(1));
 
     small.volume.capacityBytes = 10 * smallBytes;
     await untilCaughtUp();
-    assert.equal(small.life, life);
+    assert.equal(small.process, life);
   });
 
   test(`a follower that lacks disk space for ${missed} catches up after the keys are deleted`, async () => {
     const { small, load, untilCaughtUp } = await leftBehind(missed);
-    const { life } = small;
+    const { process: life } = small;
     await load.makeRoom(1);
     await load.compact();
     await untilCaughtUp();
-    assert.equal(small.life, life);
+    assert.equal(small.process, life);
   });
 }
 
 test("a follower's space check for a snapshot includes the cached results, which are written after the tables", async () => {
-  const { cluster, first, small, load, untilLogged, untilCaughtUp } = await found(3);
+  const { cluster, first, small, load, untilLogged, untilCaughtUp } = await startCluster(3);
   small.kill(false);
   await cluster.pass(7000);
   for (let added = 0; added < 280; added += 10) assert.ok(await load.add(10));
@@ -291,7 +293,7 @@ test("a follower's space check for a snapshot includes the cached results, which
   await cluster.within(10_000, cluster.begin(other, 'KV/Txn', txn));
   other.kill(false);
   other.start();
-  await cluster.until('the restart', () => other.life?.isReady === true);
+  await cluster.until('the restart', () => other.process?.isReady === true);
   for (let round = 0; round < 3; round++) {
     for (const machine of [first, other]) memberAt(machine).renewSnapshot(true);
     await cluster.pass(1000);
@@ -304,18 +306,18 @@ test("a follower's space check for a snapshot includes the cached results, which
 });
 
 test('a follower appends entries in smaller batches if they do not all fit on its disk at once', async () => {
-  const { cluster, small, load, untilCaughtUp } = await found(3);
+  const { cluster, small, load, untilCaughtUp } = await startCluster(3);
   small.kill(false);
   await cluster.pass(7000);
   for (let added = 0; added < 45; added++) assert.ok(await load.add(1));
   small.volume.capacityBytes = 200_000;
   small.start();
   await untilCaughtUp();
-  assert.equal(small.life?.counts.snapshots, 0);
+  assert.equal(small.process?.counts.snapshots, 0);
 });
 
 test('a second deletion of a range waits for a compaction if its copies do not fit', async () => {
-  const { cluster, small, load } = await found(1, 200);
+  const { cluster, small, load } = await startCluster(1, 200);
   const all = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' });
   await load.fill(10);
   await load.call('KV/DeleteRange', all);
@@ -331,10 +333,10 @@ test('a second deletion of a range waits for a compaction if its copies do not f
 });
 
 test('deleted tiny values that await a second compaction do not count against the quota', async () => {
-  const { first, load } = await found(1, 1, ['--quota-backend-bytes=50000']);
+  const { first, load } = await startCluster(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
-  assert.ok(first.life?.offer);
-  const { deferred } = first.life.offer.machine.keyspace;
+  assert.ok(first.process?.offer);
+  const { deferred } = first.process.offer.machine.keyspace;
   // Only the deletions see a tight disk.
   Object.assign(deferred, { disk: { roomFor: () => -1, fileBytes: 0 } });
   await load.makeRoom(1);
@@ -346,7 +348,7 @@ test('deleted tiny values that await a second compaction do not count against th
 
 /** A member whose disk was full of long keys without values. They are deleted, and their tombstones would not fit. */
 async function withTinyValuesDeleted(flags: readonly string[]) {
-  const { cluster, load } = await found(1, 1, flags);
+  const { cluster, load } = await startCluster(1, 1, flags);
   let count = 0;
   const put = () => {
     const key = `key/${createHash('sha512').update(`${count++}`).digest('hex')}`;
@@ -384,7 +386,7 @@ test('automatic compaction for space runs both compactions that are needed to dr
 });
 
 test('a member with no reserve and no free space serves reads, and resumes when there is room', async () => {
-  const { cluster, small, load, problemsOf } = await found(1);
+  const { cluster, small, load, problemsOf } = await startCluster(1);
   assert.ok(await load.add(10));
   await cluster.pass(1000);
   const { volume } = small;
@@ -407,8 +409,8 @@ test('a member with no reserve and no free space serves reads, and resumes when 
 });
 
 test('a member that loses all free space waits, reports what it needs, and resumes by itself', async () => {
-  const { cluster, small, load, problemsOf } = await found(1, 300);
-  const { life, volume } = small;
+  const { cluster, small, load, problemsOf } = await startCluster(1, 300);
+  const { process: life, volume } = small;
   await load.put(0, 5);
   volume.fill(true);
   memberAt(small).renewSnapshot();
@@ -420,23 +422,23 @@ test('a member that loses all free space waits, reports what it needs, and resum
   volume.release();
   await load.untilTaken();
   await load.check();
-  assert.equal(small.life, life);
+  assert.equal(small.process, life);
 });
 
 test('a member that is waiting for disk space can still shut down', async () => {
-  const { cluster, small, load, untilLogged } = await found(1, 300);
-  const { life } = small;
+  const { cluster, small, load, untilLogged } = await startCluster(1, 300);
+  const { process: life } = small;
   await load.put(0, 5);
   small.volume.fill(true);
   memberAt(small).renewSnapshot();
   await untilLogged(/waits for space/);
   small.isHeld = true;
   small.stop();
-  await cluster.until('the stop', () => small.life !== life);
+  await cluster.until('the stop', () => small.process !== life);
 });
 
 test('a member with a full disk proposes an empty entry to allow a snapshot only if its log has no new entry', async (t) => {
-  const { small, load } = await found(1);
+  const { small, load } = await startCluster(1);
   const member = memberAt(small);
   const renew = member.renewSnapshot.bind(member);
   let needless = 0;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import * as kv from '../../../../src/store/api/kv.ts';
 
 /** Makes a call, such as `KV/Put`. */
@@ -10,7 +10,7 @@ export type Call = (path: string, request: Uint8Array) => Promise<Uint8Array>;
 
 export const noSpace: RegExp = /database space exceeded/;
 
-const mostPauses = 6000;
+const maxPauses = 6000;
 
 const keyOf = (number: number): string => `key/${1e8 + number}`;
 
@@ -36,7 +36,7 @@ export class Load {
   async put(from: number, count: number): Promise<void> {
     const success = Array.from({ length: count }, (_, at) => {
       const value = randomBytes(this.#valueBytes).toString('latin1');
-      const key = keyOf(from + at) + new Dice(from + at).bytes(this.suffixBytes).toString('latin1');
+      const key = keyOf(from + at) + new Rng(from + at).bytes(this.suffixBytes).toString('latin1');
       const requestPut = kv.putRequest.create({ key, value, lease: this.lease });
       return kv.requestOp.create({ requestPut });
     });
@@ -65,7 +65,7 @@ export class Load {
   }
 
   async untilTaken(): Promise<void> {
-    for (let left = mostPauses; !(await this.add(1)); left--) {
+    for (let left = maxPauses; !(await this.add(1)); left--) {
       assert.ok(left > 0, 'puts are still refused');
       await this.#pause();
     }

@@ -9,7 +9,7 @@ import { finished } from '../../../../src/common/finished.ts';
 import type { Disk, DiskFile } from '../../../../src/persistence/index.ts';
 import { prepareSegment } from '../../../../src/persistence/segment-file.ts';
 import { type Host, realHost } from '../../../../src/store/server/host.ts';
-import { patientDisk } from '../../../../src/store/server/space/patient-disk.ts';
+import { retryingDisk } from '../../../../src/store/server/space/patient-disk.ts';
 import { openVolumes } from '../../../../src/store/server/space/volume.ts';
 import { defaultThresholds as thresholds } from '../../../../src/store/tuning/thresholds.ts';
 
@@ -55,7 +55,7 @@ async function nearlyFullLog() {
   const { log: volume } = await openVolumes(flags, host, () => undefined);
   for (let piece = 0; piece < 9; piece++) await volume.reserve.grow(segmentBytes);
   await volume.measure();
-  const disk = patientDisk(small.disk, volume);
+  const disk = retryingDisk(small.disk, volume);
   const { file } = await prepareSegment(disk, 1, segmentBytes);
   const persist = (bytes: number): Promise<void> =>
     finished((done) => file.persist(new Uint8Array(bytes), 0, done));

@@ -4,7 +4,7 @@ import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
 
-async function found(size: number) {
+async function startCluster(size: number) {
   const thresholds = { segmentBytes: 50_000, leastFileBytes: 1000, reserveBytes: 50_000 };
   const cluster = await FarCluster.found({ size, linkOf: () => ({}), thresholds });
   const all = rangeRequest.encode({ key: '\0', rangeEnd: '\0' });
@@ -17,20 +17,20 @@ async function found(size: number) {
     async stop(machine: Machine) {
       machine.isHeld = true;
       machine.stop();
-      await cluster.until('the stop', () => machine.life === null, 5000);
+      await cluster.until('the stop', () => machine.process === null, 5000);
     },
     async start(...machines: readonly Machine[]) {
       for (const machine of machines) {
         machine.isHeld = false;
         machine.start();
       }
-      await cluster.until('the start', () => machines.every(({ life }) => life?.isReady));
+      await cluster.until('the start', () => machines.every(({ process: life }) => life?.isReady));
     },
   };
 }
 
 test('a member replays no log entries after a graceful shutdown', async () => {
-  const { cluster, put, countAt, stop, start } = await found(3);
+  const { cluster, put, countAt, stop, start } = await startCluster(3);
   for (const [at, machine] of cluster.byRole.entries()) {
     await put(machine, machine.name);
     assert.equal(await countAt(machine), at + 1);
@@ -45,7 +45,7 @@ test('a member replays no log entries after a graceful shutdown', async () => {
 });
 
 test('after a full cluster restart, a slightly lagging member catches up from the log, without a snapshot', async () => {
-  const { cluster, put, countAt, stop, start } = await found(3);
+  const { cluster, put, countAt, stop, start } = await startCluster(3);
   const [leader, behind, third] = cluster.byRole as [Machine, Machine, Machine];
   await stop(behind);
   await put(leader, 'missed');
@@ -56,11 +56,11 @@ test('after a full cluster restart, a slightly lagging member catches up from th
   await start(leader, behind, third);
 
   assert.equal(await countAt(behind), 1);
-  assert.equal(behind.life?.counts.snapshots, 0);
+  assert.equal(behind.process?.counts.snapshots, 0);
 });
 
 test('a member without space for its last snapshot still stops, and loses nothing', async () => {
-  const { cluster, put, countAt, stop, start } = await found(1);
+  const { cluster, put, countAt, stop, start } = await startCluster(1);
   const [machine] = cluster.machines as [Machine];
   await put(machine, 'kept');
   const { capacityBytes } = machine.volume;

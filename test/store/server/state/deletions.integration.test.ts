@@ -13,7 +13,7 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 import { visible } from '../store-commands.ts';
 
 type Operation = ReturnType<typeof operationOf>;
@@ -46,7 +46,7 @@ class Twins {
   static async start(): Promise<Twins> {
     const twins = new Twins();
     await twins.#state.open(null);
-    await twins.apply(allAreNew);
+    await twins.apply(raiseLevelCommand);
     await twins.apply(txn(Array.from({ length: 100 }, (_, at) => put(`k${100 + at}`))));
     return twins;
   }

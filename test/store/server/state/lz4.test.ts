@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
-import { compress, decompress, maxTextBytes } from '../../../../src/store/server/state/lz4.ts';
+import { compress, decompress, maxInputBytes } from '../../../../src/store/server/state/lz4.ts';
 import { valueFormat } from '../../../../src/store/server/state/records.ts';
 
 /** New bytes between copies of earlier ones, short and long. */
@@ -18,12 +18,12 @@ function drawText(random: Random, length: number): string {
 
 test('LZ4 round-trips input of any length', () => {
   const random = createRandom(1);
-  const lengths = [...Array.from({ length: 300 }, (_, at) => at), 5000, maxTextBytes];
+  const lengths = [...Array.from({ length: 300 }, (_, at) => at), 5000, maxInputBytes];
   for (const length of lengths) {
     for (const text of [drawText(random, length), '\0'.repeat(length), ''.padEnd(length, 'ab')])
       assert.equal(decompress(Uint8Array.from(compress(text))), text);
   }
-  assert.throws(() => compress('a'.repeat(maxTextBytes + 1)), RangeError);
+  assert.throws(() => compress('a'.repeat(maxInputBytes + 1)), RangeError);
 });
 
 test('a block of liblz4 1.9.4 can be read', () => {

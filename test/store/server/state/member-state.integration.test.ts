@@ -10,7 +10,7 @@ import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { compactionRequest, deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest } from '../../../../src/store/api/lease.ts';
 import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
-import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { runSync, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { isPair } from '../../../../src/store/mvcc/values.ts';
 import { bytesOf } from '../../../../src/store/mvcc/versions.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
@@ -22,7 +22,7 @@ import { repositoryFile } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 import { drawCommand, visible } from '../store-commands.ts';
 import { levelFiveLog, levelZeroLog } from './level-5-log.ts';
 
@@ -75,7 +75,7 @@ async function run(seed: number, steps: number): Promise<void> {
   const random = createRandom(seed);
   const drawMemory = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
   const inMemory = new StoreMachine(keyspaceInMemory);
-  const log: Uint8Array[] = [allAreNew];
+  const log: Uint8Array[] = [raiseLevelCommand];
   let disk = new MemoryDisk();
   let saved: Saved | null = null;
   let [state, machine] = await open(disk, null, drawMemory());
@@ -91,7 +91,7 @@ async function run(seed: number, steps: number): Promise<void> {
   };
   const collect = async (): Promise<void> => {
     while (await stepByStep(machine.keyspace.collect(20), () => null));
-    while (atOnce(inMemory.keyspace.collect(20)));
+    while (runSync(inMemory.keyspace.collect(20)));
   };
   for (let step = 0; step < steps; step++) {
     const batch = Array.from({ length: nextInteger(random, 1, 9) }, () =>
@@ -108,7 +108,7 @@ async function run(seed: number, steps: number): Promise<void> {
       await both(
         deletions.map((it) => commandOf(commandKinds.delete, deleteRangeRequest.encode(it))),
       );
-      await stepByStep(machine.keyspace.deferred.carryOut(nextInteger(random, 1, 9)), () => null);
+      await stepByStep(machine.keyspace.deferred.execute(nextInteger(random, 1, 9)), () => null);
     }
     if (!machine.keyspace.deferred.isEmpty) {
       seen.deferred++;
@@ -192,7 +192,7 @@ test('keys and values of any length survive a snapshot unchanged', async () => {
   const puts = [...lengths, ...lengths].map((length, at) =>
     commandOf(commandKinds.put, putRequest.encode(putOf(textOf(length), textOf(length + at)))),
   );
-  await apply(machine, [allAreNew, ...puts]);
+  await apply(machine, [raiseLevelCommand, ...puts]);
   const taken = machine.snapshot();
   const files = await state.save();
   const [again, loaded] = await open(disk.copy(), { disk, state: taken, files, applied: 0 });
@@ -211,7 +211,7 @@ test('pending local writes do not overwrite a snapshot installed from the leader
       puts.map((each) => commandOf(commandKinds.put, each)),
     );
   };
-  await apply(machine, [allAreNew]);
+  await apply(machine, [raiseLevelCommand]);
   await put('of the leader');
   const files = await state.save();
   const taken = machine.snapshot();
@@ -238,7 +238,7 @@ test('a large deletion does not block later commands, even on its keys or after 
   const grant = commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 }));
   const puts = Array.from({ length: 2000 }, (_, at) => put(`k${1000 + at}`, at % 9 ? 0n : 7n));
   const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
-  const log = [allAreNew, grant, ...puts, commandOf(commandKinds.delete, deletion)];
+  const log = [raiseLevelCommand, grant, ...puts, commandOf(commandKinds.delete, deletion)];
   log.push(put('other'), put('k1200'), put('k1200a', 7n));
   const inMemory = new StoreMachine(keyspaceInMemory);
   for (const command of log) inMemory.apply(command);
@@ -262,7 +262,7 @@ test('the database size stays correct when a long command overlaps a compacted d
     commandOf(commandKinds.put, putRequest.encode(putOf(`k${at}`, 'v'))),
   );
   const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
-  await apply(machine, [allAreNew, ...puts, commandOf(commandKinds.delete, deletion)]);
+  await apply(machine, [raiseLevelCommand, ...puts, commandOf(commandKinds.delete, deletion)]);
   await apply(machine, [commandOf(commandKinds.put, putRequest.encode(putOf('other')))]);
   keyspace.compact(keyspace.revision);
   const collect = async (): Promise<void> => {
@@ -311,7 +311,7 @@ test('a 0.3.0 snapshot with inline keys (feature level 0) is migrated to tables'
 
 test('a compaction that is under way deletes nothing that a snapshot restores', async () => {
   const [state, machine] = await open(new MemoryDisk());
-  await apply(machine, [allAreNew]);
+  await apply(machine, [raiseLevelCommand]);
   for (let at = 0; at < 300; at++) {
     const put = putRequest.encode(putOf(`k${at % 50}`, `${at}`));
     await apply(machine, [commandOf(commandKinds.put, put)]);

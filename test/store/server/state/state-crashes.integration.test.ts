@@ -26,7 +26,7 @@ import { type CrashPoint, recordDisk } from '../../../persistence/recorded-disk.
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf, rangeOf } from '../../mvcc/requests.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
 const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
@@ -39,7 +39,7 @@ const valueAt = (index: number): string =>
 /** The command at an index of the log, from 1 on. */
 const commandAt = (index: number): Uint8Array =>
   index === 1
-    ? allAreNew
+    ? raiseLevelCommand
     : commandOf(commandKinds.put, putRequest.encode(putOf(`key ${index % 7}`, valueAt(index))));
 
 const metaAt = (index: number): SnapshotMeta => ({

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
-import { takeAnswer } from '../../../../src/store/mvcc/ranges.ts';
+import { streamResponse } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 
 for (const wrongCount of [0, 1_000_000]) {
   test(`range reads and deletions stay correct even if every cached key count is ${wrongCount}`, async (t) => {
@@ -24,13 +24,13 @@ for (const wrongCount of [0, 1_000_000]) {
     };
     const list = async (limit: number): Promise<[keys: string, more: boolean]> => {
       let keys = '';
-      const steps = takeAnswer(machine.keyspace.view(), rangeOf('a', 'z', { limit }), (kvs) => {
+      const steps = streamResponse(machine.keyspace.view(), rangeOf('a', 'z', { limit }), (kvs) => {
         keys += kvs.map(({ key }) => key).join('');
       });
       const { more } = await stepByStep(steps, () => null);
       return [keys, more];
     };
-    await apply(allAreNew);
+    await apply(raiseLevelCommand);
     for (const key of 'abc') await apply(commandOf(commandKinds.put, putRequest.encode({ key })));
     assert.deepEqual(await list(2), ['ab', true]);
     assert.deepEqual(await list(3), ['abc', false]);

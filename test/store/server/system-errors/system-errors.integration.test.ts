@@ -22,7 +22,7 @@ const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
 const lastingMs = 300;
 
 /** A member with its supervisor. */
-class Site {
+class SupervisedMember {
   readonly port: number;
   readonly #directory: string;
   readonly #flags: readonly string[];
@@ -93,7 +93,7 @@ class Site {
   }
 }
 
-async function threeSites(t: TestContext): Promise<Site[]> {
+async function threeMembers(t: TestContext): Promise<SupervisedMember[]> {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-system-errors-')));
   const ports = await freePorts(6);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`);
@@ -104,7 +104,7 @@ async function threeSites(t: TestContext): Promise<Site[]> {
   ];
   const sites = urls.map(
     (url, at) =>
-      new Site(join(root, `n${at}`), ports[at] ?? 0, [
+      new SupervisedMember(join(root, `n${at}`), ports[at] ?? 0, [
         `--name=n${at}`,
         `--listen-peer-urls=${url}`,
         ...shared,
@@ -118,7 +118,11 @@ async function threeSites(t: TestContext): Promise<Site[]> {
 }
 
 /** Each member gets one error after the other. Their faults overlap. */
-async function tryErrors(call: Call, sites: readonly Site[], signal: AbortSignal): Promise<void> {
+async function tryErrors(
+  call: Call,
+  sites: readonly SupervisedMember[],
+  signal: AbortSignal,
+): Promise<void> {
   const untilWell = async (): Promise<void> => {
     for (const site of sites) while (!(await site.isWell())) await setTimeout(50, null, { signal });
   };
@@ -139,7 +143,7 @@ async function tryErrors(call: Call, sites: readonly Site[], signal: AbortSignal
 }
 
 /** Out-of-space errors get separate tests, so that an exit cannot be attributed to another error. */
-const trials = calls.flatMap((call) => {
+const testCases = calls.flatMap((call) => {
   const { errors, writes = false, atStart = false } = call;
   return [
     { ...call, errors: errors.filter((it) => !noSpace.includes(it)), mayExit: writes || atStart },
@@ -147,12 +151,12 @@ const trials = calls.flatMap((call) => {
   ];
 });
 
-for (const call of trials.filter(({ errors }) => errors.length > 0)) {
+for (const call of testCases.filter(({ errors }) => errors.length > 0)) {
   const { names, errors, mayExit, atStart } = call;
   test(`members recover from errors of ${names[0]}${atStart ? ' at a start' : ''}: ${errors.join(', ')}`, {
     skip,
   }, async (t) => {
-    const sites = await threeSites(t);
+    const sites = await threeMembers(t);
     const { signal } = t;
     const supervise = async (): Promise<never> => {
       for (const endMs = performance.now() + hangMs; performance.now() < endMs; ) {

@@ -30,7 +30,7 @@ interface Member {
   child?: Child;
 }
 
-export class Life {
+export class EtcdCluster {
   /** The program that is started from now on. */
   etcd: string;
   /** More flags for etcd. */

@@ -7,14 +7,14 @@ import { test } from 'node:test';
 import type { AccessState } from '../../../../src/store/mvcc/access.ts';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { listOf } from '../../../../src/store/server/restore/plan.ts';
-import { lived, livedNames, newDirectory, restored, stateOf } from './states.ts';
+import { newDirectory, recordedEtcd, recordedNames, restored, stateOf } from './states.ts';
 
-const takenOver = ({ data, name }: ReturnType<typeof lived>) =>
+const takenOver = ({ data, name }: ReturnType<typeof recordedEtcd>) =>
   restored(data, '--data-dir', data, '--name', name);
 
-for (const story of livedNames()) {
+for (const story of recordedNames()) {
   test(`${story}: after a takeover, the store serves what etcd served after its restart`, async () => {
-    const etcd = lived(story);
+    const etcd = recordedEtcd(story);
     const { data, served } = etcd;
     const { from, bumpRevision } = await takenOver(etcd);
     const { keys, access } = await stateOf(data);
@@ -31,7 +31,7 @@ for (const story of livedNames()) {
 
 test('the takeover report counts rejected writes by reason', async () => {
   const refusedIn = async (story: string) =>
-    Object.fromEntries((await takenOver(lived(story))).etcd?.refused ?? []);
+    Object.fromEntries((await takenOver(recordedEtcd(story))).etcd?.refused ?? []);
   // Up to 3.6, a read cannot make a transaction fail when etcd applies it at its start.
   assert.deepEqual(await refusedIn('users-3.6'), {
     'user name is empty': 1,
@@ -45,22 +45,22 @@ test('the takeover report counts rejected writes by reason', async () => {
 });
 
 test('authentication stays disabled when taking over a store backup on which etcd ran without authentication', async () => {
-  const database = join(lived('back-from-3.6').data, 'member/snap/db');
+  const database = join(recordedEtcd('back-from-3.6').data, 'member/snap/db');
   const { findings } = await restored(database, '--data-dir', newDirectory());
   assert.match(findings.map(({ text }) => text).join(), /is off, as in etcd.*etcdctl auth enable/);
 });
 
 test('a takeover skips a corrupt etcd snapshot, and without any snapshot requires the membership records to agree', async () => {
-  const snapshotsOf = ({ data }: ReturnType<typeof lived>): string[] =>
+  const snapshotsOf = ({ data }: ReturnType<typeof recordedEtcd>): string[] =>
     readdirSync(join(data, 'member/snap'))
       .filter((name) => name.endsWith('.snap'))
       .map((name) => join(data, 'member/snap', name));
   const withoutSnapshots = (story: string) => {
-    const etcd = lived(story);
+    const etcd = recordedEtcd(story);
     for (const path of snapshotsOf(etcd)) rmSync(path);
     return etcd;
   };
-  const damaged = lived('restored-3.4.13');
+  const damaged = recordedEtcd('restored-3.4.13');
   for (const path of snapshotsOf(damaged)) {
     writeFileSync(
       path,

@@ -88,7 +88,7 @@ export interface Served {
 }
 
 /** The directory of an etcd, its name, and what it has served after its restart. */
-interface Lived {
+interface RecordedEtcd {
   /** In base64, by their paths. */
   readonly files: { readonly [path: string]: string };
   readonly name: string;
@@ -99,7 +99,7 @@ interface Lived {
 export function keepDirectory(
   name: string,
   directory: string,
-): (rest: Omit<Lived, 'files'>) => void {
+): (rest: Omit<RecordedEtcd, 'files'>) => void {
   const target = process.env['FIXTURE'];
   if (name === '' || target === undefined) return () => {};
   const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' });
@@ -117,15 +117,17 @@ export function keepDirectory(
   };
 }
 
-const livedDirectory = repositoryFile('test/store/server/takeover/lived');
+const recordingsDirectory = repositoryFile('test/store/server/takeover/lived');
 
-export const livedNames = (): string[] =>
-  readdirSync(livedDirectory).map((file) => file.replace('.json.gz', ''));
+export const recordedNames = (): string[] =>
+  readdirSync(recordingsDirectory).map((file) => file.replace('.json.gz', ''));
 
 /** Unpacks a fixture recorded by etcd-histories.deep.test.ts. */
-export function lived(name: string): Omit<Lived, 'files'> & { readonly data: string } {
-  const json = gunzipSync(readFileSync(join(livedDirectory, `${name}.json.gz`)));
-  const { files, ...rest } = JSON.parse(json.toString()) as Lived;
+export function recordedEtcd(
+  name: string,
+): Omit<RecordedEtcd, 'files'> & { readonly data: string } {
+  const json = gunzipSync(readFileSync(join(recordingsDirectory, `${name}.json.gz`)));
+  const { files, ...rest } = JSON.parse(json.toString()) as RecordedEtcd;
   const decoded = Object.entries(files).map(([path, text]) => [path, Buffer.from(text, 'base64')]);
   return { ...rest, data: directoryWith(Object.fromEntries(decoded)) };
 }

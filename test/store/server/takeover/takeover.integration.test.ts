@@ -12,8 +12,8 @@ import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts
 import { hasToken } from '../../../../src/store/server/cluster/cluster-name.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import {
-  barrier,
   checkNotInterrupted,
+  interruptedMarker,
 } from '../../../../src/store/server/directory/interrupted.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
@@ -85,12 +85,12 @@ test('a member refuses to start empty next to etcd data, and prints the restore 
 
 test('an interrupted takeover can be repeated, and the error does not advise emptying the directory', async () => {
   const data = etcdDirectory();
-  for (const name of [barrier, 'members.json', '0000000001.wal'])
+  for (const name of [interruptedMarker, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
   await assert.rejects(prepared('--data-dir', data), /data of etcd/);
   assert.throws(() => checkNotInterrupted(data), /repeat the takeover of etcd's data/);
   await restored(data, '--data-dir', data);
-  assert.ok(!existsSync(join(data, barrier)));
+  assert.ok(!existsSync(join(data, interruptedMarker)));
 });
 
 test("with --wal-dir, the takeover error lists all of the store's files to move, and none of etcd's", async () => {

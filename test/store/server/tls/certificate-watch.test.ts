@@ -11,21 +11,13 @@ import { readCertificates } from '../../../../src/store/server/tls/certificates.
 import { parseAddress } from '../../../../src/transport/index.ts';
 import { foreign } from '../../../transport/certificates.ts';
 import { addressOf, listening, until } from '../../../transport/tcp-world.ts';
-import {
-  address,
-  authority,
-  critical,
-  type Extension,
-  has,
-  host,
-  leaf,
-} from '../../x509/issuing.ts';
-import { ended, told } from '../log/told.ts';
+import { address, critical, type Extension, has, host, issueCa, leaf } from '../../x509/issuing.ts';
+import { ended, recordProblems } from '../log/told.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
 type Pair = typeof foreign;
 
-const root = authority(null, { days: [-400, 4000] });
+const root = issueCa(null, { days: [-400, 4000] });
 const hosts = [host('db.example'), address(...Array<number>(15).fill(0), 1)];
 
 /** A certificate that is valid between these days from now. */
@@ -42,7 +34,7 @@ function watched(t: TestContext, first: Pair, authorities = root.cert) {
     writeFileSync(cert, pair.cert + '\n'.repeat(world.clock.now() / 1000));
     writeFileSync(key, pair.key);
   };
-  const world = told();
+  const world = recordProblems();
   write(first);
   writeFileSync(ca, authorities);
   const shown = { certFile: cert, keyFile: key };
@@ -111,7 +103,7 @@ test('short-lived certificates that are renewed in time cause no warning', async
 });
 
 test('an expired CA is reported, unless it has a successor', (t) => {
-  const old = authority(null, { subject: root.subject, keys: root.keys, days: [-9, -1] }).cert;
+  const old = issueCa(null, { subject: root.subject, keys: root.keys, days: [-9, -1] }).cert;
   assert.match(watched(t, valid(-1, 400), old).aboutAuthority(), /the CA .* expired/);
   assert.equal(watched(t, valid(-1, 400), old + root.cert).aboutAuthority(), '');
 });
@@ -142,7 +134,7 @@ test('a failed certificate reload does not hide the expiry warning of the certif
 });
 
 test('each kind of client TLS handshake failure is reported once, and a port probe is not reported', async (t) => {
-  const { problems, textOf } = told();
+  const { problems, textOf } = recordProblems();
   const { certificates } = watched(t, valid(-1, 400));
   const server = new SecureServer(certificates, problems, () => assert.fail('it was accepted'));
   t.after(() => server.close());

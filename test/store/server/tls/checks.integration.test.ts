@@ -9,7 +9,7 @@ import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { linkProblem } from '../../../../src/store/server/cluster/link-problems.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { SecureServer } from '../../../../src/store/server/net/secure-server.ts';
-import { mayCallFrom } from '../../../../src/store/server/tls/caller-address.ts';
+import { mayConnectFrom } from '../../../../src/store/server/tls/caller-address.ts';
 import { watchCertificates } from '../../../../src/store/server/tls/certificate-watch.ts';
 import {
   type Certificates,
@@ -17,19 +17,19 @@ import {
 } from '../../../../src/store/server/tls/certificates.ts';
 import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
-import { certificatesIn, isFor, type Names } from '../../../../src/store/x509/index.ts';
+import { certificatesIn, matchesHost, type Names } from '../../../../src/store/x509/index.ts';
 import { askNode, parseAddress } from '../../../../src/transport/index.ts';
 import {
   addressOf,
   freeAddresses,
   listening,
-  openStation,
+  openTestNode,
   stoppedClock,
   until,
 } from '../../../transport/tcp-world.ts';
-import { Authority, type Certificate } from '../../client/certificates.ts';
-import { authority, pemOf } from '../../x509/issuing.ts';
-import { told } from '../log/told.ts';
+import { type Certificate, TestCa } from '../../client/certificates.ts';
+import { issueCa, pemOf } from '../../x509/issuing.ts';
+import { recordProblems } from '../log/told.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-checks-'));
@@ -40,8 +40,8 @@ function written(name: string, contents: string | Buffer): string {
   return join(directory, name);
 }
 
-const root = new Authority();
-const intermediate = new Authority(root);
+const root = new TestCa();
+const intermediate = new TestCa(root);
 const good = root.issue('good', { names: 'IP:127.0.0.1,DNS:*.db.example' });
 const bad = root.issue('bad', { names: 'IP:192.0.2.1' });
 const below = intermediate.issue('below');
@@ -55,7 +55,7 @@ process.env['SSL_CERT_DIR'] = join(directory, 'none');
 
 /** A port for clients. `call` resolves to the version and suite of a connection that is accepted, or null. */
 async function clientPort(t: TestContext, flags: readonly string[]) {
-  const { problems, textOf } = told();
+  const { problems, textOf } = recordProblems();
   const tls = readCertificates(
     filesOf('client', [...flagsOf('client', good, root.certFile), ...flags]),
   );
@@ -131,7 +131,7 @@ test('TLS sessions are not resumed, so a client loses access when its CA is remo
   const { call, server } = await clientPort(t, []);
   const clients = [chained, { ...chained, maxVersion: 'TLSv1.2' }] as const;
   for (const each of [...clients, ...clients]) assert.ok(await call(each));
-  const others = flagsOf('client', good, new Authority().certFile);
+  const others = flagsOf('client', good, new TestCa().certFile);
   server.renew(readCertificates(filesOf('client', others)));
   for (const each of clients) assert.equal(await call(each), null);
 });
@@ -157,8 +157,8 @@ test('a client without a certificate gets the matching TLS alert', async (t) => 
 });
 
 test('CAs that cross-sign each other are not passed to OpenSSL', () => {
-  const [one, other] = [authority(null), authority(null)];
-  const crossed = [authority(other, one), authority(one, other)];
+  const [one, other] = [issueCa(null), issueCa(null)];
+  const crossed = [issueCa(other, one), issueCa(one, other)];
   const file = written('crossed.pem', pemOf([...crossed, one, other]));
   const { ca, authorities } = readCertificates(filesOf('client', flagsOf('client', good, file)));
   assert.deepEqual(ca, [one.cert, other.cert]);
@@ -175,7 +175,7 @@ test('a truncated or invalid CRL rejects all certificates, and is reported', () 
       /not a complete/,
     );
   }
-  const world = told();
+  const world = recordProblems();
   const file = join(directory, 'cut.crl');
   const files = filesOf('peer', [
     ...flagsOf('peer', good, root.certFile),
@@ -214,12 +214,12 @@ const member = (shown: Certificate, ...flags: readonly string[]): Certificates =
 async function outcome(caller: Certificates, called: Certificates): Promise<string> {
   const addresses = await freeAddresses('a', 'b');
   const clock = stoppedClock;
-  const b = await openStation('b', addresses, {
+  const b = await openTestNode('b', addresses, {
     tls: called,
     clock,
     introduction: async () => 'welcome',
   });
-  const a = await openStation('a', addresses, { tls: caller, clock });
+  const a = await openTestNode('a', addresses, { tls: caller, clock });
   const address = parseAddress(addresses['b'] ?? '');
   const reply = await askNode({
     address,
@@ -231,7 +231,7 @@ async function outcome(caller: Certificates, called: Certificates): Promise<stri
   });
   const text = reply.kind === 'answer' ? reply.text : reply.reason;
   const ofLink = (): string | undefined =>
-    a.told.find((line) => /^(\w*connected|refused by) b/.test(line));
+    a.events.find((line) => /^(\w*connected|refused by) b/.test(line));
   await until('the link has an outcome', () => ofLink() !== undefined);
   const link = ofLink() ?? '';
   await Promise.all([a.links.close(), b.links.close()]);
@@ -307,7 +307,7 @@ test('a certificate wildcard matches one label, and a comma does not split a nam
   const certificate = certificateFor('*.Local', '::1', 'x, DNS:forged');
   const hosts = ['a.local.', '[::1]', '0::1', 'a.b.local', 'local', 'forged', '127.0.0.1'];
   assert.deepEqual(
-    hosts.filter((host) => isFor(certificate, host)),
+    hosts.filter((host) => matchesHost(certificate, host)),
     hosts.slice(0, 3),
   );
 });
@@ -322,10 +322,12 @@ test('a certificate matches a source address by forward or reverse DNS, without 
       address === '192.0.2.2' ? 'b.pods.example' : Promise.reject(new Error('unknown')),
   };
   const may = (address: string, ...hosts: string[]) =>
-    mayCallFrom(certificateFor(...hosts), address, resolver);
+    mayConnectFrom(certificateFor(...hosts), address, resolver);
   assert.ok(await may('192.0.2.1', 'slow', 'a'));
   assert.ok(await may('192.0.2.2', '*.example'));
-  assert.ok(await mayCallFrom(certificatesIn(String(root.cert))[0].names, '192.0.2.3', resolver));
+  assert.ok(
+    await mayConnectFrom(certificatesIn(String(root.cert))[0].names, '192.0.2.3', resolver),
+  );
   assert.ok(await may('fe80::1%eth0', 'near'));
   assert.equal(await may('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
 });

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { judgeCertificates } from '../../../../src/store/server/start/key-material.ts';
+import { checkMemberCertificates } from '../../../../src/store/server/start/key-material.ts';
 import { type Certificates, cases } from '../../x509/chains.ts';
-import { authority, curve, has, leaf, pemOf, revoke } from '../../x509/issuing.ts';
+import { curve, has, issueCa, leaf, pemOf, revoke } from '../../x509/issuing.ts';
 import { flagsOf, type Side } from './settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-judge-'));
@@ -19,13 +19,17 @@ function written(name: string, contents: string | Buffer): string {
   return join(directory, name);
 }
 
-const root = authority(null);
+const root = issueCa(null);
 
-function judged(side: Side, { shown, trusted }: Certificates, ...more: readonly string[]): string {
+function diagnose(
+  side: Side,
+  { shown, trusted }: Certificates,
+  ...more: readonly string[]
+): string {
   const pair = { certFile: written('cert', pemOf(shown)), keyFile: written('key', shown[0].key) };
   const flags = flagsOf(side, pair, written('ca', pemOf([...trusted, root])));
   const listen = `--listen-${side}-urls=https://127.0.0.1:1`;
-  return judgeCertificates(parseMemberFlags([listen, ...flags, ...more], {}))
+  return checkMemberCertificates(parseMemberFlags([listen, ...flags, ...more], {}))
     .map(({ isFatal, what, cause }) => `${isFatal ? 'fatal' : 'warning'}: ${what}: ${cause}`)
     .join('\n');
 }
@@ -35,35 +39,38 @@ test('the certificate self-check passes chains that etcd accepts, and reports th
     const fault = each.faultOf('serverAuth') ?? each.faultOf('clientAuth');
     // Expired certificates and missing key usages have their own messages.
     const expected = fault && new RegExp(`${fault.source}|has expired|lacks \\w+Auth`);
-    assert.match(judged('peer', each), expected ?? /^$/, each.name);
+    assert.match(diagnose('peer', each), expected ?? /^$/, each.name);
   }
 });
 
 const signedByRoot = (order = {}): Certificates => ({ shown: [leaf(root, order)], trusted: [] });
 
 test('the certificate self-check allows an unknown CA on the client port, but not a weak signature', () => {
-  const stranger = authority(null);
-  assert.equal(judged('client', { shown: [leaf(stranger)], trusted: [] }), '');
-  const weak = authority(stranger, { hash: 'sha1' });
-  assert.match(judged('client', { shown: [leaf(weak), weak], trusted: [] }), /^fatal.*SHA-1/);
+  const stranger = issueCa(null);
+  assert.equal(diagnose('client', { shown: [leaf(stranger)], trusted: [] }), '');
+  const weak = issueCa(stranger, { hash: 'sha1' });
+  assert.match(diagnose('client', { shown: [leaf(weak), weak], trusted: [] }), /^fatal.*SHA-1/);
 });
 
 test('the certificate self-check reports keys that Go supports and Node.js does not', () => {
-  assert.match(judged('client', signedByRoot({ keys: curve('P-224') })), /^fatal.*P-224/);
+  assert.match(diagnose('client', signedByRoot({ keys: curve('P-224') })), /^fatal.*P-224/);
   const mute = signedByRoot({ extensions: [has.usage('encipher')] });
-  assert.match(judged('client', mute), /^warning.*lacks digitalSignature/);
-  assert.equal(judged('client', mute, '--tls-min-version=TLS1.3'), '');
-  assert.equal(judged('peer', mute), '');
-  assert.match(judged('peer', mute, '--tls-max-version=TLS1.2'), /^fatal.*lacks digitalSignature/);
+  assert.match(diagnose('client', mute), /^warning.*lacks digitalSignature/);
+  assert.equal(diagnose('client', mute, '--tls-min-version=TLS1.3'), '');
+  assert.equal(diagnose('peer', mute), '');
+  assert.match(
+    diagnose('peer', mute, '--tls-max-version=TLS1.2'),
+    /^fatal.*lacks digitalSignature/,
+  );
 });
 
 test("a member's certificate is compared with its allowed names and its revocation list", () => {
   const own = signedByRoot();
-  assert.match(judged('peer', own, '--peer-cert-allowed-cn=other'), /^warning.*not allowed/);
+  assert.match(diagnose('peer', own, '--peer-cert-allowed-cn=other'), /^warning.*not allowed/);
   const list = `--peer-crl-file=${written('crl', revoke(root, own.shown))}`;
-  assert.match(judged('peer', own, list), /^fatal.*is revoked/);
+  assert.match(diagnose('peer', own, list), /^fatal.*is revoked/);
   written('crl', 'no list');
-  assert.match(judged('peer', own, list), /^fatal.*list cannot be used/);
+  assert.match(diagnose('peer', own, list), /^fatal.*list cannot be used/);
 });
 
 test('a member rejects certificates with OpenSSL trust settings, which may mark them as untrusted', () => {
@@ -72,12 +79,12 @@ test('a member rejects certificates with OpenSSL trust settings, which may mark 
   const [begin, end] = ['BEGIN', 'END'].map((word) => `-----${word} TRUSTED CERTIFICATE-----\n`);
   const cert = `${begin}${rejected.toString('base64').replace(/.{1,64}/g, '$&\n')}${end}`;
   const trusted = [{ ...root, cert }];
-  assert.match(judged('client', { ...signedByRoot(), trusted }), /^fatal.*trust settings/);
+  assert.match(diagnose('client', { ...signedByRoot(), trusted }), /^fatal.*trust settings/);
 });
 
 test('the certificate self-check does not generate self-signed certificates', () => {
   const data = join(directory, 'data');
   const flags = ['--auto-tls', '--listen-client-urls=https://127.0.0.1:1', `--data-dir=${data}`];
-  assert.deepEqual(judgeCertificates(parseMemberFlags(flags, {})), []);
+  assert.deepEqual(checkMemberCertificates(parseMemberFlags(flags, {})), []);
   assert.equal(existsSync(data), false);
 });

@@ -6,13 +6,13 @@ import { usesOf } from '../../../../src/store/server/tls/certificate-uses.ts';
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
 import { sharedCaProblem } from '../../../../src/store/server/tls/shared-ca.ts';
 import { hangMs, repositoryFile, run } from '../../../support/process.ts';
-import { Authority } from '../../client/certificates.ts';
+import { TestCa } from '../../client/certificates.ts';
 import { filesOf, flagsOf, type Side } from './settings.ts';
 
-const root = new Authority();
+const root = new TestCa();
 const member = root.issue('member');
 
-function warns(cas: { readonly [side in Side]?: Authority }, ...flags: readonly string[]): boolean {
+function warns(cas: { readonly [side in Side]?: TestCa }, ...flags: readonly string[]): boolean {
   const uses = (['peer', 'client'] as const).flatMap((side) => {
     const files = filesOf(side, [...flagsOf(side, member, cas[side]?.certFile), ...flags]);
     return usesOf({ side, files, urls: [], isRenewed: false }, readCertificates(files));
@@ -22,12 +22,12 @@ function warns(cas: { readonly [side in Side]?: Authority }, ...flags: readonly 
 
 test('a client CA is reported if the peer port trusts it or its issuer', () => {
   assert.ok(warns({ peer: root, client: root }));
-  assert.ok(warns({ peer: root, client: new Authority(root) }));
+  assert.ok(warns({ peer: root, client: new TestCa(root) }));
 });
 
 test('there is no shared-CA warning with separate CAs, allowed names, or clients without certificates', () => {
-  assert.ok(!warns({ peer: root, client: new Authority() }));
-  assert.ok(!warns({ peer: new Authority(root), client: new Authority(root) }));
+  assert.ok(!warns({ peer: root, client: new TestCa() }));
+  assert.ok(!warns({ peer: new TestCa(root), client: new TestCa(root) }));
   assert.ok(!warns({ peer: root, client: root }, '--peer-cert-allowed-cn=member'));
   assert.ok(!warns({ peer: root, client: root }, '--peer-cert-allowed-hostname=127.0.0.1'));
   assert.ok(!warns({ peer: root }));

@@ -11,7 +11,7 @@ import { readCertificates } from '../../../../src/store/server/tls/certificates.
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { foreign, own } from '../../../transport/certificates.ts';
-import { Authority } from '../../client/certificates.ts';
+import { TestCa } from '../../client/certificates.ts';
 import { Members } from '../members.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
@@ -42,7 +42,7 @@ test('peer and client connections use TLS, and members reload certificates witho
     string,
   ];
   // The only CA that members trust is not a root.
-  const authority = new Authority(new Authority());
+  const authority = new TestCa(new TestCa());
   const trust = { ca: authority.cert, allowPartialTrustChain: true };
   const write = (name: string): ConnectionOptions => {
     const issued = authority.issue(name);

@@ -9,7 +9,7 @@ import { createRandom, nextInteger, type Random } from '../../../../src/raft/ind
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { compactionRequest, deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
 import { type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
@@ -17,13 +17,13 @@ import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
-import { allAreNew } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../all-are-new.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
-import { createHub, tellHub, turn, WatchingClient } from '../watching-client.ts';
+import { createHub, notifyHub, turn, WatchingClient } from '../watching-client.ts';
 
 class Member {
   readonly machine: MachineInMemory = new MachineInMemory((event) =>
-    tellHub(this.hub, this.machine, event),
+    notifyHub(this.hub, this.machine, event),
   );
   readonly hub = createHub(this.machine);
   applied = 0;
@@ -116,7 +116,7 @@ async function run(seed: number): Promise<void> {
 }
 
 function eventsFor(client: WatchingClient, { keyspace }: StoreMachine): KeyEvent[] {
-  const { revisions, next } = atOnce(readHistory(keyspace.view(), 2));
+  const { revisions, next } = runSync(readHistory(keyspace.view(), 2));
   assert.equal(next, null);
   return revisions.flatMap(({ events }) => events).filter((event) => client.wants(event));
 }
@@ -233,7 +233,7 @@ test('a watch that is cancelled on its first event is removed, even while it is 
 });
 
 test('a watch continues after a disk read error clears, and the error and recovery are each logged once', async () => {
-  const machine: StoreMachine = new MachineInMemory((event) => tellHub(hub, machine, event));
+  const machine: StoreMachine = new MachineInMemory((event) => notifyHub(hub, machine, event));
   const messages: string[] = [];
   const hub = createHub(machine, (level, message) => messages.push(`${level}: ${message}`));
   const puts = Array.from({ length: 10 }, () =>
@@ -269,7 +269,7 @@ test('a watch continues after a disk read error clears, and the error and recove
 
 test('many megabytes of watch events are delivered in steps', async () => {
   const state: MemberState = new MemberState(new MemoryDisk(), {
-    announce: (event) => tellHub(hub, machine, event),
+    announce: (event) => notifyHub(hub, machine, event),
   });
   const { machine } = state;
   const hub = createHub(machine);
@@ -278,7 +278,10 @@ test('many megabytes of watch events are delivered in steps', async () => {
     await machine.prepare();
     for (const command of commands) machine.apply(command);
   };
-  await apply([allAreNew, commandOf(commandKinds.put, putRequest.encode({ key: 'other' }))]);
+  await apply([
+    raiseLevelCommand,
+    commandOf(commandKinds.put, putRequest.encode({ key: 'other' })),
+  ]);
   const client = new WatchingClient('a', 'b');
   client.moveTo(hub);
   const put = putRequest.encode({ key: 'a', value: 'v'.repeat(500_000) });
@@ -302,7 +305,7 @@ test('a compaction does not cancel a watch that lags only because its member is 
     put('other');
     const { revision } = machine.keyspace;
     machine.apply(commandOf(commandKinds.compact, compactionRequest.encode({ revision })));
-    while (atOnce(machine.keyspace.collect()));
+    while (runSync(machine.keyspace.collect()));
   }
   assert.equal(hub.behindCount, 2);
   const late = new WatchingClient('j', 'k');
@@ -320,7 +323,7 @@ test('up-to-date watches look up previous values only if they requested them', a
     void machine.apply(
       commandOf(commandKinds.put, putRequest.encode({ key, value: key.repeat(2000) })),
     );
-  machine.apply(allAreNew);
+  machine.apply(raiseLevelCommand);
   for (const key of ['a', 'b']) put(key);
   const seen: KeyEvent[] = [];
   const client = new WatchingClient('a', 'b');
@@ -355,7 +358,7 @@ test('a previous value that cannot be read synchronously neither crashes the pro
   client.moveTo(hub);
   Object.assign(client.watch as Watch, { wants: () => 'previous' });
   for (const command of [
-    allAreNew,
+    raiseLevelCommand,
     commandOf(commandKinds.put, put),
     commandOf(commandKinds.put, put),
   ])

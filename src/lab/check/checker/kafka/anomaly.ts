@@ -57,7 +57,7 @@ export interface KafkaAnomaly {
 }
 
 /** The number of examples kept per anomaly type. A few are enough to show whether they follow a pattern. */
-const keptOfEach = 3;
+const maxExamplesPerType = 3;
 
 /** Counts all anomalies, and keeps the first few of each type. */
 export class KafkaFindings {
@@ -75,6 +75,6 @@ export class KafkaFindings {
   add(anomaly: KafkaAnomaly): void {
     const count = this.#counts.get(anomaly.name) ?? 0;
     this.#counts.set(anomaly.name, count + 1);
-    if (count < keptOfEach) this.#kept.push(anomaly);
+    if (count < maxExamplesPerType) this.#kept.push(anomaly);
   }
 }

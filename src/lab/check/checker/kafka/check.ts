@@ -11,9 +11,9 @@ import {
   KafkaFindings,
   kafkaAnomalyNames,
 } from './anomaly.ts';
-import { judgeLog, judgeSources } from './judge-log.ts';
-import { judgePolls } from './judge-polls.ts';
-import { judgeTime } from './judge-time.ts';
+import { checkLog, checkSources } from './judge-log.ts';
+import { checkPolls } from './judge-polls.ts';
+import { checkRealTime } from './judge-time.ts';
 import { logsOf } from './log.ts';
 import type { KafkaOperation } from './operation.ts';
 
@@ -61,16 +61,16 @@ export function checkKafka(
   let gaps = 0;
   let polled = 0;
   for (const log of logs.values()) {
-    unobserved += judgeLog(operations, log, finalPolls, findings);
+    unobserved += checkLog(operations, log, finalPolls, findings);
     gaps += log.gaps;
   }
   for (const operation of operations) {
     if (operation.f !== 'poll') continue;
     for (const messages of operation.messages.values()) polled += messages.length;
   }
-  judgePolls(operations, logs, { linearizable, contiguous }, findings);
-  judgeSources(operations, logs, findings);
-  judgeTime(operations, { linearizable }, findings);
+  checkPolls(operations, logs, { linearizable, contiguous }, findings);
+  checkSources(operations, logs, findings);
+  checkRealTime(operations, { linearizable }, findings);
   const anomalies = [...findings.anomalies].sort(
     (a, b) => kafkaAnomalyNames.indexOf(a.name) - kafkaAnomalyNames.indexOf(b.name),
   );

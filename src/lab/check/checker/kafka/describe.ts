@@ -45,10 +45,10 @@ function show(operation: KafkaOperation, key: string): string {
   const ending = outcome === 'ok' ? '' : ` (${outcome})`;
   const phase = isFinal ? ', at the end' : '';
   const end = outcome === 'ok' ? (completed?.line ?? '') : '';
-  return `${what(operation, key)}${ending}   process ${process}, lines ${invoked.line}–${end}${phase}`;
+  return `${describeOperation(operation, key)}${ending}   process ${process}, lines ${invoked.line}–${end}${phase}`;
 }
 
-function what(operation: KafkaOperation, key: string): string {
+function describeOperation(operation: KafkaOperation, key: string): string {
   switch (operation.f) {
     case 'send': {
       const { key: to, message, offset } = operation;

@@ -14,17 +14,17 @@ import type { KeyLog } from './log.ts';
 import { endOf, type KafkaOperation, type Poll } from './operation.ts';
 
 /** @returns the number of acknowledged messages that were never polled, excluding lost writes */
-export function judgeLog(
+export function checkLog(
   operations: readonly KafkaOperation[],
   log: KeyLog,
   finalPolls: readonly number[],
   findings: KafkaFindings,
 ): number {
-  judgePlaces(log, findings);
-  return judgeLosses(operations, log, finalPolls, findings);
+  checkOffsets(log, findings);
+  return checkLosses(operations, log, finalPolls, findings);
 }
 
-function judgePlaces(log: KeyLog, findings: KafkaFindings): void {
+function checkOffsets(log: KeyLog, findings: KafkaFindings): void {
   const { key } = log;
   for (const { offset, seen } of log.conflicts) {
     const messages = seen.map(({ message }, it) => `${message} (${letter(it)})`).join(' and ');
@@ -47,7 +47,7 @@ function judgePlaces(log: KeyLog, findings: KafkaFindings): void {
 }
 
 /** Checks that each polled message was sent to its key by a send that may have taken effect. */
-export function judgeSources(
+export function checkSources(
   operations: readonly KafkaOperation[],
   logs: ReadonlyMap<string, KeyLog>,
   findings: KafkaFindings,
@@ -73,7 +73,7 @@ export function judgeSources(
   }
 }
 
-function judgeLosses(
+function checkLosses(
   operations: readonly KafkaOperation[],
   log: KeyLog,
   finalPolls: readonly number[],
@@ -101,7 +101,7 @@ function judgeLosses(
     const witness = finalPolls.find((it) => {
       const poll = operations[it];
       return (
-        poll?.f === 'poll' && showsTheEnd(poll, key, offset) && endOf(send) < poll.invoked.rank
+        poll?.f === 'poll' && isEmptyPollFrom(poll, key, offset) && endOf(send) < poll.invoked.rank
       );
     });
     if (witness === undefined) continue;
@@ -121,7 +121,7 @@ function judgeLosses(
  * Whether a poll from `offset` or below returned no message for any key. A poll that returned some messages proves
  * nothing, because it may have hit its size limit.
  */
-function showsTheEnd({ asked, messages }: Poll, key: string, offset: number): boolean {
+function isEmptyPollFrom({ asked, messages }: Poll, key: string, offset: number): boolean {
   const from = asked.get(key);
   if (from === undefined || from > offset) return false;
   return [...messages.values()].every((shown) => shown.length === 0);

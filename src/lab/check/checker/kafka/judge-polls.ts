@@ -20,7 +20,7 @@ export interface PollRules {
   readonly contiguous: boolean;
 }
 
-export function judgePolls(
+export function checkPolls(
   operations: readonly KafkaOperation[],
   logs: ReadonlyMap<string, KeyLog>,
   rules: PollRules,
@@ -38,16 +38,16 @@ export function judgePolls(
       const from = operation.asked.get(key);
       const continues = from !== undefined && from === continuations.get(reader);
       continuations.set(reader, last.offset + 1);
-      const shown = { messages, log, position, rules };
+      const polled = { messages, log, position, rules };
       if (continues || rules.linearizable || rules.contiguous)
-        judgeBeginning(shown, from, findings);
-      judgeSteps(shown, findings);
+        checkFirstOffset(polled, from, findings);
+      checkConsecutiveOffsets(polled, findings);
     }
   }
 }
 
 /** The messages of one key in a poll. */
-interface Shown {
+interface PolledMessages {
   readonly messages: readonly Placed[];
   readonly log: KeyLog;
   /** The poll's position among all operations. */
@@ -55,8 +55,12 @@ interface Shown {
   readonly rules: PollRules;
 }
 
-function judgeBeginning(shown: Shown, from: number | undefined, findings: KafkaFindings): void {
-  const { messages, log, position } = shown;
+function checkFirstOffset(
+  polled: PolledMessages,
+  from: number | undefined,
+  findings: KafkaFindings,
+): void {
+  const { messages, log, position } = polled;
   const { key } = log;
   const first = messages[0]?.offset ?? 0;
   const name = 'poll-nonmonotonic-external';
@@ -67,18 +71,18 @@ function judgeBeginning(shown: Shown, from: number | undefined, findings: KafkaF
   }
   const problem = `A polled key ${key} from offset ${from}, but the response begins at ${first}`;
   if (first < from) findings.add({ name, key, operations: [position], problem });
-  else judgeSkip('poll-skip-external', { from, to: first, problem }, shown, findings);
+  else checkSkip('poll-skip-external', { from, to: first, problem }, polled, findings);
 }
 
-function judgeSteps(shown: Shown, findings: KafkaFindings): void {
-  const { messages, log, position } = shown;
+function checkConsecutiveOffsets(polled: PolledMessages, findings: KafkaFindings): void {
+  const { messages, log, position } = polled;
   const { key } = log;
   for (const [it, { offset: to }] of messages.entries()) {
     const before = messages[it - 1]?.offset;
     if (before === undefined) continue;
     const problem = `A received offset ${to} of key ${key} after offset ${before}`;
     if (to > before) {
-      judgeSkip('poll-skip-internal', { from: before + 1, to, problem }, shown, findings);
+      checkSkip('poll-skip-internal', { from: before + 1, to, problem }, polled, findings);
     } else {
       const name = 'poll-nonmonotonic-internal';
       findings.add({ name, key, operations: [position], problem });
@@ -87,10 +91,10 @@ function judgeSteps(shown: Shown, findings: KafkaFindings): void {
 }
 
 /** Reports a skip if a message is known to exist at an offset in [from, to). */
-function judgeSkip(
+function checkSkip(
   name: 'poll-skip-internal' | 'poll-skip-external',
   { from, to, problem }: { readonly from: number; readonly to: number; readonly problem: string },
-  { log, position, rules }: Shown,
+  { log, position, rules }: PolledMessages,
   findings: KafkaFindings,
 ): void {
   if (from >= to) return;

@@ -16,15 +16,15 @@ import type { KafkaFindings } from './anomaly.ts';
 import { endOf, type KafkaOperation, type List, type Poll, type Send } from './operation.ts';
 
 /** The highest known offset of a key, and the operation that showed it. */
-interface Known {
+interface KnownOffset {
   readonly offset: number;
   readonly operation: number;
 }
 
-class Highest {
-  readonly #known = new Map<string, Known>();
+class HighestOffsets {
+  readonly #known = new Map<string, KnownOffset>();
 
-  of(key: string): Known | undefined {
+  of(key: string): KnownOffset | undefined {
     return this.#known.get(key);
   }
 
@@ -38,15 +38,15 @@ class Highest {
   }
 }
 
-export function judgeTime(
+export function checkRealTime(
   operations: readonly KafkaOperation[],
   { linearizable }: { readonly linearizable: boolean },
   findings: KafkaFindings,
 ): void {
-  const committed = new Highest();
-  const present = new Highest();
-  const sentBy = new Map<number, Highest>();
-  for (const { position, isEnd } of inTime(operations)) {
+  const committed = new HighestOffsets();
+  const present = new HighestOffsets();
+  const sentBy = new Map<number, HighestOffsets>();
+  for (const { position, isEnd } of chronologicalEvents(operations)) {
     const operation = operations[position];
     if (operation === undefined) continue;
     if (isEnd) {
@@ -56,20 +56,20 @@ export function judgeTime(
     if (operation.outcome !== 'ok') continue;
     if (operation.f === 'send') {
       const own = sentBy.get(operation.process)?.of(operation.key);
-      judgeSend('send-nonmonotonic', operation, position, own, findings);
+      checkSend('send-nonmonotonic', operation, position, own, findings);
     }
     if (!linearizable) continue;
     if (operation.f === 'send') {
-      judgeSend('send-order-realtime', operation, position, present.of(operation.key), findings);
+      checkSend('send-order-realtime', operation, position, present.of(operation.key), findings);
     }
-    if (operation.f === 'poll') judgeRecency(operation, position, present, findings);
-    if (operation.f === 'list') judgeList(operation, position, committed, findings);
+    if (operation.f === 'poll') checkRecency(operation, position, present, findings);
+    if (operation.f === 'list') checkList(operation, position, committed, findings);
   }
-  if (linearizable) judgeCommitted(operations, findings);
+  if (linearizable) checkCommitted(operations, findings);
 }
 
 /** Returns all invocations and successful completions, in chronological order. */
-function inTime(
+function chronologicalEvents(
   operations: readonly KafkaOperation[],
 ): readonly { readonly position: number; readonly isEnd: boolean }[] {
   return operations
@@ -87,9 +87,9 @@ function noteEnd(
   operation: KafkaOperation,
   position: number,
   known: {
-    readonly committed: Highest;
-    readonly present: Highest;
-    readonly sentBy: Map<number, Highest>;
+    readonly committed: HighestOffsets;
+    readonly present: HighestOffsets;
+    readonly sentBy: Map<number, HighestOffsets>;
   },
 ): void {
   const { committed, present, sentBy } = known;
@@ -105,7 +105,7 @@ function noteEnd(
       const { process, key, offset } = operation;
       if (offset === undefined) break;
       present.raise(key, offset, position);
-      const own = sentBy.get(process) ?? new Highest();
+      const own = sentBy.get(process) ?? new HighestOffsets();
       sentBy.set(process, own);
       own.raise(key, offset, position);
       break;
@@ -118,11 +118,11 @@ function noteEnd(
   }
 }
 
-function judgeSend(
+function checkSend(
   name: 'send-nonmonotonic' | 'send-order-realtime',
   { key, message, offset }: Send,
   position: number,
-  before: Known | undefined,
+  before: KnownOffset | undefined,
   findings: KafkaFindings,
 ): void {
   if (before === undefined || offset === undefined || offset > before.offset) return;
@@ -136,10 +136,10 @@ function judgeSend(
   });
 }
 
-function judgeList(
+function checkList(
   { keys, offsets }: List,
   position: number,
-  committed: Highest,
+  committed: HighestOffsets,
   findings: KafkaFindings,
 ): void {
   for (const key of keys) {
@@ -166,10 +166,10 @@ function mayBeCutOff({ messages }: Poll): boolean {
   return shown.length >= fullPoll.messages || characters >= fullPoll.characters;
 }
 
-function judgeRecency(
+function checkRecency(
   poll: Poll,
   position: number,
-  present: Highest,
+  present: HighestOffsets,
   findings: KafkaFindings,
 ): void {
   const { asked, messages } = poll;
@@ -190,7 +190,7 @@ function judgeRecency(
 }
 
 /** Checks that each listed committed offset belongs to a commit that had been invoked. */
-function judgeCommitted(operations: readonly KafkaOperation[], findings: KafkaFindings): void {
+function checkCommitted(operations: readonly KafkaOperation[], findings: KafkaFindings): void {
   /** By key and offset, the rank at which a commit of it first began. */
   const begun = new Map<string, Map<number, number>>();
   for (const operation of operations) {

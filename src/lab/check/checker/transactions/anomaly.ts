@@ -58,7 +58,7 @@ export interface VersionStep {
 }
 
 /** The number of examples kept per anomaly type. A few are enough to show whether they follow a pattern. */
-const keptOfEach = 3;
+const maxExamplesPerType = 3;
 
 /** Anomalies by name: the first few of each are kept, all are counted. */
 export class Findings {
@@ -94,6 +94,6 @@ export class Findings {
   #count(name: AnomalyName): boolean {
     const count = this.#counts.get(name) ?? 0;
     this.#counts.set(name, count + 1);
-    return count < keptOfEach;
+    return count < maxExamplesPerType;
   }
 }

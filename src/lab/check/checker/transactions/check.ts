@@ -17,7 +17,7 @@ import { linkProcesses, linkRealTime } from './real-time.ts';
 import type { Reason } from './reason.ts';
 import { RegisterHistory } from './rw-register.ts';
 import type { AnyTransaction, ListTransaction, RegisterTransaction } from './transaction.ts';
-import type { OpenOrder } from './write-order.ts';
+import type { UnorderedVersions } from './write-order.ts';
 
 /** An anomaly's description, and whether one of the requested models rules it out. */
 export interface FoundAnomaly {
@@ -64,7 +64,7 @@ export function checkListAppend(
 ): TransactionsResult {
   const findings = new Findings();
   const history = new ListHistory(transactions, findings);
-  return judge('list-append', transactions, history, findings, models);
+  return checkTransactions('list-append', transactions, history, findings, models);
 }
 
 /**
@@ -82,18 +82,18 @@ export function checkRwRegister(
     serializable: models.some((it) => ruledOutBy(it).has('cyclic-versions-serial')),
     realTime: models.includes('strict-serializable'),
   });
-  return judge('rw-register', transactions, history, findings, models);
+  return checkTransactions('rw-register', transactions, history, findings, models);
 }
 
 /** The common part of both kinds of histories. */
 interface History {
   readonly committed: readonly number[];
   /** Writes whose order no read reveals. */
-  readonly openOrders: readonly OpenOrder[];
+  readonly openOrders: readonly UnorderedVersions[];
   addEdges(graph: GraphBuilder<Reason>): void;
 }
 
-function judge(
+function checkTransactions(
   kind: TransactionsResult['kind'],
   transactions: readonly AnyTransaction[],
   history: History,
@@ -110,10 +110,11 @@ function judge(
     return { transactions, graph, order };
   });
   const isComplete = graphs.map((it) => findCycles(it, findings)).every((it) => it);
-  const isCondemned = (): boolean => findings.anomalies.some(({ name }) => ruledOut.has(name));
-  const openOrders = isCondemned() ? [] : history.openOrders;
+  const hasForbiddenAnomaly = (): boolean =>
+    findings.anomalies.some(({ name }) => ruledOut.has(name));
+  const openOrders = hasForbiddenAnomaly() ? [] : history.openOrders;
   for (const rule of rules) {
-    if (isCondemned() || openOrders.length === 0) break;
+    if (hasForbiddenAnomaly() || openOrders.length === 0) break;
     const graph = graphs.find(({ order }) => order === rule.order) ?? graphs[0];
     const cycle = graph && cycleInEveryOrder(graph, openOrders, rule);
     if (cycle !== undefined) findings.add(cycle);

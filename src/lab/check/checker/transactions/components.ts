@@ -27,13 +27,13 @@ export function componentsOf(
   const nextEdge = start.slice();
   const open: number[] = [];
   const path: number[] = [];
-  let met = 0;
+  let visited = 0;
   let found = 0;
 
-  const meet = (node: number): void => {
-    met++;
-    order[node] = met;
-    low[node] = met;
+  const visit = (node: number): void => {
+    visited++;
+    order[node] = visited;
+    low[node] = visited;
     isOpen[node] = 1;
     open.push(node);
     path.push(node);
@@ -49,7 +49,7 @@ export function componentsOf(
       const target = to[edge] ?? 0;
       if (order[target] === 0) {
         nextEdge[node] = edge + 1;
-        meet(target);
+        visit(target);
         return true;
       }
       if (isOpen[target] === 1) lower(node, order[target] ?? 0);
@@ -70,7 +70,7 @@ export function componentsOf(
 
   for (let root = 0; root < nodeCount; root++) {
     if (order[root] !== 0) continue;
-    meet(root);
+    visit(root);
     for (let node = path.at(-1); node !== undefined; node = path.at(-1)) {
       if (!advance(node)) leave(node);
     }

@@ -33,17 +33,17 @@ const maxSteps = 5_000_000;
 const statesPerNode = 12;
 
 /** The properties of a path that determine whether it can close a cycle of the wanted class. */
-interface Way {
+interface PathSummary {
   readonly sum: number;
   readonly isLastSpecial: boolean;
 }
 
-const ways: readonly Way[] = Array.from({ length: statesPerNode }, (_, it) => ({
+const pathSummaries: readonly PathSummary[] = Array.from({ length: statesPerNode }, (_, it) => ({
   sum: (it % 3) | (it % 6 >= 3 ? label.realTime : 0),
   isLastSpecial: it >= 6,
 }));
 
-function wayNumber(sum: number, isLastSpecial: boolean): number {
+function summaryIndex(sum: number, isLastSpecial: boolean): number {
   return rwCountOf(sum) + (hasRealTime(sum) ? 3 : 0) + (isLastSpecial ? 6 : 0);
 }
 
@@ -143,8 +143,8 @@ export class CycleSearch<Reason> {
     const { start, to, labels } = this.#graph;
     const { stamps, parents, viaEdge, distances } = this.#scratch;
     const stamp = ++this.#scratch.stamp;
-    const home = this.#from[first] ?? 0;
-    const component = components[home];
+    const origin = this.#from[first] ?? 0;
+    const component = components[origin];
     if (components[to[first] ?? 0] !== component) return { cycle: undefined, steps: 0 };
     const isSpecial = wanted.isNonadjacent
       ? (it: number): boolean => rwCountOf(it) > 0
@@ -152,7 +152,7 @@ export class CycleSearch<Reason> {
     /** Records a state if it is new or reached by a shorter path. Returns undefined otherwise. */
     const mark = (sum: number, edge: number, parent: number, length: number) => {
       const node = to[edge] ?? 0;
-      const state = node * statesPerNode + wayNumber(sum, isSpecial(labels[edge] ?? 0));
+      const state = node * statesPerNode + summaryIndex(sum, isSpecial(labels[edge] ?? 0));
       if (stamps[state] === stamp && (distances[state] ?? 0) <= length) return undefined;
       stamps[state] = stamp;
       distances[state] = length;
@@ -167,10 +167,10 @@ export class CycleSearch<Reason> {
       const next: number[] = [];
       for (let state = level.pop(); state !== undefined; state = level.pop()) {
         const node = Math.floor(state / statesPerNode);
-        const way = ways[state % statesPerNode];
-        if (way === undefined) continue;
-        if (node === home) {
-          if (!this.#closes(wanted, way, first)) continue;
+        const summary = pathSummaries[state % statesPerNode];
+        if (summary === undefined) continue;
+        if (node === origin) {
+          if (!this.#closes(wanted, summary, first)) continue;
           const cycle = this.#cycleOf(state, first);
           if (cycle !== undefined) return { cycle, steps };
           continue;
@@ -180,9 +180,9 @@ export class CycleSearch<Reason> {
           const edgeLabel = labels[edge] ?? 0;
           const target = to[edge] ?? 0;
           if (components[target] !== component || !wanted.allows(edgeLabel)) continue;
-          const isFree = way.isLastSpecial && isSpecial(edgeLabel);
+          const isFree = summary.isLastSpecial && isSpecial(edgeLabel);
           if (isFree && wanted.isNonadjacent) continue;
-          const sum = combined(way.sum, edgeLabel);
+          const sum = combined(summary.sum, edgeLabel);
           if (rwCountOf(sum) > wanted.rwMax) continue;
           const reached = mark(sum, edge, state, isFree ? length : length + 1);
           if (reached !== undefined) (isFree ? level : next).push(reached);
@@ -193,9 +193,13 @@ export class CycleSearch<Reason> {
     return { cycle: undefined, steps };
   }
 
-  #closes(wanted: Pick<CycleClass, 'accepts' | 'isNonadjacent'>, way: Way, first: number): boolean {
-    if (!wanted.accepts(way.sum)) return false;
-    const isAdjacent = way.isLastSpecial && rwCountOf(this.#graph.labels[first] ?? 0) > 0;
+  #closes(
+    wanted: Pick<CycleClass, 'accepts' | 'isNonadjacent'>,
+    summary: PathSummary,
+    first: number,
+  ): boolean {
+    if (!wanted.accepts(summary.sum)) return false;
+    const isAdjacent = summary.isLastSpecial && rwCountOf(this.#graph.labels[first] ?? 0) > 0;
     return !(wanted.isNonadjacent && isAdjacent);
   }
 

@@ -12,7 +12,7 @@ import {
   type Contradiction,
   contradictionIn,
   cycleWithout,
-  type OpenOrder,
+  type UnorderedVersions,
 } from './write-order.ts';
 
 /** A dependency graph, and the order (process or real-time) whose edges it includes. */
@@ -45,13 +45,13 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
   const known = new Set(findings.counts.keys());
   let isComplete = true;
   let foundSome = cyclesWith('none').some(({ name }) => known.has(name));
-  const told = new Set<string>();
+  const reported = new Set<string>();
   const add = (name: AnomalyName, cycle: Cycle, isShortest: boolean): void => {
     foundSome = true;
     // Two classes can share their shortest cycle; report only the more severe class.
     const signature = cycle.edges.join();
-    if (told.has(signature)) return;
-    told.add(signature);
+    if (reported.has(signature)) return;
+    reported.add(signature);
     findings.add(anomalyOf(name, cycle, graph, isShortest));
   };
   for (const it of [...cyclesWith('none'), ...(order === 'none' ? [] : cyclesWith(order))]) {
@@ -90,7 +90,7 @@ function anomalyOf(
  */
 export function cycleInEveryOrder(
   ordered: OrderedGraph,
-  openOrders: readonly OpenOrder[],
+  openOrders: readonly UnorderedVersions[],
   rule: CycleRule,
 ): CycleAnomaly | undefined {
   const isBefore = isBeforeIn(ordered);
@@ -117,7 +117,7 @@ function anomalyInEveryOrder(
   const name = cyclesWith(rule.order)[rule.level - 1]?.name ?? 'G2-item';
   const anomaly = anomalyOf(name, cycle, graph, true);
   const decided: DecidedOrder[] = [];
-  const told = new Set<string>();
+  const reported = new Set<string>();
   const pending = [...anomaly.steps];
   for (let step = pending.shift(); decided.length < maxDecided; step = pending.shift()) {
     const conclusion = step === undefined ? undefined : conclusions.get(step);
@@ -125,8 +125,8 @@ function anomalyInEveryOrder(
       const { key, before, after } = conclusion;
       const otherwise = cycleWithout(conclusion, rule, isBefore);
       const signature = JSON.stringify([key, before.value, after.value]);
-      if (otherwise !== undefined && !told.has(signature)) {
-        told.add(signature);
+      if (otherwise !== undefined && !reported.has(signature)) {
+        reported.add(signature);
         const { transactions, steps } = anomalyOf(name, otherwise.cycle, otherwise.graph, true);
         decided.push({ key, before: before.value, after: after.value, transactions, steps });
         pending.push(...steps);

@@ -28,8 +28,8 @@ export function reasonsOfTransactions(result: TransactionsResult): readonly stri
 
 function paragraphsOf(result: TransactionsResult): readonly string[] {
   const { found } = result;
-  const told = [...found.filter((it) => it.isRuledOut), ...found.filter((it) => !it.isRuledOut)];
-  const shown = firstOfEach(told).slice(0, maxAnomalies);
+  const sorted = [...found.filter((it) => it.isRuledOut), ...found.filter((it) => !it.isRuledOut)];
+  const shown = firstOfEach(sorted).slice(0, maxAnomalies);
   return shown.map((it) => describeAnomaly(result, it));
 }
 
@@ -68,7 +68,7 @@ export function describeAnomaly(
 ): string {
   const { name, transactions } = anomaly;
   const heading = `${name}: ${meaningOf[name]}.`;
-  const rules = `  Ruled out by ${whoRulesOut(name)}${isRuledOut ? '.' : '; allowed here.'}`;
+  const rules = `  Ruled out by ${describeForbiddingModels(name)}${isRuledOut ? '.' : '; allowed here.'}`;
   const numbers = new Map(transactions.map((it, position) => [it, `T${position + 1}`]));
   const names: Names = (it) => {
     const { process, invoked } = result.transactions[it] ?? {};
@@ -91,7 +91,7 @@ export function describeAnomaly(
 }
 
 /** `repeatable-read, snapshot-isolation, and all stronger`. */
-function whoRulesOut(name: AnomalyName): string {
+function describeForbiddingModels(name: AnomalyName): string {
   const weakest = weakestWithout(name);
   return `${weakest.join(', ')}${weakest.length < modelsWithout(name).length ? ', and all stronger' : ''}`;
 }
@@ -149,12 +149,18 @@ function cycleLines(
     const why =
       reason === undefined
         ? `${from} ended before ${to} began`
-        : sayReason(kind, reason, from, to, names);
+        : describeReason(kind, reason, from, to, names);
     return `  ${from} ─${reason?.kind ?? 'rt'}→ ${to}   ${why}`;
   });
 }
 
-function sayReason(kind: Kind, reason: Reason, from: string, to: string, names: Names): string {
+function describeReason(
+  kind: Kind,
+  reason: Reason,
+  from: string,
+  to: string,
+  names: Names,
+): string {
   const { key, order } = reason;
   const before = showVersion(reason.before);
   const after = showVersion(reason.after);
@@ -168,7 +174,7 @@ function sayReason(kind: Kind, reason: Reason, from: string, to: string, names: 
         return `${to} appended ${after} to key ${key}, which ${from} did not see`;
     }
   }
-  const because = order === undefined ? '' : `: ${sayOrder({ before, after }, order, names)}`;
+  const because = order === undefined ? '' : `: ${describeOrder({ before, after }, order, names)}`;
   switch (reason.kind) {
     case 'ww':
       return `${from} wrote ${before} to key ${key}, and ${to} wrote ${after} later${because}`;
@@ -186,7 +192,7 @@ interface Shown {
 }
 
 /** Returns a clause that explains why one version precedes the other. */
-function sayOrder(step: Shown, reason: VersionReason, names: Names): string {
+function describeOrder(step: Shown, reason: VersionReason, names: Names): string {
   switch (reason.kind) {
     case 'initial':
       return 'every key is initially empty';
@@ -196,11 +202,11 @@ function sayOrder(step: Shown, reason: VersionReason, names: Names): string {
       return `${names(reason.by)} read the previous version and wrote ${step.before}, with no write in between`;
     case 'read-from':
     case 'real-time':
-      return sayWhoWasFirst(step, reason, names);
+      return describePrecedence(step, reason, names);
   }
 }
 
-function sayWhoWasFirst(
+function describePrecedence(
   { before, after }: Shown,
   reason: Extract<VersionReason, { readonly earlier: number }>,
   names: Names,
@@ -218,7 +224,7 @@ function versionReasons({ key, steps }: VersionCycle, names: Names): readonly st
   const line = ({ reason, ...versions }: VersionStep): string => {
     const before = showVersion(versions.before);
     const after = showVersion(versions.after);
-    return `  ${before} → ${after}   ${sayOrder({ before, after }, reason, names)}`;
+    return `  ${before} → ${after}   ${describeOrder({ before, after }, reason, names)}`;
   };
   return [`  The versions of key ${key} form a cycle:`].concat(steps.map(line));
 }

@@ -20,11 +20,11 @@
 import { addToGroup } from '../../../ground/collections.ts';
 import type { Findings } from './anomaly.ts';
 import { type GraphBuilder, label } from './graph.ts';
-import { isPrefix, judgeListReads } from './list-reads.ts';
+import { checkListReads, isPrefix } from './list-reads.ts';
 import type { Reason } from './reason.ts';
 import { endOf, type ListRead, type ListTransaction } from './transaction.ts';
 import { showList, showText } from './values.ts';
-import type { OpenOrder } from './write-order.ts';
+import type { UnorderedVersions } from './write-order.ts';
 import { type Writers, writersOf } from './writers.ts';
 
 /** All reads of one key. */
@@ -57,14 +57,14 @@ export class ListHistory {
     this.#writers = writersOf(transactions);
     for (const [reader, { outcome, operations }] of transactions.entries()) {
       if (outcome !== 'ok') continue;
-      judgeListReads(transactions, reader, this.#writers, findings);
+      checkListReads(transactions, reader, this.#writers, findings);
       for (const operation of operations) {
         if (operation.kind !== 'read' || operation.value === undefined) continue;
         this.#noteRead(reader, operation.key, operation.value);
       }
     }
-    for (const reads of this.#keys.values()) this.#judgeOrder(reads);
-    this.#judgeUpdates();
+    for (const reads of this.#keys.values()) this.#checkOrder(reads);
+    this.#checkLostUpdates();
     this.#unseen = this.#unseenAppends();
   }
 
@@ -80,7 +80,7 @@ export class ListHistory {
   }
 
   /** The unobserved appends of each key, whose relative order is unknown. */
-  get openOrders(): readonly OpenOrder[] {
+  get openOrders(): readonly UnorderedVersions[] {
     return Array.from(this.#unseen, ([key, unseen]) => {
       const last = new Map(unseen.map(({ element, transaction }) => [transaction, element]));
       const versions = Array.from(last, ([writer, value]) => ({ value, writer, readers: [] }));
@@ -107,7 +107,7 @@ export class ListHistory {
   }
 
   /** Checks that all reads of a key fit one order, and that no append builds on a failed one. */
-  #judgeOrder({ key, reads, longest }: KeyReads): void {
+  #checkOrder({ key, reads, longest }: KeyReads): void {
     for (const { reader, elements } of reads) {
       if (isPrefix(elements, longest.elements)) continue;
       this.#findings.addPlain(
@@ -140,7 +140,7 @@ export class ListHistory {
   }
 
   /** Lost updates: transactions that read the same list of a key before they appended to it. */
-  #judgeUpdates(): void {
+  #checkLostUpdates(): void {
     const updates = new Map<string, Map<number, number[]>>();
     for (const [transaction, { outcome, operations }] of this.#transactions.entries()) {
       if (outcome !== 'ok') continue;

@@ -16,17 +16,17 @@ import { showList, showText } from './values.ts';
 import type { Writers } from './writers.ts';
 
 /** @param transaction position of the transaction, which ended ok */
-export function judgeListReads(
+export function checkListReads(
   transactions: readonly ListTransaction[],
   transaction: number,
   writers: Writers,
   findings: Findings,
 ): void {
   const operations = transactions[transaction]?.operations ?? [];
-  judgeInside(transaction, operations, findings);
+  checkInternal(transaction, operations, findings);
   for (const operation of operations) {
     if (operation.kind !== 'read' || operation.value === undefined) continue;
-    judgeRead(transactions, transaction, operation.key, operation.value, writers, findings);
+    checkRead(transactions, transaction, operation.key, operation.value, writers, findings);
   }
 }
 
@@ -36,7 +36,7 @@ interface Known {
   readonly elements: readonly string[];
 }
 
-function judgeInside(
+function checkInternal(
   transaction: number,
   operations: ListTransaction['operations'],
   findings: Findings,
@@ -70,7 +70,7 @@ function judgeInside(
   }
 }
 
-function judgeRead(
+function checkRead(
   transactions: readonly ListTransaction[],
   reader: number,
   key: string,

@@ -9,7 +9,7 @@ import { showText, showVersion } from './values.ts';
 import type { Writers } from './writers.ts';
 
 /** @param transaction position of the transaction, which ended ok */
-export function judgeRegisterReads(
+export function checkRegisterReads(
   transactions: readonly RegisterTransaction[],
   transaction: number,
   writers: Writers,
@@ -36,11 +36,11 @@ export function judgeRegisterReads(
         `T1 saw ${showText(value)} in key ${key} before it wrote it itself`;
       findings.addPlain('future-read', [transaction], problem);
     }
-    judgeSource(transactions, transaction, key, value, writers, findings);
+    checkSource(transactions, transaction, key, value, writers, findings);
   }
 }
 
-function judgeSource(
+function checkSource(
   transactions: readonly RegisterTransaction[],
   reader: number,
   key: string,

@@ -17,10 +17,10 @@ import {
   orderVersions,
   type VersionEdge,
 } from './register-order.ts';
-import { judgeRegisterReads } from './register-reads.ts';
+import { checkRegisterReads } from './register-reads.ts';
 import type { RegisterTransaction } from './transaction.ts';
 import { showVersion } from './values.ts';
-import type { OpenOrder } from './write-order.ts';
+import type { UnorderedVersions } from './write-order.ts';
 import { type Writers, writersOf } from './writers.ts';
 
 /** The maximum number of rw edges from the readers of one version. Further edges would be repetitive. */
@@ -43,13 +43,13 @@ export class RegisterHistory {
     this.#transactions = transactions;
     this.#writers = writersOf(transactions);
     for (const [reader, { outcome }] of transactions.entries()) {
-      if (outcome === 'ok') judgeRegisterReads(transactions, reader, this.#writers, findings);
+      if (outcome === 'ok') checkRegisterReads(transactions, reader, this.#writers, findings);
     }
     this.committed = this.#findCommitted();
     this.#accesses = accessesOf(transactions, this.committed);
     const readFrom = options.serializable ? this.#readFrom() : new Map();
     for (const [key, accesses] of this.#accesses) {
-      judgeUpdates(key, accesses, findings);
+      checkLostUpdates(key, accesses, findings);
       const pairs = readFrom.get(key) ?? [];
       const { edges, cycle } = orderVersions(transactions, accesses, pairs, options);
       this.#orders.set(key, edges);
@@ -71,7 +71,7 @@ export class RegisterHistory {
   }
 
   /** The written versions of each key, which must have some total order. */
-  get openOrders(): readonly OpenOrder[] {
+  get openOrders(): readonly UnorderedVersions[] {
     return Array.from(this.#accesses, ([key, accesses]) => {
       const readers = readersIn(accesses);
       const versions = accesses.flatMap(({ transaction: writer, written: value }) =>
@@ -191,7 +191,7 @@ function versionCycleOf(key: string, steps: readonly VersionStep[]): VersionCycl
   return { kind: 'versions', name, transactions: [...new Set(involved)], key, steps };
 }
 
-function judgeUpdates(key: string, accesses: readonly Access[], findings: Findings): void {
+function checkLostUpdates(key: string, accesses: readonly Access[], findings: Findings): void {
   const updates = new Map<string | null, number[]>();
   for (const { transaction, read, written } of accesses) {
     if (read === undefined || written === undefined) continue;

@@ -10,13 +10,13 @@
 import { type Graph, hasRealTime, hasWr, rwCountOf } from './graph.ts';
 
 /** The edges that a path may use, derived from the forbidden cycle classes (`CycleRule.level`). */
-export interface Reach {
+export interface PathRule {
   readonly allows: (edgeLabel: number) => boolean;
   /** `one`: with one rw edge at most; `apart`: no two of them in a row. */
   readonly rw: 'none' | 'one' | 'apart' | 'any';
 }
 
-export function reachOf(level: number, isOrdered: boolean): Reach {
+export function pathRuleOf(level: number, isOrdered: boolean): PathRule {
   const isWithin = (it: number): boolean => isOrdered || !hasRealTime(it);
   const rw = (['none', 'none', 'one', 'apart', 'any'] as const)[level - 1] ?? 'any';
   const rwMax = { none: 0, one: 1, apart: 1, any: 2 }[rw];
@@ -30,9 +30,9 @@ export const maxSources = 32;
 
 const open = -1;
 
-export class Ways {
+export class Reachability {
   readonly #graph: Graph<unknown>;
-  readonly #reach: Reach;
+  readonly #pathRule: PathRule;
   /** The (node, layer) pairs in topological order, and the inverse mapping. */
   readonly #order: Int32Array;
   readonly #position: Int32Array;
@@ -44,10 +44,10 @@ export class Ways {
   /** Whether there is a cycle, and therefore no topological order. */
   readonly isCyclic: boolean;
 
-  constructor(graph: Graph<unknown>, reach: Reach) {
+  constructor(graph: Graph<unknown>, pathRule: PathRule) {
     this.#graph = graph;
-    this.#reach = reach;
-    const size = graph.nodeCount * (reach.rw === 'one' || reach.rw === 'apart' ? 2 : 1);
+    this.#pathRule = pathRule;
+    const size = graph.nodeCount * (pathRule.rw === 'one' || pathRule.rw === 'apart' ? 2 : 1);
     this.#order = new Int32Array(size);
     this.#position = new Int32Array(size);
     this.#sources = new Uint32Array(size);
@@ -87,7 +87,7 @@ export class Ways {
 
   /** Like `sourcesOf`, but only for paths that a further rw edge may close. */
   sourcesBeforeRw(node: number): number {
-    const isSecond = this.#reach.rw === 'one';
+    const isSecond = this.#pathRule.rw === 'one';
     return this.#sources[isSecond ? node + this.#graph.nodeCount : node] ?? 0;
   }
 
@@ -112,9 +112,9 @@ export class Ways {
   #next(pair: number, edge: number): number {
     const { nodeCount, to, labels } = this.#graph;
     const edgeLabel = labels[edge] ?? 0;
-    if (!this.#reach.allows(edgeLabel)) return -1;
+    if (!this.#pathRule.allows(edgeLabel)) return -1;
     const target = to[edge] ?? 0;
-    const { rw } = this.#reach;
+    const { rw } = this.#pathRule;
     if (rw === 'none' || rw === 'any') return target;
     const isSecond = pair >= nodeCount;
     if (rwCountOf(edgeLabel) > 0) return isSecond ? -1 : target + nodeCount;
@@ -137,13 +137,13 @@ export class Ways {
       nextEdge[pair] = start[pair % nodeCount] ?? 0;
       path.push(pair);
     };
-    const isMet = new Uint8Array(size);
+    const isVisited = new Uint8Array(size);
     for (let root = size - 1; root >= 0; root--) {
       // Layers of a node lie next to each other in the order, too.
       const layers = size / nodeCount;
       const first = Math.floor(root / layers) + (root % layers) * nodeCount;
-      if (isMet[first] === 1) continue;
-      isMet[first] = 1;
+      if (isVisited[first] === 1) continue;
+      isVisited[first] = 1;
       enter(first);
       for (let pair = path.at(-1); pair !== undefined; pair = path.at(-1)) {
         const edge = nextEdge[pair] ?? 0;
@@ -157,8 +157,8 @@ export class Ways {
         nextEdge[pair] = edge + 1;
         const next = this.#next(pair, edge);
         if (next < 0) continue;
-        if (isMet[next] === 0) {
-          isMet[next] = 1;
+        if (isVisited[next] === 0) {
+          isVisited[next] = 1;
           enter(next);
         } else if (position[next] === open) return false;
       }

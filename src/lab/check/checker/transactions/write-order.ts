@@ -14,7 +14,7 @@ import { type CycleClass, type CycleRule, cyclesWith } from './cycle-classes.ts'
 import { type Cycle, CycleSearch } from './cycle-search.ts';
 import { type Graph, GraphBuilder, label } from './graph.ts';
 import type { Reason } from './reason.ts';
-import { maxSources, type Reach, reachOf, Ways } from './ways.ts';
+import { maxSources, type PathRule, pathRuleOf, Reachability } from './ways.ts';
 
 /** A version of a key: the last value that one transaction wrote to it. */
 export interface Version {
@@ -25,7 +25,7 @@ export interface Version {
 }
 
 /** Versions of one key whose order is not known, or in part only. */
-export interface OpenOrder {
+export interface UnorderedVersions {
   readonly key: string;
   readonly versions: readonly Version[];
 }
@@ -56,26 +56,26 @@ const maxRounds = 20;
 /** Tries to prove that `rule` forbids every write order. Returns undefined if a valid order may exist. */
 export function contradictionIn(
   known: Graph<Reason>,
-  openOrders: readonly OpenOrder[],
+  openOrders: readonly UnorderedVersions[],
   rule: CycleRule,
   isBefore: (a: number, b: number) => boolean,
 ): Contradiction | undefined {
-  const reach = reachOf(rule.level, rule.order !== 'none');
-  const builder = GraphBuilder.from(known, reach.allows);
+  const pathRule = pathRuleOf(rule.level, rule.order !== 'none');
+  const builder = GraphBuilder.from(known, pathRule.allows);
   const keys = openOrders.map((it) => new KeyOrder(it));
   const conclusions = new Map<Reason, Conclusion>();
   let steps = 0;
   for (let round = 0; round < maxRounds && steps < maxSteps; round++) {
     const graph = builder.build();
-    const ways = new Ways(graph, reach);
-    if (ways.isCyclic || reach.rw === 'one') {
+    const reachability = new Reachability(graph, pathRule);
+    if (reachability.isCyclic || pathRule.rw === 'one') {
       const found = cycleIn(graph, rule, isBefore);
       if (found !== undefined) return { ...found, graph, conclusions };
-      if (ways.isCyclic) return undefined;
+      if (reachability.isCyclic) return undefined;
     }
     let isNew = false;
     for (const key of keys) {
-      for (const { before, after } of key.conclude(ways, reach)) {
+      for (const { before, after } of key.conclude(reachability, pathRule)) {
         isNew = true;
         const conclusion = { key: key.name, before, after, known: graph };
         for (const { from, to, reason } of edgesOf(key.name, before, after)) {
@@ -83,10 +83,10 @@ export function contradictionIn(
           conclusions.set(reason, conclusion);
         }
       }
-      if (ways.steps > maxSteps) break;
+      if (reachability.steps > maxSteps) break;
     }
     if (!isNew) return undefined;
-    steps += ways.steps;
+    steps += reachability.steps;
   }
   return undefined;
 }
@@ -149,22 +149,25 @@ class KeyOrder {
   /** For each version, its predecessors. */
   readonly #earlier: bigint[];
   /** For each version, the predecessors that `conclude` has already returned. */
-  readonly #told: bigint[];
+  readonly #reported: bigint[];
   readonly #ends: readonly number[];
 
-  constructor({ key, versions }: OpenOrder) {
+  constructor({ key, versions }: UnorderedVersions) {
     this.name = key;
     this.#versions = versions;
     this.#earlier = versions.map(() => 0n);
-    this.#told = versions.map(() => 0n);
+    this.#reported = versions.map(() => 0n);
     this.#ends = versions.flatMap(({ writer, readers }) => [writer, ...readers]);
   }
 
   /** Returns the newly inferred pairs of consecutive versions. */
-  conclude(ways: Ways, reach: Reach): { readonly before: Version; readonly after: Version }[] {
+  conclude(
+    reachability: Reachability,
+    pathRule: PathRule,
+  ): { readonly before: Version; readonly after: Version }[] {
     const versions = this.#versions;
     for (let first = 0; first < versions.length; first += maxSources) {
-      this.#learn(ways, reach, first);
+      this.#learn(reachability, pathRule, first);
     }
     const earlier = closureOf(this.#earlier);
     const isCyclic = earlier.some((it, at) => has(it, at));
@@ -172,8 +175,8 @@ class KeyOrder {
       const all = earlier[at] ?? 0n;
       let before = isCyclic ? this.#earlierInOneWay(at) : all;
       if (!isCyclic) for (const it of membersOf(all)) before &= ~(earlier[it] ?? 0n);
-      before &= ~(this.#told[at] ?? 0n);
-      this.#told[at] = (this.#told[at] ?? 0n) | before;
+      before &= ~(this.#reported[at] ?? 0n);
+      this.#reported[at] = (this.#reported[at] ?? 0n) | before;
       return membersOf(before).flatMap((it) => {
         const version = versions[it];
         return version === undefined ? [] : [{ before: version, after }];
@@ -189,7 +192,7 @@ class KeyOrder {
   }
 
   /** Infers predecessors from one batch of versions: v precedes w if v's writer reaches w's writer or a reader of w. */
-  #learn(ways: Ways, { rw }: Reach, first: number): void {
+  #learn(reachability: Reachability, { rw }: PathRule, first: number): void {
     const versions = this.#versions;
     const sources = versions.slice(first, first + maxSources).map(({ writer }) => writer);
     /** Records that the versions in `reached` precede version `at`, except `at` itself and the version of `end`. */
@@ -199,12 +202,13 @@ class KeyOrder {
       const earlier = (BigInt(others) << BigInt(first)) & ~(1n << BigInt(at));
       this.#earlier[at] = (this.#earlier[at] ?? 0n) | earlier;
     };
-    ways.follow(sources, false, this.#ends);
-    for (const [at, { writer }] of versions.entries()) note(at, writer, ways.sourcesOf(writer));
+    reachability.follow(sources, false, this.#ends);
+    for (const [at, { writer }] of versions.entries())
+      note(at, writer, reachability.sourcesOf(writer));
     if (rw === 'none') return;
-    if (rw !== 'any') ways.follow(sources, true, this.#ends);
+    if (rw !== 'any') reachability.follow(sources, true, this.#ends);
     for (const [at, { readers }] of versions.entries()) {
-      for (const reader of readers) note(at, reader, ways.sourcesBeforeRw(reader));
+      for (const reader of readers) note(at, reader, reachability.sourcesBeforeRw(reader));
     }
   }
 }

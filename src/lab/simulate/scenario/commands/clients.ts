@@ -2,7 +2,7 @@
 
 import { asNodeId } from '../../../../raft/index.ts';
 import { type Commands, takeNode, takeRestAsNodes } from '../command.ts';
-import { demand } from '../fault.ts';
+import { ensure } from '../fault.ts';
 import { NamedWords, type Words } from '../words.ts';
 import type { World } from '../world.ts';
 
@@ -21,13 +21,13 @@ function takeUntil(words: Words, ends: readonly string[]): readonly string[] {
 export const clients: Commands = {
   propose: {
     usage: 'propose NODE COMMAND... [bytes=N]',
-    does: 'Proposes these commands to the node, in order.',
+    description: 'Proposes these commands to the node, in order.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const all = words.rest();
       const bytes = new NamedWords(all.filter((word) => word.includes('='))).count('bytes') ?? 1;
       const commands = all.filter((word) => !word.includes('='));
-      demand(commands.length > 0, 'COMMAND is missing');
+      ensure(commands.length > 0, 'COMMAND is missing');
       for (const command of commands) {
         const requestId = world.requests.add(command).id;
         node.step({ kind: 'propose', requestId, command, bytes });
@@ -37,14 +37,15 @@ export const clients: Commands = {
   },
   read: {
     usage: 'read NODE NAME... [lease]',
-    does: 'Requests one linearizable read for each name. With `lease`, the reads use the leader lease.',
+    description:
+      'Requests one linearizable read for each name. With `lease`, the reads use the leader lease.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const rest = words.rest();
       const isByLease = rest.at(-1) === 'lease';
       const names = isByLease ? rest.slice(0, -1) : rest;
       const consistency = isByLease ? 'linearizableByLease' : 'linearizable';
-      demand(names.length > 0, 'NAME is missing');
+      ensure(names.length > 0, 'NAME is missing');
       for (const name of names) {
         const requestId = world.requests.add(name).id;
         node.step({ kind: 'read', requestId, consistency });
@@ -54,12 +55,12 @@ export const clients: Commands = {
   },
   change: {
     usage: 'change NODE to NODE... [learners NODE...] [as NAME]',
-    does:
+    description:
       'Requests a membership change to these voters and learners. The default request names are ' +
       '`change`, `change2` and so on.',
     run({ world }, words) {
       const node = takeNode(world, words);
-      demand(words.skip('to'), 'expected "to NODE..."');
+      ensure(words.skip('to'), 'expected "to NODE..."');
       const voters = takeUntil(words, ['learners', 'as']).map(asNodeId);
       const learners = words.skip('learners') ? takeUntil(words, ['as']).map(asNodeId) : [];
       const requestId = takeRequest(world, words, 'change');
@@ -69,10 +70,10 @@ export const clients: Commands = {
   },
   transfer: {
     usage: 'transfer NODE to NODE|best [as NAME]',
-    does: 'Requests a leadership transfer. The default request name is `transfer`.',
+    description: 'Requests a leadership transfer. The default request name is `transfer`.',
     run({ world }, words) {
       const node = takeNode(world, words);
-      demand(words.skip('to'), 'expected "to NODE" or "to best"');
+      ensure(words.skip('to'), 'expected "to NODE" or "to best"');
       const target = words.next('NODE');
       const requestId = takeRequest(world, words, 'transfer');
       const id = target === 'best' ? null : asNodeId(target);
@@ -82,7 +83,7 @@ export const clients: Commands = {
   },
   unreachable: {
     usage: 'unreachable NODE PEER',
-    does: "The node's transport reports that it has lost its connection to the peer.",
+    description: "The node's transport reports that it has lost its connection to the peer.",
     run({ world }, words) {
       const node = takeNode(world, words);
       node.step({ kind: 'peerUnreachable', peer: asNodeId(words.next('PEER')) });
@@ -91,7 +92,8 @@ export const clients: Commands = {
   },
   alive: {
     usage: 'alive NODE PEER',
-    does: "The node's transport reports that a large message to or from the peer is still making progress.",
+    description:
+      "The node's transport reports that a large message to or from the peer is still making progress.",
     run({ world }, words) {
       const node = takeNode(world, words);
       node.step({ kind: 'peerAlive', peer: asNodeId(words.next('PEER')) });
@@ -100,7 +102,8 @@ export const clients: Commands = {
   },
   link: {
     usage: 'link NODE PEER TICKS',
-    does: "The node's transport reports that a response from the peer may take this many ticks.",
+    description:
+      "The node's transport reports that a response from the peer may take this many ticks.",
     run({ world }, words) {
       const node = takeNode(world, words);
       const peer = asNodeId(words.next('PEER'));
@@ -110,7 +113,7 @@ export const clients: Commands = {
   },
   batch: {
     usage: 'batch NODE...',
-    does: 'The node processes inputs, but its effects are held back until `drain`.',
+    description: 'The node processes inputs, but its effects are held back until `drain`.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) node.batch();
       return undefined;
@@ -118,7 +121,7 @@ export const clients: Commands = {
   },
   drain: {
     usage: 'drain NODE...',
-    does: 'Executes all effects that the node has accumulated since `batch`.',
+    description: 'Executes all effects that the node has accumulated since `batch`.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) node.endBatch();
       return undefined;
@@ -126,7 +129,8 @@ export const clients: Commands = {
   },
   'drain-once': {
     usage: 'drain-once NODE...',
-    does: 'Executes the pending effects, but holds back any follow-up effects until `drain`.',
+    description:
+      'Executes the pending effects, but holds back any follow-up effects until `drain`.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) node.drainOnce();
       return undefined;

@@ -2,7 +2,7 @@
 
 import type { Message } from '../../../../raft/index.ts';
 import { type Commands, takeNode, takeRestAsNodes } from '../command.ts';
-import { demand } from '../fault.ts';
+import { ensure } from '../fault.ts';
 import { formatMessage, parseForged } from '../messages.ts';
 import type { Command } from '../notation.ts';
 import { parsePattern } from '../pattern.ts';
@@ -14,7 +14,7 @@ function takeMessages(world: World, words: Words): readonly Message<Command>[] {
   const isFirst = words.skip('first');
   const isLast = !isFirst && words.skip('last');
   const isBackwards = !isFirst && !isLast && words.skip('backwards');
-  const found = world.network.demandSome(parsePattern(words));
+  const found = world.network.findOrThrow(parsePattern(words));
   if (isFirst) return found.slice(0, 1);
   if (isLast) return found.slice(-1);
   return isBackwards ? found.toReversed() : found;
@@ -43,15 +43,16 @@ function between(
 function takeLinks(world: World, words: Words): [string, string][] {
   const isOneWay = words.skip('from');
   const from = takeNode(world, words).id;
-  if (isOneWay) demand(words.skip('to'), 'expected "from NODE to NODE..."');
+  if (isOneWay) ensure(words.skip('to'), 'expected "from NODE to NODE..."');
   const others = takeRestAsNodes(world, words).map(({ id }) => id);
   return isOneWay ? others.map((to) => [from, to]) : between(world, [from], others);
 }
 
-const moving: Commands = {
+const delivery: Commands = {
   deliver: {
     usage: 'deliver [first|last|backwards] [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'Delivers the matching in-flight messages. Messages sent in response stay in flight.',
+    description:
+      'Delivers the matching in-flight messages. Messages sent in response stay in flight.',
     run({ world }, words) {
       for (const message of takeMessages(world, words)) world.deliver(message);
       return undefined;
@@ -59,7 +60,8 @@ const moving: Commands = {
   },
   settle: {
     usage: 'settle [NODE...]',
-    does: 'Delivers messages until none is in flight, in the whole cluster or between these nodes.',
+    description:
+      'Delivers messages until none is in flight, in the whole cluster or between these nodes.',
     run({ world }, words) {
       const ids: readonly string[] = words.isDone
         ? world.ids
@@ -70,7 +72,7 @@ const moving: Commands = {
   },
   drop: {
     usage: 'drop [first|last] [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'Drops the matching in-flight messages.',
+    description: 'Drops the matching in-flight messages.',
     run({ world }, words) {
       for (const message of takeMessages(world, words)) {
         world.network.remove(message);
@@ -81,7 +83,7 @@ const moving: Commands = {
   },
   duplicate: {
     usage: 'duplicate [first|last] [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'Appends a copy of each matching message to the in-flight messages.',
+    description: 'Appends a copy of each matching message to the in-flight messages.',
     run({ world }, words) {
       for (const message of takeMessages(world, words)) {
         const copy = { ...message };
@@ -93,7 +95,8 @@ const moving: Commands = {
   },
   hold: {
     usage: 'hold [KIND] [from NODE] [to NODE] [FIELD...]',
-    does: 'Keeps `settle`, `run` and the election commands from delivering matching messages, until `release`.',
+    description:
+      'Keeps `settle`, `run` and the election commands from delivering matching messages, until `release`.',
     run({ world }, words) {
       world.network.hold(parsePattern(words));
       return undefined;
@@ -101,7 +104,7 @@ const moving: Commands = {
   },
   release: {
     usage: 'release',
-    does: 'Cancels all `hold` commands.',
+    description: 'Cancels all `hold` commands.',
     run({ world }, words) {
       words.end();
       world.network.releaseAll();
@@ -110,7 +113,7 @@ const moving: Commands = {
   },
   messages: {
     usage: 'messages',
-    does: 'Prints the in-flight messages, in the order in which they were sent.',
+    description: 'Prints the in-flight messages, in the order in which they were sent.',
     run({ world }) {
       return world.network.flying.map(
         (message) => `${message.from} → ${message.to} ${formatMessage(message)}`,
@@ -119,21 +122,21 @@ const moving: Commands = {
   },
   receive: {
     usage: 'receive NODE KIND from NODE [FIELD...]',
-    does:
+    description:
       "Delivers a forged message. Its term and round default to the receiver's current ones, " +
       'except that vote requests default to the next term.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const kind = words.next('KIND');
-      demand(words.skip('from'), 'expected "from NODE"');
+      ensure(words.skip('from'), 'expected "from NODE"');
       const from = words.next('NODE');
       const { currentTerm, role, preVoteRound } = node.raft.save();
       const round = role.kind === 'leader' ? role.round : 0;
       const defaults = { term: currentTerm, round, preVoteRound };
       const message = parseForged(kind, from, node.id, words.rest(), defaults);
       world.safety.isOff = true;
-      world.judge.turnOff();
-      world.handOver(message);
+      world.checker.turnOff();
+      world.deliverCopy(message);
       return undefined;
     },
   },
@@ -142,7 +145,8 @@ const moving: Commands = {
 const links: Commands = {
   cut: {
     usage: 'cut NODE NODE... | cut from NODE to NODE...',
-    does: 'Cuts these links in both directions, or in one. Messages delivered over a cut link are lost.',
+    description:
+      'Cuts these links in both directions, or in one. Messages delivered over a cut link are lost.',
     run({ world }, words) {
       for (const [from, to] of takeLinks(world, words)) world.network.cut(from, to);
       return undefined;
@@ -150,7 +154,7 @@ const links: Commands = {
   },
   isolate: {
     usage: 'isolate NODE...',
-    does: 'Cuts all links of these nodes.',
+    description: 'Cuts all links of these nodes.',
     run({ world }, words) {
       for (const { id } of takeRestAsNodes(world, words)) {
         for (const [from, to] of between(world, [id], world.ids)) world.network.cut(from, to);
@@ -160,14 +164,14 @@ const links: Commands = {
   },
   partition: {
     usage: 'partition NODE... | NODE... [| NODE...]',
-    does: 'Cuts all links between the groups.',
+    description: 'Cuts all links between the groups.',
     run({ world }, words) {
       const groups = words
         .rest()
         .join(' ')
         .split('|')
         .map((group) => group.trim().split(' '));
-      demand(groups.length > 1, 'separate the groups with "|"');
+      ensure(groups.length > 1, 'separate the groups with "|"');
       for (const [at, left] of groups.entries()) {
         for (const right of groups.slice(at + 1)) {
           for (const [from, to] of between(world, left, right)) world.network.cut(from, to);
@@ -178,7 +182,7 @@ const links: Commands = {
   },
   heal: {
     usage: 'heal [NODE NODE... | from NODE to NODE...]',
-    does: 'Restores these links, or all links.',
+    description: 'Restores these links, or all links.',
     run({ world }, words) {
       if (words.isDone) world.network.healAll();
       else for (const [from, to] of takeLinks(world, words)) world.network.heal(from, to);
@@ -187,4 +191,4 @@ const links: Commands = {
   },
 };
 
-export const network: Commands = { ...moving, ...links };
+export const network: Commands = { ...delivery, ...links };

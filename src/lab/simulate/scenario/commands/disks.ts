@@ -2,46 +2,47 @@
 
 import { type Commands, takeNode, takeNodes, takeRestAsNodes } from '../command.ts';
 import { diskModes } from '../disk.ts';
-import { demand } from '../fault.ts';
+import { ensure } from '../fault.ts';
 import { formatEntries, formatSnapshot } from '../notation.ts';
 
 export const disks: Commands = {
   disk: {
     usage: 'disk [NODE...] instant|slow|failing|slowSnapshots',
-    does:
+    description:
       'Sets the disk mode. Writes are durable immediately (`instant`), wait for `sync` (`slow`), or fail. ' +
       'With `slow`, snapshots also wait for `save` and `load`. With `slowSnapshots`, only snapshots wait.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const word = words.next('instant, slow or failing');
       const mode = diskModes.find((candidate) => candidate === word);
-      demand(mode !== undefined, `unknown disk mode "${word}"; known: ${diskModes.join(' ')}`);
+      ensure(mode !== undefined, `unknown disk mode "${word}"; known: ${diskModes.join(' ')}`);
       for (const node of nodes) node.disk.mode = mode;
       return undefined;
     },
   },
   sync: {
     usage: 'sync NODE [COUNT]',
-    does: "Completes the node's oldest COUNT pending writes, or all of them.",
+    description: "Completes the node's oldest COUNT pending writes, or all of them.",
     run({ world }, words) {
       const node = takeNode(world, words);
       const count = words.optionalCount(node.disk.pending.length);
-      demand(count > 0, `the disk of ${node.id} has nothing to write`);
+      ensure(count > 0, `the disk of ${node.id} has nothing to write`);
       for (let done = 0; done < count; done++) node.sync();
       return undefined;
     },
   },
   weigh: {
     usage: 'weigh NODE BYTES',
-    does: "Sets the size of the node's next snapshot, which otherwise is the size of its commands.",
+    description:
+      "Sets the size of the node's next snapshot, which otherwise is the size of its commands.",
     run({ world }, words) {
-      takeNode(world, words).weighSnapshot(words.count('BYTES'));
+      takeNode(world, words).setSnapshotSize(words.count('BYTES'));
       return undefined;
     },
   },
   save: {
     usage: 'save NODE [fails]',
-    does: "Makes the node's pending snapshot durable, or fails the save.",
+    description: "Makes the node's pending snapshot durable, or fails the save.",
     run({ world }, words) {
       takeNode(world, words).saveSnapshot(words.skip('fails'));
       return undefined;
@@ -49,7 +50,8 @@ export const disks: Commands = {
   },
   load: {
     usage: 'load NODE [for NODE] [lost]',
-    does: "Completes the node's read of a snapshot chunk for a follower, or reports that the snapshot is lost.",
+    description:
+      "Completes the node's read of a snapshot chunk for a follower, or reports that the snapshot is lost.",
     run({ world }, words) {
       const node = takeNode(world, words);
       const peer = words.skip('for') ? words.next('NODE') : null;
@@ -59,7 +61,7 @@ export const disks: Commands = {
   },
   fail: {
     usage: 'fail NODE [REASON]',
-    does: "The node's driver reports that a write has failed.",
+    description: "The node's driver reports that a write has failed.",
     run({ world }, words) {
       const node = takeNode(world, words);
       node.failDisk(words.rest().join(' ') || 'the write failed');
@@ -68,7 +70,7 @@ export const disks: Commands = {
   },
   crash: {
     usage: 'crash [NODE...] [keeping N parts]',
-    does:
+    description:
       'Crashes the node, which loses its memory and its pending writes, except for their first N parts. ' +
       'The hard state, a snapshot chunk, a truncation and each entry count as one part each.',
     run({ world }, words) {
@@ -86,7 +88,7 @@ export const disks: Commands = {
   },
   restart: {
     usage: 'restart NODE...',
-    does: 'Restarts the node from its disk.',
+    description: 'Restarts the node from its disk.',
     run({ world }, words) {
       for (const node of takeRestAsNodes(world, words)) {
         node.restart();

@@ -7,7 +7,7 @@
 
 import type { Message } from '../../../../raft/index.ts';
 import { type Commands, type ScenarioState, takeNode, takeRestAsNodes } from '../command.ts';
-import { demand } from '../fault.ts';
+import { ensure } from '../fault.ts';
 import type { ScenarioNode } from '../node.ts';
 import type { Command } from '../notation.ts';
 import type { Words } from '../words.ts';
@@ -45,29 +45,29 @@ function forgetLeader(world: World, { node, voters }: Campaign): void {
       'never stops following its leader',
     );
   }
-  forget(world, ({ kind, from }) => votingKinds.includes(kind) && from !== node.id);
+  dropMessages(world, ({ kind, from }) => votingKinds.includes(kind) && from !== node.id);
 }
 
-function forget(world: World, isMeant: MessageTest): void {
-  for (const message of world.network.flying.filter(isMeant)) world.network.remove(message);
+function dropMessages(world: World, isSelected: MessageTest): void {
+  for (const message of world.network.flying.filter(isSelected)) world.network.remove(message);
 }
 
 /** Delivers these kinds of messages between the node and its voters, and drops the rest of them. */
 function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]): void {
   const { node, isAmongThem } = campaign;
-  const isMeant: MessageTest = ({ kind, from, to }) =>
+  const isSelected: MessageTest = ({ kind, from, to }) =>
     kinds.includes(kind) && (from === node.id || to === node.id);
-  world.settle((message) => isMeant(message) && isAmongThem(message));
-  forget(world, isMeant);
+  world.settle((message) => isSelected(message) && isAmongThem(message));
+  dropMessages(world, isSelected);
 }
 
 /** A pre-candidate in probe mode asks one voter at a time. Ticks it until it asks a voter that responds. */
-function passTrials(world: World, campaign: Campaign): void {
+function finishProbing(world: World, campaign: Campaign): void {
   const { node } = campaign;
   const { memberships, settings } = node.raft.view;
   const { voters = [], outgoing = [] } = memberships.at(-1)?.membership ?? {};
-  const mostTicks = (voters.length + outgoing.length) * settings.electionTimeoutTicks.max;
-  for (let tick = 0; tick < mostTicks; tick++) {
+  const maxTicks = (voters.length + outgoing.length) * settings.electionTimeoutTicks.max;
+  for (let tick = 0; tick < maxTicks; tick++) {
     const { role } = node.raft.view;
     if (role.kind !== 'preCandidate' || !role.isTrial) return;
     node.step({ kind: 'tick' });
@@ -84,10 +84,10 @@ function becomeCandidate(world: World, campaign: Campaign): void {
     forgetLeader(world, campaign);
     timeOut(node);
     deliverKinds(world, campaign, preVoteKinds);
-    passTrials(world, campaign);
+    finishProbing(world, campaign);
     if (node.status.role !== 'preCandidate' && node.status.role !== 'follower') return;
   }
-  demand(false, `${node.id} does not win its pre-vote: it is ${node.status.role}`);
+  ensure(false, `${node.id} does not win its pre-vote: it is ${node.status.role}`);
 }
 
 function becomeLeader(world: World, campaign: Campaign): void {
@@ -97,11 +97,11 @@ function becomeLeader(world: World, campaign: Campaign): void {
     deliverKinds(world, campaign, voteKinds);
     if (node.status.role === 'leader') return;
   }
-  demand(false, `${node.id} does not win its election: it is ${node.status.role}`);
+  ensure(false, `${node.id} does not win its election: it is ${node.status.role}`);
 }
 
 /** Sends the commit index to the other nodes, by a commit hint or a heartbeat. */
-function tellCommit({ network }: World, node: ScenarioNode): void {
+function broadcastCommit({ network }: World, node: ScenarioNode): void {
   const before = network.sent.length;
   const { heartbeatTicks } = node.settings;
   for (let tick = 0; tick < heartbeatTicks && network.sent.length === before; tick++) {
@@ -117,7 +117,7 @@ function outcome({ world }: ScenarioState, text: string): readonly string[] {
 export const elections: Commands = {
   campaign: {
     usage: 'campaign NODE [by NODE...]',
-    does: 'Makes the node a candidate, and leaves its vote requests in flight.',
+    description: 'Makes the node a candidate, and leaves its vote requests in flight.',
     run(state, words) {
       const campaign = takeCampaign(state.world, words);
       becomeCandidate(state.world, campaign);
@@ -127,7 +127,7 @@ export const elections: Commands = {
   },
   win: {
     usage: 'win NODE [by NODE...]',
-    does: 'Makes the node leader, and leaves its first appends in flight.',
+    description: 'Makes the node leader, and leaves its first appends in flight.',
     run(state, words) {
       const campaign = takeCampaign(state.world, words);
       becomeLeader(state.world, campaign);
@@ -137,14 +137,14 @@ export const elections: Commands = {
   },
   elect: {
     usage: 'elect NODE [by NODE...]',
-    does:
+    description:
       'Makes the node leader, and delivers messages until its voters know that its first entry ' +
       'is committed.',
     run(state, words) {
       const campaign = takeCampaign(state.world, words);
       becomeLeader(state.world, campaign);
       state.world.settle(campaign.isAmongThem);
-      tellCommit(state.world, campaign.node);
+      broadcastCommit(state.world, campaign.node);
       state.world.settle(campaign.isAmongThem);
       const { id, currentTerm, commitIndex } = campaign.node.status;
       return outcome(state, `${id} is leader of term ${currentTerm}, commit ${commitIndex}`);

@@ -3,7 +3,7 @@
 import { asLogIndex } from '../../../../raft/index.ts';
 import { type Commands, type ScenarioState, takeNode, takeNodes } from '../command.ts';
 import { drawLogs, drawStatus } from '../draw.ts';
-import { demand } from '../fault.ts';
+import { ensure } from '../fault.ts';
 import { messageKinds } from '../messages.ts';
 import { effectTopics, otherTopics } from '../trace.ts';
 import type { Words } from '../words.ts';
@@ -27,18 +27,19 @@ const groups: { readonly [name: string]: readonly string[] } = {
 
 function takeTopics(words: Words): readonly string[] {
   const names = words.rest();
-  demand(names.length > 0, 'TOPIC is missing');
+  ensure(names.length > 0, 'TOPIC is missing');
   const known = [...Object.keys(groups), ...(groups['all'] ?? [])];
   return names.flatMap((name) => {
-    demand(known.includes(name), `unknown topic "${name}"; known: ${known.join(' ')}`);
+    ensure(known.includes(name), `unknown topic "${name}"; known: ${known.join(' ')}`);
     return groups[name] ?? [name];
   });
 }
 
-export const looking: Commands = {
+export const inspection: Commands = {
   status: {
     usage: 'status [NODE...]',
-    does: 'Prints role, term, vote and indices, and for a leader the progress of each follower.',
+    description:
+      'Prints role, term, vote and indices, and for a leader the progress of each follower.',
     run({ world }, words) {
       const nodes = words.isDone ? world.nodes : takeNodes(world, words);
       words.end();
@@ -47,7 +48,7 @@ export const looking: Commands = {
   },
   logs: {
     usage: 'logs [NODE...]',
-    does:
+    description:
       'Draws the logs: the term of each entry, `|` after the last committed one, and ' +
       'parentheses around those that are not durable.',
     run({ world }, words) {
@@ -58,7 +59,7 @@ export const looking: Commands = {
   },
   explain: {
     usage: 'explain NODE [INDEX]',
-    does: 'Prints what the node waits for, or why an index is not committed.',
+    description: 'Prints what the node waits for, or why an index is not committed.',
     run({ world }, words) {
       const node = takeNode(world, words);
       const index = words.isDone ? undefined : asLogIndex(words.count('INDEX'));
@@ -67,7 +68,7 @@ export const looking: Commands = {
   },
   timers: {
     usage: 'timers [NODE...]',
-    does:
+    description:
       "Prints a node's current base election timeout T, its randomized timeout of at least T, " +
       'and the elapsed ticks.',
     run({ world }, words) {
@@ -80,7 +81,8 @@ export const looking: Commands = {
   },
   hide: {
     usage: 'hide TOPIC...',
-    does: 'Hides these topics in later traces. A topic is a message kind, an effect kind, `disk` or `all`.',
+    description:
+      'Hides these topics in later traces. A topic is a message kind, an effect kind, `disk` or `all`.',
     run({ hidden }: ScenarioState, words) {
       for (const topic of takeTopics(words)) hidden.add(topic);
       return undefined;
@@ -88,7 +90,7 @@ export const looking: Commands = {
   },
   show: {
     usage: 'show TOPIC...',
-    does: 'Shows these topics in traces again.',
+    description: 'Shows these topics in traces again.',
     run({ hidden }: ScenarioState, words) {
       for (const topic of takeTopics(words)) hidden.delete(topic);
       return undefined;
@@ -96,7 +98,7 @@ export const looking: Commands = {
   },
   mark: {
     usage: 'mark',
-    does: 'Resets the message counter of `expect count`.',
+    description: 'Resets the message counter of `expect count`.',
     run({ world }, words) {
       words.end();
       world.countFrom = world.network.sent.length;

@@ -2,9 +2,9 @@
 
 import { checkSettings, type Settings } from '../../../../raft/index.ts';
 import { type Commands, takeNode, takeNodes } from '../command.ts';
-import { demand, ScriptFault } from '../fault.ts';
+import { ensure, ScriptError } from '../fault.ts';
 import { parseEntries } from '../notation.ts';
-import { demandFew, NamedWords, parseCount } from '../words.ts';
+import { checkCountLimit, NamedWords, parseCount } from '../words.ts';
 import { scenarioSettings } from '../world.ts';
 
 function parseValue(name: string, value: string): unknown {
@@ -12,7 +12,7 @@ function parseValue(name: string, value: string): unknown {
   const [min, max] = value.split('..');
   if (max === undefined) return parseCount(value, name);
   const range = { min: parseCount(min ?? '', name), max: parseCount(max, name) };
-  demandFew(range.max, name);
+  checkCountLimit(range.max, name);
   return range;
 }
 
@@ -22,14 +22,14 @@ function parseSettings(words: readonly string[], base: Settings): Settings {
   for (const word of words) {
     const [name = '', value = ''] = word.split('=');
     const known = Object.keys(scenarioSettings).join(' ');
-    demand(Object.hasOwn(settings, name), `unknown setting "${name}"; known: seed ${known}`);
+    ensure(Object.hasOwn(settings, name), `unknown setting "${name}"; known: seed ${known}`);
     settings[name] = parseValue(name, value);
   }
   const checked: Settings = { ...base, ...settings };
   try {
     checkSettings(checked);
   } catch (error) {
-    throw new ScriptFault(error instanceof Error ? error.message : String(error), { cause: error });
+    throw new ScriptError(error instanceof Error ? error.message : String(error), { cause: error });
   }
   return checked;
 }
@@ -46,16 +46,16 @@ function parseGroups(words: readonly string[]) {
   return groups;
 }
 
-export const settingUp: Commands = {
+export const setup: Commands = {
   cluster: {
     usage: 'cluster NODE... [learners NODE...] [outside NODE...] [seed=N] [SETTING=VALUE...]',
-    does:
+    description:
       'Creates a new cluster with these voters, learners and non-members. Their disks ' +
       'are empty, and in `instant` mode.',
     run({ world }, words) {
       const all = words.rest();
       const groups = parseGroups(all.filter((word) => !word.includes('=')));
-      demand(groups.voters.length > 0, 'NODE is missing');
+      ensure(groups.voters.length > 0, 'NODE is missing');
       const seed = all.find((word) => word.startsWith('seed='));
       world.create({
         ...groups,
@@ -70,18 +70,18 @@ export const settingUp: Commands = {
   },
   setting: {
     usage: 'setting NODE... SETTING=VALUE...',
-    does: 'Overrides the initial settings of these nodes.',
+    description: 'Overrides the initial settings of these nodes.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const changes = words.rest();
-      demand(changes.length > 0, 'SETTING=VALUE is missing');
+      ensure(changes.length > 0, 'SETTING=VALUE is missing');
       for (const node of nodes) node.prepare({ settings: parseSettings(changes, node.settings) });
       return undefined;
     },
   },
   log: {
     usage: 'log NODE ENTRY... [snapshot=INDEX] [first=INDEX]',
-    does:
+    description:
       "Sets the node's initial log, and raises its term to that of the last entry. An entry may be just a term. " +
       'Entries up to `snapshot` are in a snapshot. The log starts after the snapshot, ' +
       'or at index `first`.',
@@ -103,7 +103,7 @@ export const settingUp: Commands = {
   },
   term: {
     usage: 'term [NODE...] TERM [vote NODE]',
-    does: 'Sets the initial term, and optionally the vote, of these nodes or of all nodes.',
+    description: 'Sets the initial term, and optionally the vote, of these nodes or of all nodes.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       const term = words.count('TERM');

@@ -1,13 +1,13 @@
 /** Commands that advance time. */
 
 import { type Commands, takeNode, takeNodes } from '../command.ts';
-import { demand } from '../fault.ts';
-import { endlessCount, type ScenarioNode } from '../node.ts';
-import { demandFew } from '../words.ts';
+import { ensure } from '../fault.ts';
+import { maxLoopIterations, type ScenarioNode } from '../node.ts';
+import { checkCountLimit } from '../words.ts';
 import type { World } from '../world.ts';
 
 function repeat(world: World, count: number, act: () => void): void {
-  demandFew(count, 'COUNT');
+  checkCountLimit(count, 'COUNT');
   if (count === 1) return act();
   for (let number = 1; number <= count; number++) {
     world.journal.enclose({ kind: 'tick', number }, act);
@@ -16,26 +16,26 @@ function repeat(world: World, count: number, act: () => void): void {
 
 /** Ticks until the node's election timer has expired again. */
 export function timeOut(node: ScenarioNode): void {
-  demand(node.status.role !== 'leader', `${node.id} is leader: it does not time out`);
+  ensure(node.status.role !== 'leader', `${node.id} is leader: it does not time out`);
   const before = node.roleChanges.length;
   for (let tick = 0; tick < node.settings.electionTimeoutTicks.max; tick++) {
     node.step({ kind: 'tick' });
-    const news = node.roleChanges.slice(before);
-    if (news.some(({ reason }) => reason === 'electionTimeout')) return;
+    const changes = node.roleChanges.slice(before);
+    if (changes.some(({ reason }) => reason === 'electionTimeout')) return;
   }
-  demand(false, `${node.id} does not time out`);
+  ensure(false, `${node.id} does not time out`);
 }
 
 /** @param fault the error when the condition never holds */
 export function tickUntil(node: ScenarioNode, holds: () => boolean, fault: string): void {
   for (let ticks = 0; !holds(); ticks++) {
-    demand(ticks < endlessCount, `${node.id} ${fault}`);
+    ensure(ticks < maxLoopIterations, `${node.id} ${fault}`);
     node.step({ kind: 'tick' });
   }
 }
 
 /** Ticks a leader until it sends to all other nodes. */
-function speak(node: ScenarioNode): void {
+function tickUntilHeartbeat(node: ScenarioNode): void {
   const before = roundOf(node);
   tickUntil(
     node,
@@ -46,14 +46,15 @@ function speak(node: ScenarioNode): void {
 
 function roundOf(node: ScenarioNode): number {
   const { role } = node.raft.save();
-  demand(role.kind === 'leader', `${node.id} is not leader`);
+  ensure(role.kind === 'leader', `${node.id} is not leader`);
   return role.round;
 }
 
 export const time: Commands = {
   tick: {
     usage: 'tick [NODE...] [COUNT]',
-    does: 'Advances the clocks of these nodes, or of all nodes, by COUNT ticks (default 1). Delivers no messages.',
+    description:
+      'Advances the clocks of these nodes, or of all nodes, by COUNT ticks (default 1). Delivers no messages.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       repeat(world, words.optionalCount(1), () => {
@@ -64,7 +65,7 @@ export const time: Commands = {
   },
   run: {
     usage: 'run [NODE...] COUNT',
-    does: 'Like `tick`, but delivers all in-flight messages after each tick.',
+    description: 'Like `tick`, but delivers all in-flight messages after each tick.',
     run({ world }, words) {
       const nodes = takeNodes(world, words);
       repeat(world, words.count('COUNT'), () => {
@@ -76,7 +77,7 @@ export const time: Commands = {
   },
   timeout: {
     usage: 'timeout NODE',
-    does: 'Ticks the node until its election timer expires.',
+    description: 'Ticks the node until its election timer expires.',
     run({ world }, words) {
       timeOut(takeNode(world, words));
       return undefined;
@@ -84,9 +85,9 @@ export const time: Commands = {
   },
   heartbeat: {
     usage: 'heartbeat NODE',
-    does: 'Ticks the leader until it broadcasts a heartbeat.',
+    description: 'Ticks the leader until it broadcasts a heartbeat.',
     run({ world }, words) {
-      speak(takeNode(world, words));
+      tickUntilHeartbeat(takeNode(world, words));
       return undefined;
     },
   },

@@ -3,7 +3,7 @@
  * has really failed, even if the program is nondeterministic.
  */
 
-import { leaveOutParts } from '../../../../common/leave-out-parts.ts';
+import { deltaDebug } from '../../../../common/leave-out-parts.ts';
 import type { Plan, Step } from './plan.ts';
 import type { FailedRun, Outcome } from './run.ts';
 
@@ -44,7 +44,7 @@ export async function shrink(
     before = best.plan.steps.length;
     if (best.plan.nodeCount > 3) await attempt({ nodeCount: 3 });
     for (const kind of kinds) await leaveOut(kind);
-    await leaveOutParts(
+    await deltaDebug(
       () => best.plan.steps,
       (steps) => attempt({ steps }),
     );

@@ -34,7 +34,7 @@ export class Cursor {
 
   /** At the end of the text, or at `---` or `...`. */
   get isAtEnd(): boolean {
-    return this.#at === this.#text.length || this.sees(/^(?:---|\.\.\.)[ \t\n]/my);
+    return this.#at === this.#text.length || this.matches(/^(?:---|\.\.\.)[ \t\n]/my);
   }
 
   peek(pattern: RegExp): RegExpExecArray | null {
@@ -42,7 +42,7 @@ export class Cursor {
     return pattern.exec(this.#text);
   }
 
-  sees(pattern: RegExp): boolean {
+  matches(pattern: RegExp): boolean {
     return this.peek(pattern) !== null;
   }
 
@@ -66,7 +66,7 @@ export class Cursor {
   /** @throws YamlFault unless the rest of the line is blank or a comment */
   endLine(): void {
     if (this.take(/(?:[ \t]+(?:#.*)?)?\n/y) !== null) return;
-    throw this.sees(/[ \t]*:[ \t\n]/y)
+    throw this.matches(/[ \t]*:[ \t\n]/y)
       ? this.fault('a name cannot begin here: check the indentation, or put the value in quotes')
       : this.unexpected();
   }

@@ -83,16 +83,16 @@ class Reader {
     const { column } = cursor;
     const isFirst = /^ *$/.test(cursor.before);
     // The dashes of a list may be in the same column as their key.
-    const isListBelow = after === 'key' && column === indent && cursor.sees(dash);
+    const isListBelow = after === 'key' && column === indent && cursor.matches(dash);
     if (isFirst && column <= indent && !isListBelow) return nothing;
-    if (cursor.sees(/&/y)) {
+    if (cursor.matches(/&/y)) {
       return this.#anchored(() => this.#value(indent, after === 'key' ? after : 'other'));
     }
     if (isFirst || (after === 'dash' && !cursor.before.includes('\t'))) {
-      if (cursor.sees(dash)) return this.#nested(() => this.#list(column));
-      if (cursor.sees(blockKey)) return this.#nested(() => this.#mapping(column));
+      if (cursor.matches(dash)) return this.#nested(() => this.#list(column));
+      if (cursor.matches(blockKey)) return this.#nested(() => this.#mapping(column));
     }
-    if (cursor.sees(/[|>]/y)) {
+    if (cursor.matches(/[|>]/y)) {
       return { kind: 'scalar', text: readBlockText(cursor, indent), isPlain: false };
     }
     const node = this.#inline(indent);
@@ -129,7 +129,7 @@ class Reader {
     const entries: Entry[] = [];
     do {
       const { line } = cursor;
-      if (!cursor.sees(blockKey)) throw cursor.fault('expected a name, a colon and a space');
+      if (!cursor.matches(blockKey)) throw cursor.fault('expected a name, a colon and a space');
       const key = this.#scalar(column).text;
       cursor.take(/[ \t]*:/y);
       entries.push({ key, line, value: this.#value(column, 'key') });
@@ -139,10 +139,10 @@ class Reader {
 
   #inline(indent: number | null): YamlNode {
     const cursor = this.#cursor;
-    if (cursor.sees(/\[/y)) {
+    if (cursor.matches(/\[/y)) {
       return { kind: 'list', items: this.#inBrackets(/]/y, () => this.#item()) };
     }
-    if (cursor.sees(/\{/y)) {
+    if (cursor.matches(/\{/y)) {
       return { kind: 'mapping', entries: this.#inBrackets(/}/y, () => this.#entry()) };
     }
     const alias = cursor.take(/\*[\w-]+(?=[ \t\n,\]}])/y);
@@ -153,7 +153,7 @@ class Reader {
   }
 
   #scalar(indent: number | null): Scalar {
-    const isPlain = !this.#cursor.sees(/["']/y);
+    const isPlain = !this.#cursor.matches(/["']/y);
     const text = isPlain ? readPlain(this.#cursor, indent) : readQuoted(this.#cursor);
     return { kind: 'scalar', text, isPlain };
   }
@@ -179,10 +179,10 @@ class Reader {
     const read = (): YamlNode => {
       cursor.skipBlank();
       if (cursor.isAtEnd) throw cursor.fault('a value is missing');
-      return cursor.sees(/[,\]}]/y) ? nothing : this.#inline(null);
+      return cursor.matches(/[,\]}]/y) ? nothing : this.#inline(null);
     };
-    if (cursor.sees(/[,\]}]/y)) throw cursor.unexpected();
-    return cursor.sees(/&/y) ? this.#anchored(read) : read();
+    if (cursor.matches(/[,\]}]/y)) throw cursor.unexpected();
+    return cursor.matches(/&/y) ? this.#anchored(read) : read();
   }
 
   #entry(): Entry {
@@ -194,7 +194,7 @@ class Reader {
       throw new YamlFault(line, 'expected a name, a colon and a space');
     }
     cursor.skipBlank();
-    return { key, line, value: cursor.sees(/[,}]/y) ? nothing : this.#item() };
+    return { key, line, value: cursor.matches(/[,}]/y) ? nothing : this.#item() };
   }
 
   #anchored(read: () => YamlNode): YamlNode {

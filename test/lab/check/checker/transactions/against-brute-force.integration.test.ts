@@ -17,11 +17,11 @@ import type {
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { hasStrictOrder } from './brute-force.ts';
-import { type Chance, simulated } from './histories.ts';
+import { type SimulationOptions, simulated } from './histories.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 10_000 : 600));
 
-function smallChance(random: () => number): Chance {
+function smallChance(random: () => number): SimulationOptions {
   return {
     random,
     transactions: 2 + Math.floor(random() * 5),

@@ -23,7 +23,7 @@ export function hasStrictOrder(
     if (rest.every((it) => it.outcome === 'info')) return true;
     return rest.some((next) => {
       if (rest.some((it) => isBefore(it, next))) return false;
-      const after = carriedOut(kind, next, state);
+      const after = execute(kind, next, state);
       return (
         after !== undefined &&
         goOn(
@@ -36,7 +36,7 @@ export function hasStrictOrder(
   return goOn(mayHappen, new Map());
 }
 
-function carriedOut(
+function execute(
   kind: 'list' | 'register',
   { outcome, operations }: Transaction<unknown>,
   before: State,

@@ -70,7 +70,7 @@ export function transaction<R>(
   return { process, outcome, invoked: moment(begin), completed: moment(end), operations };
 }
 
-export interface Chance {
+export interface SimulationOptions {
   readonly random: () => number;
   readonly transactions: number;
   readonly processes: number;
@@ -95,13 +95,16 @@ interface Running {
  * Runs clients against a store that carries out each transaction at once, at some time between its
  * beginning and its end: strictly serializable by construction.
  */
-export function simulated(kind: 'list', chance: Chance): ListTransaction[];
-export function simulated(kind: 'register', chance: Chance): RegisterTransaction[];
-export function simulated(kind: 'list' | 'register', chance: Chance): Transaction<never>[] {
+export function simulated(kind: 'list', chance: SimulationOptions): ListTransaction[];
+export function simulated(kind: 'register', chance: SimulationOptions): RegisterTransaction[];
+export function simulated(
+  kind: 'list' | 'register',
+  chance: SimulationOptions,
+): Transaction<never>[] {
   const { random, processes, info, fail } = chance;
   const below = (n: number): number => Math.floor(random() * n);
   const store = new Map<string, Read>();
-  const ask = asker(chance, below);
+  const ask = transactionGenerator(chance, below);
   const running: Running[] = [];
   const free = Array.from({ length: processes }, (_, it) => it);
   const ended: (Transaction<Read> & { readonly begin: number })[] = [];
@@ -143,8 +146,8 @@ export function simulated(kind: 'list' | 'register', chance: Chance): Transactio
   return ended.map(({ begin: _, ...it }) => it) as unknown as Transaction<never>[];
 }
 
-function asker(
-  { random, keys, maxLength, writesPerKey }: Chance,
+function transactionGenerator(
+  { random, keys, maxLength, writesPerKey }: SimulationOptions,
   below: (n: number) => number,
 ): () => readonly MicroOperation<Read>[] {
   const pool = Array.from({ length: keys }, (_, it) => ({ key: it, writes: 0 }));

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkListAppend } from '../../../../../src/lab/check/checker/transactions/check.ts';
 import { listHistory } from './histories.ts';
-import { type Story, testStories } from './story.ts';
+import { type Scenario, testScenarios } from './story.ts';
 
-const stories: readonly Story[] = [
+const scenarios: readonly Scenario[] = [
   {
     shows: 'accepts sequential transactions that see all earlier appends',
     history: ['0-1 append x 1, r x [1]', '2-3 r x [1], append x 2', '4-5 r x [1 2]'],
@@ -288,7 +288,7 @@ const stories: readonly Story[] = [
   },
 ];
 
-testStories('checkListAppend', stories, (history, models) =>
+testScenarios('checkListAppend', scenarios, (history, models) =>
   checkListAppend(listHistory(...history), models),
 );
 

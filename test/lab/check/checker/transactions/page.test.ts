@@ -49,13 +49,17 @@ test('transactions.md lists the anomalies that each consistency model forbids', 
   )) {
     rows.set(name, [ruledOut, includes]);
   }
-  const told = (name: string): readonly string[] => {
+  const documented = (name: string): readonly string[] => {
     const [ruledOut = '', includes = ''] = rows.get(name) ?? [];
     const own = ruledOut.split(',').map((it) => it.trim());
     const others = Array.from(includes.matchAll(/`([^`]+)`/g), ([, it = '']) => it);
-    return [...own.filter((it) => it !== ''), ...others.flatMap(told)];
+    return [...own.filter((it) => it !== ''), ...others.flatMap(documented)];
   };
   for (const name of modelNames) {
-    assert.deepEqual([...new Set(told(name))].toSorted(), [...ruledOutBy(name)].toSorted(), name);
+    assert.deepEqual(
+      [...new Set(documented(name))].toSorted(),
+      [...ruledOutBy(name)].toSorted(),
+      name,
+    );
   }
 });

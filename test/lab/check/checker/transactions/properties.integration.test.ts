@@ -10,11 +10,11 @@ import { describeTransactions } from '../../../../../src/lab/check/checker/trans
 import type { Transaction } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
 import { deepTest, isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
-import { type Chance, simulated } from './histories.ts';
+import { type SimulationOptions, simulated } from './histories.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 400 : 30));
 
-function chanceOf(random: () => number, most: number): Chance {
+function chanceOf(random: () => number, most: number): SimulationOptions {
   return {
     random,
     transactions: 1 + Math.floor(random() * most),
@@ -188,7 +188,7 @@ testMutations(
 function testMutations<Read>(
   kind: string,
   mutations: { readonly [what: string]: Mutation<Read> },
-  simulate: (chance: Chance) => readonly Transaction<Read>[],
+  simulate: (chance: SimulationOptions) => readonly Transaction<Read>[],
   check: (history: readonly Transaction<Read>[]) => { readonly verdict: string },
 ): void {
   for (const [what, mutate] of Object.entries(mutations)) {

@@ -2,9 +2,9 @@
 
 import { checkRwRegister } from '../../../../../src/lab/check/checker/transactions/check.ts';
 import { registerHistory } from './histories.ts';
-import { type Story, testStories } from './story.ts';
+import { type Scenario, testScenarios } from './story.ts';
 
-const stories: readonly Story[] = [
+const scenarios: readonly Scenario[] = [
   {
     shows: 'accepts sequential transactions',
     history: ['0-1 r x nil, w x 1', '2-3 r x 1, w x 2, r x 2', '4-5 r x 2'],
@@ -184,6 +184,6 @@ const stories: readonly Story[] = [
   },
 ];
 
-testStories('checkRwRegister', stories, (history, models) =>
+testScenarios('checkRwRegister', scenarios, (history, models) =>
   checkRwRegister(registerHistory(...history), models),
 );

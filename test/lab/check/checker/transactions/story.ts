@@ -6,7 +6,7 @@ import type { TransactionsResult } from '../../../../../src/lab/check/checker/tr
 import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type { ModelName } from '../../../../../src/lab/check/checker/transactions/models.ts';
 
-export interface Story {
+export interface Scenario {
   readonly shows: string;
   /** One transaction per line: its start and end ranks, and its operations. */
   readonly history: readonly string[];
@@ -20,12 +20,12 @@ export interface Story {
 }
 
 /** Registers a test for each scenario. `subject` is the prefix of the test names. */
-export function testStories(
+export function testScenarios(
   subject: string,
-  stories: readonly Story[],
+  scenarios: readonly Scenario[],
   check: (history: readonly string[], models?: readonly ModelName[]) => TransactionsResult,
 ): void {
-  for (const { shows, history, finds, says = [], models, is } of stories) {
+  for (const { shows, history, finds, says = [], models, is } of scenarios) {
     test(`${subject} ${shows}`, () => {
       const result = check(history, models);
       const told = describeTransactions(result);

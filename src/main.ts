@@ -2,7 +2,7 @@
 
 import { exitStatus, UsageError } from './cli/exit-status.ts';
 import { tuneGarbageCollector } from './cli/garbage-collector.ts';
-import { endOnUnhandledSignals } from './cli/process-one.ts';
+import { endOnUnhandledSignals } from './cli/pid-one.ts';
 import { escapeControlsInLines } from './common/escape-controls.ts';
 import { version } from './common/version.ts';
 

@@ -4,7 +4,7 @@ import { messageOf } from '../common/message-of.ts';
 import { version } from '../common/version.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, memberFlagsOf } from '../store/server/config/flags.ts';
-import type { RawFlags } from '../store/server/config/given.ts';
+import type { RawFlags } from '../store/server/config/raw-flags.ts';
 import { readFlags } from '../store/server/config/read-flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { failureOf } from '../store/server/log/advice.ts';
@@ -16,9 +16,9 @@ import { compileEarly } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { fitGarbageCollector } from './garbage-collector.ts';
 import { notifySystemd } from './notify-systemd.ts';
-import { endAfter } from './process-one.ts';
+import { surviveHangUp, watchLogOutput } from './output-failures.ts';
+import { endAfter } from './pid-one.ts';
 import { runLocal } from './serve-local.ts';
-import { surviveHangUp, watchLogOutput } from './staying-up.ts';
 
 const help = `Usage: raftwright serve [flags]
 

@@ -5,7 +5,7 @@ import { messageOf } from '../common/message-of.ts';
 import { localMembers } from '../store/embedded/local-members.ts';
 import { MemberThread } from '../store/embedded/member-thread.ts';
 import type { MemberFlags } from '../store/server/config/flags.ts';
-import type { RawFlags } from '../store/server/config/given.ts';
+import type { RawFlags } from '../store/server/config/raw-flags.ts';
 import { isSecure, socketAddressOf } from '../store/server/config/urls.ts';
 import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import { lineOf } from '../store/server/log/logger.ts';

@@ -9,7 +9,7 @@ import dns, { type LookupAddress } from 'node:dns';
 import { readFileSync } from 'node:fs';
 import { isIP, type LookupFunction } from 'node:net';
 import { promisify } from 'node:util';
-import { type BackgroundIo, backgroundIo, dnsLane } from './side-work.ts';
+import { type BackgroundIo, backgroundIo, dnsLane } from './background-io.ts';
 import { systemTimers, type Timers } from './system-timers.ts';
 
 type Resolve = () => Promise<readonly string[]>;

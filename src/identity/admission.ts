@@ -17,7 +17,7 @@ import {
 } from '../raft/index.ts';
 import { responseTimeoutFor } from '../raft/timing/links.ts';
 import { defaultTickMs } from '../replica/index.ts';
-import type { Handshake, PeerHandshakes, RejoinRole } from './greeting.ts';
+import type { Handshake, PeerHandshakes, RejoinRole } from './handshake.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
 import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
 

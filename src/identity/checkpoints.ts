@@ -1,7 +1,7 @@
 /** Tracks the identity check (`Checkpoint`) of each peer connection, including the peer's latest handshake. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
-import { type Handshake, type PeerHandshakes, parseHandshake } from './greeting.ts';
+import { type Handshake, type PeerHandshakes, parseHandshake } from './handshake.ts';
 
 /** A serialized handshake of this node. */
 export interface SentHandshake {

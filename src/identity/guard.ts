@@ -23,12 +23,12 @@ import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../r
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type GuardCheckpoint, type SentHandshake } from './checkpoints.ts';
-import { describePendingApproval, isIntact, type RepairApproval } from './consent.ts';
-import type { Handshake, RejoinRole } from './greeting.ts';
-import { HealthTracker } from './health-keeper.ts';
-import { IdentityTracker, type Standing } from './knowledge.ts';
+import type { Handshake, RejoinRole } from './handshake.ts';
+import { HealthTracker } from './health-tracker.ts';
+import { IdentityTracker, type Standing } from './identity-tracker.ts';
 import { committedMembership, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';
+import { describePendingApproval, isIntact, type RepairApproval } from './repair-approval.ts';
 import { type GuardState, readState, StateSaver } from './state-file.ts';
 
 export interface GuardOptions {

@@ -6,7 +6,7 @@ import type { ScrubStep } from '../persistence/file-damage.ts';
 import type { Damage } from '../persistence/log-reading.ts';
 import { readRequiredFile, StoreRefusal } from '../persistence/refusal.ts';
 import { differenceOf, replaceSmallFile } from '../persistence/small-file.ts';
-import type { Pledge } from './founding.ts';
+import type { Pledge } from './bootstrap.ts';
 import type { ClusterRecord } from './record.ts';
 
 export interface GuardState {

@@ -1,8 +1,8 @@
 /** Starts a node: connects a machine, a store and a network with a replica. */
 
 import { randomInt } from 'node:crypto';
+import { randomIncarnation } from '../raft/incarnation.ts';
 import { asNodeId, createRandom } from '../raft/index.ts';
-import { randomIncarnation } from '../raft/life.ts';
 import { type Clock, defaultClock } from '../replica/clock.ts';
 import { Backups } from './backups.ts';
 import { Controls } from './controls.ts';
@@ -13,7 +13,6 @@ import { InitialState } from './initial-state.ts';
 import { createInstruments } from './instruments.ts';
 import { newMachine } from './new-machine.ts';
 import { NodeDirectory } from './node-directory.ts';
-import { NodeSupervisor } from './node-life.ts';
 import {
   type CommonOptions,
   clusterOf,
@@ -21,6 +20,7 @@ import {
   type NodeObserver,
   type NodeOptions,
 } from './node-options.ts';
+import { NodeSupervisor } from './node-supervisor.ts';
 import { checkOptions } from './option-checks.ts';
 import { RaftNode } from './raft-node.ts';
 import { bytesOf, faultOf, type Text } from './text.ts';

@@ -8,8 +8,8 @@
  */
 
 import { type Entry, hasQuorum, type Membership, membersOf, type RaftView } from '../raft/index.ts';
-import { type MachineRegistry, withCommand } from './ledger.ts';
 import type { LoggedCommand } from './logged-command.ts';
+import { type MachineRegistry, withCommand } from './machine-registry.ts';
 import { type Text, withVersionAtLeast } from './text.ts';
 
 export interface CommandVersionsOptions {

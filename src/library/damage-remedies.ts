@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { stateFile } from '../identity/index.ts';
 import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
-import type { Repairability } from '../startup/prospect.ts';
+import type { Repairability } from '../startup/repairability.ts';
 
 export function remedyOf(prospect: Repairability, directory: string): string {
   switch (prospect) {

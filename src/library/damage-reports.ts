@@ -2,7 +2,7 @@
 
 import { damageText, type FileDamage } from '../persistence/file-damage.ts';
 import type { ReadFailure } from '../persistence/read-failure.ts';
-import type { DamageStatus } from '../startup/prospect.ts';
+import type { DamageStatus } from '../startup/repairability.ts';
 import type { DamageEvent } from './damage-event.ts';
 import { remedyOf } from './damage-remedies.ts';
 

@@ -1,7 +1,7 @@
 /** Compares the states of the nodes' machines, and describes a difference. */
 
-import { type Comparison, majorityState } from './ledger.ts';
-import type { StateHash } from './notes.ts';
+import type { StateHash } from './internal-commands.ts';
+import { type Comparison, majorityState } from './machine-registry.ts';
 import { isOutvoted } from './verdict.ts';
 
 /**

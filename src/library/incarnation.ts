@@ -3,12 +3,12 @@
  * node has one incarnation, and one more each time that it heals.
  */
 
-import { Shutdown } from '../common/ending.ts';
+import { Shutdown } from '../common/shutdown.ts';
 import type { Guard, RepairApproval } from '../identity/index.ts';
 import { FileStore } from '../persistence/index.ts';
 import type { RaftView } from '../raft/index.ts';
 import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
-import { FileMonitor } from '../startup/file-watch.ts';
+import { FileMonitor } from '../startup/file-monitor.ts';
 import { startReplica } from '../startup/start-replica.ts';
 import type { Connection } from '../transport/index.ts';
 import { CommandVersions } from './command-versions.ts';
@@ -18,7 +18,7 @@ import type { Formats } from './formats.ts';
 import type { Host } from './host.ts';
 import type { InitialState } from './initial-state.ts';
 import type { Instruments } from './instruments.ts';
-import { RegistryMachine } from './ledger-machine.ts';
+import { isInternalCommand } from './internal-commands.ts';
 import { type ClosableLogStore, createLogStore, withLoadCheck } from './log-store.ts';
 import {
   type LoggedCommand,
@@ -26,17 +26,17 @@ import {
   loggedFormat,
   withSessions,
 } from './logged-command.ts';
+import { Maintenance } from './maintenance.ts';
 import { settingsWithin } from './message-sizes.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
-import { isInternalCommand } from './notes.ts';
+import { RegistryMachine } from './registry-machine.ts';
 import { reportSnapshotFailure } from './snapshot-failures.ts';
 import { type StartingState, withStartingState } from './starting-state.ts';
 import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
 import type { AnyTextMachine, QueryRequest } from './text-machine.ts';
-import { Maintenance } from './upkeep.ts';
 import type { Warnings } from './warnings.ts';
 
 /** The components that all incarnations of a node share. */

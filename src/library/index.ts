@@ -35,8 +35,8 @@
  * docs/library/start.md has the details. Types from lower layers are exported as types only.
  */
 
-export type { RejoinRole } from '../identity/greeting.ts';
-export type { Standing } from '../identity/knowledge.ts';
+export type { RejoinRole } from '../identity/handshake.ts';
+export type { Standing } from '../identity/identity-tracker.ts';
 export type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 export type { ExactNumber, Json } from '../machine/json.ts';
 export { bytesFormat, jsonFormat } from '../machine/json-format.ts';

@@ -14,9 +14,9 @@ import { withLoading } from '../persistence/with-loading.ts';
 import type { LogIndex } from '../raft/index.ts';
 import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';
-import { hasCompleteRegistry } from './ledger-snapshot.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import { type CommonOptions, clusterOf, type Storage } from './node-options.ts';
+import { hasCompleteRegistry } from './registry-snapshot.ts';
 
 /** A store, with a function to close it if it needs one. */
 export type ClosableLogStore = LogStore<LoggedCommand> & { close?(): Promise<void> };

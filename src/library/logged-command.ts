@@ -8,7 +8,11 @@ import type { SessionMachine } from '../machine/sessions.ts';
 import type { CommandFormat } from '../persistence/index.ts';
 import { isBinaryCommand, sessionFormat } from '../transport/index.ts';
 import type { BinaryFormat } from '../transport/packets.ts';
-import { type InternalCommand, isInternalCommand, parseInternalCommand } from './notes.ts';
+import {
+  type InternalCommand,
+  isInternalCommand,
+  parseInternalCommand,
+} from './internal-commands.ts';
 import { parseText, type Text, textBytes, textBytesFormat, textFormat } from './text.ts';
 import type { AnyTextMachine, QueryRequest } from './text-machine.ts';
 

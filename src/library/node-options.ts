@@ -1,8 +1,8 @@
 /** The options of a node, their defaults, and the name of its cluster. */
 
 import { createHash } from 'node:crypto';
-import type { RejoinRole } from '../identity/greeting.ts';
-import type { Standing } from '../identity/knowledge.ts';
+import type { RejoinRole } from '../identity/handshake.ts';
+import type { Standing } from '../identity/identity-tracker.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { LogStore, StoreRepair } from '../persistence/index.ts';
 import type { RoleChange, Settings } from '../raft/index.ts';

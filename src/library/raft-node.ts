@@ -1,8 +1,8 @@
 /** The interface of a running node. */
 
-import type { Shutdown } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
 import { checkOptionalsOf, checkOptionsOf, describeValue, nearest } from '../common/options.ts';
+import type { Shutdown } from '../common/shutdown.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
 import type { ControlRequest } from './control-request.ts';

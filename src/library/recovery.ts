@@ -2,7 +2,7 @@
 
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
-import type { FileMonitor } from '../startup/file-watch.ts';
+import type { FileMonitor } from '../startup/file-monitor.ts';
 import type { DamageReports } from './damage-reports.ts';
 
 /** How often to check whether the node has caught up. */

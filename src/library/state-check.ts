@@ -9,9 +9,9 @@
 import type { Entry } from '../raft/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
 import { plainError } from './errors.ts';
-import type { Comparison } from './ledger.ts';
+import type { StateHash } from './internal-commands.ts';
 import { internalCommandIn, type LoggedCommand } from './logged-command.ts';
-import type { StateHash } from './notes.ts';
+import type { Comparison } from './machine-registry.ts';
 import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
 import type { Text } from './text.ts';
 import { isCleared, isOutvoted } from './verdict.ts';

@@ -5,7 +5,7 @@ import { messageOf } from '../common/message-of.ts';
 import type { Clock } from '../replica/index.ts';
 import { type Fingerprint, fingerprintOf, fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Formats } from './formats.ts';
-import type { StateHash } from './notes.ts';
+import type { StateHash } from './internal-commands.ts';
 import { bytesOf, faultOf, type Text } from './text.ts';
 import type { Warnings } from './warnings.ts';
 

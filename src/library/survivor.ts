@@ -22,9 +22,9 @@ import { partsOf } from '../replica/files-format.ts';
 import { restoreParts } from '../replica/restoring.ts';
 import { recoveryPage } from './errors.ts';
 import type { Host } from './host.ts';
-import { RegistryMachine, type RegistryMachineOptions } from './ledger-machine.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import { type CommonOptions, clusterOf } from './node-options.ts';
+import { RegistryMachine, type RegistryMachineOptions } from './registry-machine.ts';
 import { StateCheck, type StateCheckOptions } from './state-check.ts';
 import { Warnings } from './warnings.ts';
 

@@ -8,7 +8,7 @@ import { isError } from '../common/realm.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
 import type { Formats } from './formats.ts';
-import { isInternalCommand } from './notes.ts';
+import { isInternalCommand } from './internal-commands.ts';
 import { asText, bytesOf, faultText, previewText, type Text, versionOf } from './text.ts';
 
 /** A query to the local machine. `failure` receives the error if the machine throws. */

@@ -1,7 +1,7 @@
 /** Decides what a comparison proves about one node. */
 
-import { type Comparison, majorityState } from './ledger.ts';
-import type { StateHash } from './notes.ts';
+import type { StateHash } from './internal-commands.ts';
+import { type Comparison, majorityState } from './machine-registry.ts';
 
 /** Whether a majority with the same machine version has other values in its state, or other results. */
 export function isOutvoted(comparison: Comparison, node: StateHash): boolean {

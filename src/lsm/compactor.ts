@@ -5,10 +5,6 @@
 
 import { isDiskFull } from '../persistence/disk.ts';
 import { sequentialReader, type TableOptions, writeTables } from './compaction.ts';
-import { fullRange } from './cursor.ts';
-import type { DurableLevels } from './durable-levels.ts';
-import { bytesOf, type Levels } from './levels.ts';
-import { MergingCursor } from './merge.ts';
 import {
   type Compaction,
   type LevelLimits,
@@ -19,12 +15,16 @@ import {
   pickNeighbours,
   sorted,
   splitKeysFor,
-} from './picking.ts';
+} from './compaction-picker.ts';
+import { fullRange } from './cursor.ts';
+import type { DurableLevels } from './durable-levels.ts';
+import { bytesOf, type Levels } from './levels.ts';
+import { MergingCursor } from './merge.ts';
 import { RunCursor } from './run.ts';
 import { type EngineSpace, type SpaceClaim, unlimitedSpace } from './space.ts';
+import { levelsAfterReclaim, newerThan, ReclaimQueue, scanGarbage } from './space-reclaim.ts';
 import type { Table } from './table.ts';
 import type { TableInfo } from './table-format.ts';
-import { levelsAfterReclaim, newerThan, ReclaimQueue, scanGarbage } from './thinning.ts';
 
 /** Writes are throttled, and then stalled, when level 0 reaches these multiples of its compaction trigger. */
 const slowdownFactor = 4;

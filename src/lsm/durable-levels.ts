@@ -13,7 +13,6 @@ import {
 } from '../persistence/file-damage.ts';
 import { differenceOf, scrubLock } from '../persistence/small-file.ts';
 import type { BlockCache } from './cache.ts';
-import { checkTable } from './checking.ts';
 import { removeTables } from './compaction.ts';
 import { EngineFault, pathIn } from './fault.ts';
 import { bytesOf, Levels, type Tables } from './levels.ts';
@@ -26,9 +25,10 @@ import {
   prepareManifest,
   readManifest,
 } from './manifest.ts';
-import { isHalfReceived } from './receiving.ts';
+import { isHalfReceived } from './snapshot-receiver.ts';
 import { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
+import { checkTable } from './verify.ts';
 
 /** The names of files that belong to an engine. Others are never touched. */
 const ownFile = /^(\d{10,}\.table|manifest-\d+\.tmp)$/;

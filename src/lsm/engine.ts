@@ -24,8 +24,8 @@ import { bytesOf, sumOf } from './levels.ts';
 import { decodeManifest, type Manifest, type Position, tableRecordBytes } from './manifest.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
 import { type EngineOptions, withDefaults } from './options.ts';
-import { type EarlierFiles, SnapshotReceiver } from './receiving.ts';
 import { StoredSnapshot } from './snapshot.ts';
+import { type EarlierFiles, SnapshotReceiver } from './snapshot-receiver.ts';
 import { Writer } from './writer.ts';
 
 /** An ordered key-value engine in a directory. Create it with `Engine.open`. */

@@ -7,11 +7,11 @@
 
 import { compareKeys } from './bytes.ts';
 import { type TableOptions, writeTables } from './compaction.ts';
+import { levelsAfterFlush } from './compaction-picker.ts';
 import { type Cursor, fullRange } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
 import type { Position } from './manifest.ts';
 import type { Memtable } from './memtable.ts';
-import { levelsAfterFlush } from './picking.ts';
 import type { Table } from './table.ts';
 import { latestWatermark } from './view.ts';
 

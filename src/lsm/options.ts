@@ -3,7 +3,7 @@
 import { checkOptionalsOf, describeValue } from '../common/options.ts';
 import { inNextTurn } from '../common/timers.ts';
 import type { FileDamage } from '../persistence/file-damage.ts';
-import type { LevelLimits } from './picking.ts';
+import type { LevelLimits } from './compaction-picker.ts';
 import { type EngineSpace, unlimitedSpace } from './space.ts';
 
 /** The options of `Engine.open`. */

@@ -6,11 +6,11 @@
 import { isError } from '../common/realm.ts';
 import type { Disk } from '../persistence/disk.ts';
 import { readRequiredFile } from '../persistence/refusal.ts';
-import { faultOf } from './checking.ts';
 import type { Snapshot, SnapshotFile } from './handles.ts';
 import type { Levels, Tables } from './levels.ts';
 import { encodeManifest, type Position } from './manifest.ts';
 import { type TableInfo, tableName } from './table-format.ts';
+import { faultOf } from './verify.ts';
 
 export class StoredSnapshot implements Snapshot {
   readonly position: Position;

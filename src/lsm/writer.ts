@@ -15,8 +15,8 @@ import { type Manifest, minKeysPerTable, type Position } from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import type { OpenedFiles } from './opening.ts';
 import { type EngineOptions, levelLimitsFor, maxImmutableMemtables } from './options.ts';
-import { WriteStall } from './room.ts';
 import { SortedChanges } from './sorted-changes.ts';
+import { WriteStall } from './write-stall.ts';
 
 export class Writer {
   readonly #disk: Disk;

@@ -8,7 +8,7 @@ import { isUint8Array } from '../common/realm.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
-import { findJsonProblem } from './json-fault.ts';
+import { findJsonProblem } from './json-problem.ts';
 
 /**
  * A format that writes values as JSON in UTF-8, without silent changes. `encode` rejects what JSON

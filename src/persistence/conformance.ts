@@ -18,7 +18,7 @@ import { writingRules } from './conformance/writing.ts';
 
 export type { FailingStoreHarness } from './conformance/failing.ts';
 export type { StoreRule } from './conformance/rule.ts';
-export type { StoreHarness } from './conformance/trial.ts';
+export type { StoreHarness } from './conformance/store-tester.ts';
 
 /** The conformance tests for a `LogStore`, except those that inject storage failures. */
 export const storeConformance: readonly StoreRule[] = [

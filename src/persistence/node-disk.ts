@@ -11,7 +11,7 @@ import { PooledReads, type Read } from './pooled-reads.ts';
 import { QuickReads } from './quick-reads.ts';
 import { StoreRefusal } from './refusal.ts';
 import { ignoreUnsupportedSync, rename, syncFlags } from './windows-files.ts';
-import { WriteVerifier } from './write-witness.ts';
+import { WriteVerifier } from './write-verifier.ts';
 
 const lockFile = 'lock';
 

@@ -14,7 +14,7 @@ import {
   handleVoteRequest,
   handleVoteResponse,
 } from './elections.ts';
-import { handleAppend, handleCommitHint, handleHeartbeat } from './following.ts';
+import { handleAppend, handleCommitHint, handleHeartbeat } from './follower.ts';
 import type { Message, MessageKind, VoteRequest } from './messages.ts';
 import { drop } from './outbox.ts';
 import { handleReadIndexRequest, handleReadIndexResponse } from './reads.ts';

@@ -41,8 +41,12 @@ import {
   yieldFirstCampaign,
 } from './timing/campaigns.ts';
 import { resetElectionTimer, tickElectionTimer } from './timing/election-timer.ts';
+import {
+  chooseVoters,
+  recordTimelyResponse,
+  startsWithProbing,
+} from './timing/pre-vote-probing.ts';
 import { startPreVoteRound } from './timing/round-trips.ts';
-import { chooseVoters, recordTimelyResponse, startsWithProbing } from './timing/trials.ts';
 import { asTerm, type NodeId } from './types.ts';
 
 // ---- Figure 2: RequestVote RPC ----

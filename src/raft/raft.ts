@@ -30,9 +30,9 @@ import { createDurability, initialHardState, recordPersisted, takePersist } from
 import { countOwnVote, tickElection } from './elections.ts';
 import { explain } from './explaining/explain.ts';
 import { type RaftStatus, statusOf } from './explaining/status.ts';
+import { randomIncarnation, sequencesPerIncarnation } from './incarnation.ts';
 import { capturePreviousState, checkStep, type PreviousState } from './invariants.ts';
 import { advanceLeader, drainLeader, propose, tickLeader } from './leadership.ts';
-import { randomIncarnation, sequencesPerIncarnation } from './life.ts';
 import { createLog, type Log, lastIndex, lastTerm, termAt } from './log.ts';
 import { adoptMemberships } from './membership.ts';
 import { changeMembership } from './membership-change.ts';

@@ -29,7 +29,7 @@
 
 import { hasCommittedInTerm } from './commitment.ts';
 import type { ReadConsistency } from './contract.ts';
-import { isSecondLeader, verifyTo } from './following.ts';
+import { isSecondLeader, verifyTo } from './follower.ts';
 import { membershipInEffect } from './membership.ts';
 import type { ReadIndexRequest, ReadIndexResponse } from './messages.ts';
 import { drop, refuse, send } from './outbox.ts';

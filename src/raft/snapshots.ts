@@ -25,7 +25,7 @@ import {
   sendWhenDurable,
   sendWithNextWrite,
 } from './durability.ts';
-import { isSecondLeader, verifyTo } from './following.ts';
+import { isSecondLeader, verifyTo } from './follower.ts';
 import { compactTo, indexBefore, termAt } from './log.ts';
 import { forgetMembershipsBefore, membershipAt } from './membership.ts';
 import type { SnapshotRequest, SnapshotResponse, SnapshotResult } from './messages.ts';

@@ -11,8 +11,8 @@
  */
 
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
+import { sequencesPerIncarnation } from '../raft/incarnation.ts';
 import type { CommandEntry, LogIndex, NodeId } from '../raft/index.ts';
-import { sequencesPerIncarnation } from '../raft/life.ts';
 import type { Clock } from './clock.ts';
 import type { OutcomeCallback } from './core-requests.ts';
 import type { Outcome } from './operation.ts';

@@ -59,13 +59,13 @@ export {
   peerMessageKinds,
   type WireFormat,
 } from './parse-peer-message.ts';
+export type { SurveyWord } from './relaying/link-probe.ts';
 export type { Packet, RelayedPacket } from './relaying/packet.ts';
 export {
   type Addressed,
   RelayingTransport,
   type RelayingTransportOptions,
 } from './relaying/relaying-transport.ts';
-export type { SurveyWord } from './relaying/survey.ts';
 export { Replica } from './replica.ts';
 export { defaultTickMs, type ReplicaMessage, type ReplicaOptions } from './replica-options.ts';
 export type {

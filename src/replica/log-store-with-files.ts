@@ -16,8 +16,8 @@ import type {
   StoreWrite,
 } from '../persistence/log-store.ts';
 import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
-import { IncomingSnapshot, type KnownBytes } from './arriving-files.ts';
 import { headerBytes, headerOf, partsOf, trailerOf } from './files-format.ts';
+import { IncomingSnapshot, type KnownBytes } from './incoming-snapshot.ts';
 
 type Done = (failure: Error | null) => void;
 

@@ -1,5 +1,6 @@
 import type { SessionCommand } from '../machine/session-command.ts';
 import { statusWithHalt } from '../raft/explaining/status.ts';
+import { randomIncarnation } from '../raft/incarnation.ts';
 import {
   createRandom,
   defaultSettings,
@@ -10,13 +11,11 @@ import {
   Raft,
   type RaftStatus,
 } from '../raft/index.ts';
-import { randomIncarnation } from '../raft/life.ts';
 import { linkTicks, maxResponseTimeout, responseTimeoutFor } from '../raft/timing/links.ts';
 import { reasonOf } from './applier.ts';
 import type { ControlOutcome } from './controls.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Effects } from './effects.ts';
-import { trimAppend } from './fitting-part.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
 import type { MachineLoad } from './observer.ts';
 import type { Operation, Outcome } from './operation.ts';
@@ -32,6 +31,7 @@ import type { NewRequest } from './requests.ts';
 import { load, withFiles } from './restoring.ts';
 import { headStartTicks, Ticks } from './ticks.ts';
 import type { LinkMeasures } from './transport.ts';
+import { trimAppend } from './trim-append.ts';
 
 /** How long deadlines stay extended after a slow transfer, because other nodes may still be receiving the same data. */
 const slowGraceMs = 5000;

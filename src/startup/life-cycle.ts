@@ -25,7 +25,7 @@ import {
   type Repairability,
   type RepairConditions,
   repairabilityOf,
-} from './prospect.ts';
+} from './repairability.ts';
 import { whenReadable } from './when-readable.ts';
 
 export type Step =

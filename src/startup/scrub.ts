@@ -3,7 +3,7 @@
  * other nodes still have it. (ZFS calls this a scrub.)
  */
 
-import { type BackgroundIo, backgroundIo } from '../common/side-work.ts';
+import { type BackgroundIo, backgroundIo } from '../common/background-io.ts';
 import { damageOf, type FileDamage, type ScrubStep } from '../persistence/file-damage.ts';
 import type { Clock } from '../replica/index.ts';
 

@@ -1,8 +1,8 @@
 /** Connects a replica with the others, over a network. */
 
 import { messageOf } from '../common/message-of.ts';
+import { randomIncarnation } from '../raft/incarnation.ts';
 import { asNodeId, createRandom, type NodeId } from '../raft/index.ts';
-import { randomIncarnation } from '../raft/life.ts';
 import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import {
   type Clock,

@@ -1,7 +1,7 @@
 /** Chooses the lane of each packet, and drops large packets on temporary relay routes to avoid sending them twice. */
 
 import type { Clock, LinkMeasures, Packet, PeerMessageKind } from '../replica/index.ts';
-import { largeMessageBytes } from '../replica/relaying/conversation.ts';
+import { largeMessageBytes } from '../replica/relaying/failure-detector.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Lane } from './network.ts';
 

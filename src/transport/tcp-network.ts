@@ -11,7 +11,6 @@ import { checkOptionsOf } from '../common/options.ts';
 import { isMap } from '../common/realm.ts';
 import { LinkMeter } from './link-meter.ts';
 import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
-import { PeerListener } from './tcp/callers.ts';
 import { maxFrameBytes } from './tcp/frames.ts';
 import { type Address, parseAddress } from './tcp/hello.ts';
 import {
@@ -23,6 +22,7 @@ import {
   tlsOptionKinds,
 } from './tcp/options.ts';
 import { OutgoingLink } from './tcp/outgoing-link.ts';
+import { PeerListener } from './tcp/peer-listener.ts';
 
 interface OpenNode {
   readonly listener: PeerListener;

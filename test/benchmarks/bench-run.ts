@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defaultWorkloadOptions } from '../../src/lab/check/workloads/bench-workload.ts';
+import { defaultWorkloadOptions } from '../../src/lab/check/workloads/workload-definition.ts';
 import { runBench } from '../../src/lab/run/bench/bench.ts';
 import type { BenchOptions, BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 

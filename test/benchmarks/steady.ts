@@ -7,8 +7,8 @@ import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
-import { percentile } from './store-figures.ts';
 import { StoreLoad } from './store-load.ts';
+import { percentile } from './store-results.ts';
 import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts';
 
 /** The first round runs on members whose code V8 has not optimized yet. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { excerpt, table } from './benchmark.ts';
 import { withRun, withSection } from './page.ts';
 import { settle } from './settle.ts';
-import { type MeasuredRound, mainThreadTable, resultTable } from './store-figures.ts';
+import { type MeasuredRound, mainThreadTable, resultTable } from './store-results.ts';
 
 const figures = (
   waitsMs: readonly number[],

@@ -7,14 +7,14 @@ import { type Benchmark, formatNumber, formatRange, median, table } from './benc
 import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
+import { StoreLoad } from './store-load.ts';
 import {
   type MeasuredRound,
   mainThreadTable,
   type Result,
   rateColumns,
   resultTable,
-} from './store-figures.ts';
-import { StoreLoad } from './store-load.ts';
+} from './store-results.ts';
 import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts';
 
 const runs = 3;

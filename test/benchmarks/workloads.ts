@@ -1,7 +1,7 @@
 /** Runs every workload while nodes are killed and partitioned, and reports verdict and cost. */
 
-import type { WorkloadDefinition } from '../../src/lab/check/workloads/bench-workload.ts';
 import { workloads as allWorkloads } from '../../src/lab/check/workloads/index.ts';
+import type { WorkloadDefinition } from '../../src/lab/check/workloads/workload-definition.ts';
 import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
 import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';

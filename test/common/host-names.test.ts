@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BackgroundIo } from '../../src/common/background-io.ts';
 import { Lookups } from '../../src/common/host-names.ts';
-import { BackgroundIo } from '../../src/common/side-work.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 
 /** The system's resolver takes five seconds, and knows only `slow`. DNS knows only `near`. */

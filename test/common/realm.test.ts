@@ -7,8 +7,8 @@ import { messageOf } from '../../src/common/message-of.ts';
 import { memberNames } from '../../src/common/options.ts';
 import { isNativePromise } from '../../src/common/realm.ts';
 import { isSameValue } from '../../src/lab/check/invariants/same-value.ts';
-import { findJsonProblem } from '../../src/machine/json-fault.ts';
 import { bytesFormat } from '../../src/machine/json-format.ts';
+import { findJsonProblem } from '../../src/machine/json-problem.ts';
 
 test('JSON accepts plain objects of another realm, but no instances or inherited members', () => {
   assert.equal(findJsonProblem(foreign('({ a: [{ b: 1 }] })')), null);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { claims } from '../../src/identity/admission.ts';
-import type { Handshake } from '../../src/identity/greeting.ts';
+import type { Handshake } from '../../src/identity/handshake.ts';
 import { bindingOf, type ClusterRecord, unbound } from '../../src/identity/record.ts';
-import { byRole, Scenario } from './world.ts';
+import { byRole, Scenario } from './scenario.ts';
 
 test("a removed member's name is not claimed again based on a handshake from before the removal", async () => {
   const [{ process }, { node }] = byRole(await new Scenario().cluster());

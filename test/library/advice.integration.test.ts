@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { LocalNetwork, TcpNetwork } from '../../src/library/index.ts';
 import { realClock } from '../../src/replica/index.ts';
 import { repositoryFile } from '../support/process.ts';
-import { freeAddresses, sleep, until } from '../transport/tcp-world.ts';
+import { freeAddresses, sleep, until } from '../transport/tcp-helpers.ts';
 import { advanceUntilSettled, Sum, type SumOptions } from './cluster.ts';
 import { allOf, firstOf, flipBit, longTimeout, Site } from './damaged-site.ts';
 import { DurableCluster } from './durable-cluster.ts';

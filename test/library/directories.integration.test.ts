@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Network, type Standing, startNode, TcpNetwork } from '../../src/library/index.ts';
 import { repositoryFile, run } from '../support/process.ts';
-import { eventLoopClock, freeAddresses, until } from '../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, until } from '../transport/tcp-helpers.ts';
 import { Sum, type SumNode, type SumOptions } from './cluster.ts';
 
 const longTimeout = { timeoutMs: 600_000 };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
 import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
-import { eventLoopClock, until } from '../transport/tcp-world.ts';
+import { eventLoopClock, until } from '../transport/tcp-helpers.ts';
 import { longTimeout, Site } from './damaged-site.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);

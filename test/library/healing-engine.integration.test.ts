@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { MachineEngine } from '../../src/lsm/index.ts';
 import { type Disk, nodeDisk } from '../../src/persistence/index.ts';
-import { until } from '../transport/tcp-world.ts';
+import { until } from '../transport/tcp-helpers.ts';
 import { allOf, flipBit, longTimeout, Site } from './damaged-site.ts';
 import { Words } from './words.ts';
 

@@ -14,7 +14,7 @@ import {
 import { Registry } from '../../src/observe/metrics/registry.ts';
 import { encodeCbor } from '../../src/transport/cbor.ts';
 import { decodePacket } from '../../src/transport/packets.ts';
-import { eventLoopClock, freeAddresses, until } from '../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, until } from '../transport/tcp-helpers.ts';
 import { advanceUntilSettled, leaderOf, Sum, startSums } from './cluster.ts';
 
 test('a new node receives a snapshot in chunks if the entries it needs have been compacted', async () => {

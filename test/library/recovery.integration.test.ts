@@ -6,7 +6,7 @@ import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryFile } from '../support/process.ts';
-import { until } from '../transport/tcp-world.ts';
+import { until } from '../transport/tcp-helpers.ts';
 import { Sum } from './cluster.ts';
 import { flipBit, longTimeout, Site } from './damaged-site.ts';
 import { Words } from './words.ts';

@@ -9,7 +9,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Engine, nodeDisk, type View } from '../../src/lsm/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { bytesOf, textOf } from './plain-engine.ts';
+import { bytesOf, textOf } from './reference-engine.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-lsm-'));
 after(() => rmSync(directory, { recursive: true }));

@@ -20,8 +20,8 @@ import { createRandom } from '../../src/raft/index.ts';
 import { disksAfter } from '../persistence/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../persistence/recorded-disk.ts';
 import { isDeep } from '../support/tiers.ts';
-import { bytesOf, ReferenceEngine, textOf, toChanges, toStrings } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
+import { bytesOf, ReferenceEngine, textOf, toChanges, toStrings } from './reference-engine.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
 

@@ -18,8 +18,15 @@ import { decodeManifest } from '../../src/lsm/manifest.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { isDeep } from '../support/tiers.ts';
-import { bytesOf, ReferenceEngine, textOf, toChanges, toRange, toStrings } from './plain-engine.ts';
 import { drawChanges, drawKey, drawRange } from './random-operations.ts';
+import {
+  bytesOf,
+  ReferenceEngine,
+  textOf,
+  toChanges,
+  toRange,
+  toStrings,
+} from './reference-engine.ts';
 
 /** So small that a few writes fill memtables, tables, levels and the cache. */
 const small: EngineOptions = { memtableBytes: 16_384, tableBytes: 12_000, cacheBytes: 30_000 };

@@ -1,7 +1,7 @@
 /** Generates random keys, values, changes and ranges for engine tests. */
 
 import { nextInteger, type Random } from '../../src/raft/index.ts';
-import type { PlainChange, PlainRange } from './plain-engine.ts';
+import type { PlainChange, PlainRange } from './reference-engine.ts';
 
 /** Draws from a small key space, so that keys are overwritten and deleted. Keys have long prefixes and odd bytes. */
 export function drawKey(random: Random): string {

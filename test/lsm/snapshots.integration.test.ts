@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { Engine, type EngineOptions, type Receiving, type Snapshot } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { bytesOf, ReferenceEngine, toChanges, toStrings } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
+import { bytesOf, ReferenceEngine, toChanges, toStrings } from './reference-engine.ts';
 
 const options: EngineOptions = { memtableBytes: 8000, tableBytes: 8000 };
 const everything = { from: new Uint8Array(0), to: null };

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ExactNumber } from '../../src/machine/json.ts';
-import { findJsonProblem } from '../../src/machine/json-fault.ts';
 import { bytesFormat, jsonFormat } from '../../src/machine/json-format.ts';
+import { findJsonProblem } from '../../src/machine/json-problem.ts';
 
 const anything = jsonFormat((value) => value as unknown);
 

@@ -6,7 +6,7 @@ import { parseJson, stringifyJson } from '../../src/machine/json.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { createRandom, nextFraction } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';
-import { type MachineFixture, machineFixtures } from './drawn-operations.ts';
+import { type MachineFixture, machineFixtures } from './random-operations.ts';
 
 function operationsOf({ draw }: MachineFixture, count: number): Operation<unknown, unknown>[] {
   const random = createRandom(7);

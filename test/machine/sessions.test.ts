@@ -5,7 +5,7 @@ import { sizeOfKeyValueResult } from '../../src/machine/key-value-wire.ts';
 import type { SessionCommand, SessionResult } from '../../src/machine/session-command.ts';
 import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.ts';
 import { createRandom, nextFraction, nextInteger } from '../../src/raft/index.ts';
-import { Sum } from '../replica/world.ts';
+import { Sum } from '../replica/replica-cluster.ts';
 
 /** Counts the commands that it applies. */
 class CountingSum extends Sum {

@@ -13,8 +13,8 @@ import {
 } from '../../src/persistence/index.ts';
 import { delayedHarness } from './delayed-store.ts';
 import { wrongDelayedStores } from './wrong-delayed-stores.ts';
-import { wrongSnapshotStores } from './wrong-keepers.ts';
 import { inParts, wrongAboutParts } from './wrong-parts.ts';
+import { wrongSnapshotStores } from './wrong-snapshot-stores.ts';
 import { wrongWriters } from './wrong-writers.ts';
 
 /** A harness whose medium is the store itself, so a crash loses nothing. */

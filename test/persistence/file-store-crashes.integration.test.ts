@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import type { Disk } from '../../src/persistence/disk.ts';
 import { crashAtEveryByte, type OpenStore, recordScript } from './crash-harness.ts';
 import { crashScript } from './crash-script.ts';
-import { fileStoreCases, openFileStore } from './file-store-trials.ts';
+import { fileStoreCases, openFileStore } from './file-store-cases.ts';
 
 for (const { rule, run } of fileStoreCases) test(rule, run);
 

@@ -11,7 +11,6 @@ import {
   nextInteger,
 } from '../../src/raft/index.ts';
 import { type Outcome, Replica } from '../../src/replica/index.ts';
-import { ScriptedFollower } from './lonely-follower.ts';
 import {
   add,
   followersOf,
@@ -29,7 +28,8 @@ import {
   watch,
   withLeader,
   withSessions,
-} from './world.ts';
+} from './replica-cluster.ts';
+import { ScriptedFollower } from './scripted-follower.ts';
 
 /** Heals the network, and asserts that all nodes converge on this total. */
 async function expectTotal(world: ReplicaCluster, total: number): Promise<void> {

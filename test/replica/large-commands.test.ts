@@ -6,8 +6,6 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type RaftNode, startNode } from '../../src/library/index.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
 import { deepUnless, integrationTest } from '../support/tiers.ts';
-import { ScriptedFollower } from './lonely-follower.ts';
-import { ThrottledNetwork } from './narrow-network.ts';
 import {
   add,
   leaderAndFollower,
@@ -16,7 +14,9 @@ import {
   submit,
   watch,
   withLeader,
-} from './world.ts';
+} from './replica-cluster.ts';
+import { ScriptedFollower } from './scripted-follower.ts';
+import { ThrottledNetwork } from './throttled-network.ts';
 
 const largeBytes = 900_000;
 const large = 'x'.repeat(largeBytes);

@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine/machine.ts';
 import type { LogStore, SnapshotPart, StoreWrite } from '../../src/persistence/log-store.ts';
 import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
-import { IncomingSnapshot } from '../../src/replica/arriving-files.ts';
 import { headerBytes, headerOf, trailerOf } from '../../src/replica/files-format.ts';
+import { IncomingSnapshot } from '../../src/replica/incoming-snapshot.ts';
 import { StoreWithFiles } from '../../src/replica/log-store-with-files.ts';
 
 type Done = (failure: Error | null) => void;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
-import { LinkProbe } from '../../src/replica/relaying/survey.ts';
-import { RelayNetwork } from './town.ts';
+import { LinkProbe } from '../../src/replica/relaying/link-probe.ts';
+import { RelayNetwork } from './relay-network.ts';
 
 /** Jepsen's majorities ring for three nodes: n0 receives only from n2, n1 from n0, and n2 from n1. */
 function oneWayRing(network: RelayNetwork): void {

@@ -16,7 +16,7 @@ import {
   sum,
   watch,
   withLeader,
-} from './world.ts';
+} from './replica-cluster.ts';
 
 test('both leaders and followers serve commands and queries', async () => {
   // Before the first command, the log holds the leader's no-op and each node's openSession.

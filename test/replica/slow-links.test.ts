@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ScriptedFollower } from './lonely-follower.ts';
-import { RelayNetwork } from './town.ts';
-import { add, leaderAndFollower, resultOf, watch, withLeader } from './world.ts';
+import { RelayNetwork } from './relay-network.ts';
+import { add, leaderAndFollower, resultOf, watch, withLeader } from './replica-cluster.ts';
+import { ScriptedFollower } from './scripted-follower.ts';
 
 async function follower(): Promise<ScriptedFollower> {
   const node = await ScriptedFollower.start(1);

@@ -15,7 +15,7 @@ import {
   sum,
   withLeader,
   withSessions,
-} from './world.ts';
+} from './replica-cluster.ts';
 
 const settings = {
   ...defaultSettings,

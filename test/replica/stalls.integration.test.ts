@@ -7,7 +7,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextFraction, type RoleChange } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
-import { add, followersOf, isolate, leaderOf, type ReplicaCluster, start, watch } from './world.ts';
+import {
+  add,
+  followersOf,
+  isolate,
+  leaderOf,
+  type ReplicaCluster,
+  start,
+  watch,
+} from './replica-cluster.ts';
 
 interface Fixture {
   readonly world: ReplicaCluster;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ReadThrottle } from '../../src/rpc/http2/intake.ts';
+import { ReadThrottle } from '../../src/rpc/http2/read-throttle.ts';
 import { flushSoon } from '../../src/rpc/http2/turn-budgets.ts';
 
 /** Each call of `work` takes a millisecond on a mocked clock. */

@@ -6,9 +6,9 @@
 
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { ScriptError } from '../../src/lab/simulate/scenario/fault.ts';
 import { runScenario } from '../../src/lab/simulate/scenario/run.ts';
 import type { Scenario } from '../../src/lab/simulate/scenario/script.ts';
+import { ScriptError } from '../../src/lab/simulate/scenario/script-error.ts';
 import { readScenario, scenarioFile, scenarioPaths } from './collection.ts';
 import { diffLines } from './diff.ts';
 import { isDefined } from './index/definitions.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HandshakeDeltas } from '../../src/transport/greeting-changes.ts';
+import { HandshakeDeltas } from '../../src/transport/handshake-deltas.ts';
 import { ReceivingMeter } from '../../src/transport/lane-meter.ts';
 import { LinkMeter } from '../../src/transport/link-meter.ts';
 import { maxHelloBytes } from '../../src/transport/tcp/hello.ts';

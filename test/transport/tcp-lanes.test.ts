@@ -16,7 +16,7 @@ import {
   type TestNode,
   type TestNodeOptions,
   until,
-} from './tcp-world.ts';
+} from './tcp-helpers.ts';
 
 async function open(
   t: TestContext,

@@ -20,7 +20,7 @@ import {
   type TestNode,
   type TestNodeOptions,
   until,
-} from './tcp-world.ts';
+} from './tcp-helpers.ts';
 
 type Addresses = { readonly [node: string]: string };
 

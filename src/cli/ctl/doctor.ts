@@ -4,19 +4,19 @@ import { escapeControls } from '../../common/escape-controls.ts';
 import { sizeText } from '../../common/size-text.ts';
 import { after } from '../../common/timers.ts';
 import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
+import { clusterViewOf } from '../../store/server/doctor/cluster-view.ts';
 import { diagnose } from '../../store/server/doctor/diagnose.ts';
-import { clusterViewOf } from '../../store/server/doctor/picture.ts';
 import { timeText } from '../../store/server/doctor/wording.ts';
 import { doctorStatus } from '../exit-status.ts';
 import { table } from '../table.ts';
-import type { CtlCommand } from './commands.ts';
 import {
   type CollectedReports,
   collectReports,
   type Failure,
   hostOf,
   maxRoundTripMs,
-} from './consultation.ts';
+} from './collect-reports.ts';
+import type { CtlCommand } from './commands.ts';
 import { print, printJson } from './output.ts';
 
 /** A diagnosis, or why there is none. */

@@ -6,7 +6,7 @@ import { registerNodeMetrics } from '../../maelstrom/node-metrics.ts';
 import type { WorkloadObserver } from '../../maelstrom/observer.ts';
 import type { Run } from '../../maelstrom/quirks/run-data.ts';
 import { registerWalMetrics, type WalObserver } from '../../observe/instruments/wal.ts';
-import { rateLimited } from '../../observe/metrics/rationed.ts';
+import { rateLimited } from '../../observe/metrics/rate-limit.ts';
 import { Registry } from '../../observe/metrics/registry.ts';
 import { htmlPage, type Reply, type Route, text } from '../../observe/metrics/routes.ts';
 import { serveWithRoutes } from '../../observe/metrics/server.ts';
@@ -19,9 +19,9 @@ import { realClock } from '../../replica/index.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import { ClusterSamples, samplesType } from './cluster-samples.ts';
 import { writeTarget } from './metrics-targets.ts';
-import { nowMs, StatusTracker } from './node-watch.ts';
-import { PortRegistry } from './port-book.ts';
+import { PortRegistry } from './port-registry.ts';
 import { RecentLines } from './recent-lines.ts';
+import { nowMs, StatusTracker } from './status-tracker.ts';
 
 /** The run that a node belongs to. Its name is empty outside a test. */
 export interface SampledRun extends Run {

@@ -4,10 +4,10 @@ import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { readTextFile, TextFileFault } from '../../common/text-file.ts';
 import { writeTrace } from '../../observe/trace/index.ts';
-import { entryOf, ScriptError } from '../simulate/scenario/fault.ts';
 import { ScenarioRecorder } from '../simulate/scenario/recorder.ts';
 import { commands, playScenario } from '../simulate/scenario/run.ts';
 import { parseScript, type Scenario, withoutMargin } from '../simulate/scenario/script.ts';
+import { entryOf, ScriptError } from '../simulate/scenario/script-error.ts';
 
 export const scenarioHelp = `Usage: raftwright scenario FILE... [--trace FILE]
 

@@ -30,7 +30,7 @@ import {
 } from '../../observe/trace/index.ts';
 import { checkTrace, type TraceCheckResult } from '../check/invariants/trace-check.ts';
 import { forgedTraceField } from '../simulate/scenario/recorder.ts';
-import { TraceFormatter } from '../simulate/shrinking/trace-words.ts';
+import { TraceFormatter } from '../simulate/shrinking/trace-formatter.ts';
 import { explainNode } from './trace-explanation.ts';
 
 export const traceHelp = `Usage: raftwright trace COMMAND FILE... [flags]

@@ -3,12 +3,12 @@
 import { UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, type FlagValues, integerFlag, numberFlag } from '../../cli/flags.ts';
 import { type Json, stringifyJson } from '../../machine/json.ts';
+import { findWorkload, workloads } from '../check/workloads/index.ts';
+import { topologyNames } from '../check/workloads/topology.ts';
 import {
   defaultWorkloadOptions,
   type WorkloadDefinition,
-} from '../check/workloads/bench-workload.ts';
-import { findWorkload, workloads } from '../check/workloads/index.ts';
-import { topologyNames } from '../check/workloads/topology.ts';
+} from '../check/workloads/workload-definition.ts';
 import type { Availability, BenchOptions } from '../run/bench/bench-options.ts';
 
 export const workloadFlagDefinitions = {

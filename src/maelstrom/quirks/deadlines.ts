@@ -10,7 +10,7 @@ import { type Clock, realClock } from '../../replica/index.ts';
 import { cpuLoadFor } from '../cpu-load.ts';
 import type { Handler, MaelstromNode } from '../node.ts';
 import { defaultRequestTimeoutMs, hasLeavingClients, replyCutoffMs } from './client-timeout.ts';
-import { PauseDetector } from './pause-watch.ts';
+import { PauseDetector } from './pause-detector.ts';
 
 /** See `ServeOptions`. */
 export interface DeadlineOptions {

@@ -11,8 +11,8 @@
 
 import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
 import { parseSessionCommand, parseSessionResult } from '../../machine/session-wire.ts';
+import { randomIncarnation } from '../../raft/incarnation.ts';
 import { asNodeId, createRandom } from '../../raft/index.ts';
-import { randomIncarnation } from '../../raft/life.ts';
 import { DirectTransport, type Wiring } from '../../replica/direct-transport.ts';
 import {
   type Addressed,

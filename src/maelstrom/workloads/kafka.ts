@@ -11,7 +11,7 @@ import type {
 } from '../../machine/logs.ts';
 import { logsKit } from '../../machine/logs-wire.ts';
 import { malformed } from '../errors.ts';
-import { abbreviate } from '../fault-log.ts';
+import { abbreviate } from '../malformed-line-log.ts';
 import type { Body } from '../message.ts';
 import type { Reply } from '../node.ts';
 import {

@@ -9,7 +9,7 @@ import {
   setKit,
 } from '../../machine/set.ts';
 import { malformed } from '../errors.ts';
-import { abbreviate } from '../fault-log.ts';
+import { abbreviate } from '../malformed-line-log.ts';
 import type { Body } from '../message.ts';
 import { asString, field, membersField } from '../request-fields.ts';
 import type { Asked, RequestType, Workload } from '../workload.ts';

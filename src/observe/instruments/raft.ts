@@ -9,7 +9,7 @@ import { nodeHealth } from './health.ts';
 import { type Instrument, observerOf } from './instrument.ts';
 import { registerLeadership } from './leadership.ts';
 import { registerLinks } from './links.ts';
-import { registerLogIndices } from './marks.ts';
+import { registerLogIndices } from './log-indices.ts';
 import { registerMessages } from './messages.ts';
 import { registerPeers } from './peers.ts';
 import { registerApplying, registerForwarding, registerProposals } from './proposals.ts';

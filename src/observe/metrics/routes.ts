@@ -1,7 +1,7 @@
 import { contentTypeOf, type Encoding } from './family.ts';
 import { allOk, describeOutcomes, type Probe, runChecks } from './health.ts';
 import { negotiate } from './negotiation.ts';
-import type { ScrapeCache } from './renderings.ts';
+import type { ScrapeCache } from './scrape-cache.ts';
 
 /** The contents that the routes show. */
 export interface Site {

@@ -6,8 +6,8 @@ import { defineProbe, type HealthCheck, type Probe } from './health.ts';
 import { openMetricsFormat } from './openmetrics-format.ts';
 import { bindWithFallback } from './port.ts';
 import type { Registry } from './registry.ts';
-import { ScrapeCache } from './renderings.ts';
 import { answer, type Reply, type Route, type Site, text } from './routes.ts';
+import { ScrapeCache } from './scrape-cache.ts';
 import { textFormat } from './text-format.ts';
 
 /** The limits for clients. A client that exceeds one is disconnected. */

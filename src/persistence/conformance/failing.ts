@@ -2,7 +2,7 @@
 
 import { type StoreRule, storeRule } from './rule.ts';
 import { command, commands, hardState, metaAt, text } from './samples.ts';
-import { assertThat, type StoreHarness, type StoreTester } from './trial.ts';
+import { assertThat, type StoreHarness, type StoreTester } from './store-tester.ts';
 
 /** A harness that can make the medium fail. */
 export interface FailingStoreHarness extends StoreHarness {

@@ -2,7 +2,7 @@
 
 import { type StoreRule, storeRule } from './rule.ts';
 import { bytes, chunk, command, commands, hardState, metaAt, text, truncate } from './samples.ts';
-import { assertThat, type StoreTester } from './trial.ts';
+import { assertThat, type StoreTester } from './store-tester.ts';
 
 const all = Number.POSITIVE_INFINITY;
 

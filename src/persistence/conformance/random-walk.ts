@@ -19,7 +19,7 @@ import {
   oddNames,
   truncate,
 } from './samples.ts';
-import { assertThat, type StoreTester } from './trial.ts';
+import { assertThat, type StoreTester } from './store-tester.ts';
 
 const stepsPerWalk = 250;
 

@@ -1,5 +1,5 @@
 import { isError } from '../../common/realm.ts';
-import { type StoreHarness, StoreTester } from './trial.ts';
+import { type StoreHarness, StoreTester } from './store-tester.ts';
 
 /** One conformance test for a `LogStore`, in a form that any test runner can run. */
 export interface StoreRule<Harness extends StoreHarness = StoreHarness> {

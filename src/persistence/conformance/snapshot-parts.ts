@@ -2,10 +2,10 @@
 
 import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
 import type { LogStore, OpenSnapshot, StoredLog } from '../log-store.ts';
+import { firstDifference, formatEntry, formatMeta, formatValue } from './format.ts';
 import { type StoreRule, storeRule } from './rule.ts';
 import { bytes, chunk, commands, hardState, metaAt, text } from './samples.ts';
-import { firstDifference, formatEntry, formatMeta, formatValue } from './shown.ts';
-import { assertThat } from './trial.ts';
+import { assertThat } from './store-tester.ts';
 
 const all = Number.POSITIVE_INFINITY;
 

@@ -15,7 +15,7 @@ import {
   text,
   truncate,
 } from './samples.ts';
-import { assertThat, type StoreTester } from './trial.ts';
+import { assertThat, type StoreTester } from './store-tester.ts';
 
 const all = Number.POSITIVE_INFINITY;
 

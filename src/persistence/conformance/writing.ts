@@ -12,7 +12,7 @@ import {
   oddNames,
   truncate,
 } from './samples.ts';
-import { assertThat, type ShutdownKind } from './trial.ts';
+import { assertThat, type ShutdownKind } from './store-tester.ts';
 
 const endings: readonly ShutdownKind[] = ['crash', 'close'];
 

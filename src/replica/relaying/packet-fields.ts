@@ -12,8 +12,8 @@
 import { isUint8Array } from '../../common/realm.ts';
 import { asNodeId, type NodeId } from '../../raft/index.ts';
 import { count, FieldFault, type Fields } from '../../raft/parsing/fields.ts';
+import type { SurveyWord } from './link-probe.ts';
 import type { Packet } from './packet.ts';
-import type { SurveyWord } from './survey.ts';
 
 /** The fields of a message. `type` determines which other fields are present. */
 export interface TypedFields extends Fields {

@@ -1,7 +1,7 @@
 /** The unit sent over one link: a direct message, a relayed message, or a link probe message (kind `survey`). */
 
 import type { NodeId } from '../../raft/index.ts';
-import type { SurveyWord } from './survey.ts';
+import type { SurveyWord } from './link-probe.ts';
 
 /** A packet on one link. `Payload` is an encoded message, which relay nodes forward without validating it. */
 export type Packet<Payload> =

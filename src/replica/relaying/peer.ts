@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../raft/index.ts';
 import type { Cancel } from '../clock.ts';
-import { FailureDetector, RecentNumbers } from './conversation.ts';
+import { FailureDetector, RecentNumbers } from './failure-detector.ts';
 
 export interface Peer {
   readonly id: NodeId;

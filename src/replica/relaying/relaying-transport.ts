@@ -12,15 +12,15 @@
  * The sender writes the path into a message, so the message passes each node at most once.
  */
 
+import { sequencesPerIncarnation } from '../../raft/incarnation.ts';
 import type { NodeId } from '../../raft/index.ts';
-import { sequencesPerIncarnation } from '../../raft/life.ts';
 import type { Cancel, Clock } from '../clock.ts';
 import type { PeerMessageKind } from '../parse-peer-message.ts';
-import { largeMessageBytes } from './conversation.ts';
-import { adoptReversePath, claimDirectLinkCheck, tryNextRoute } from './detours.ts';
+import { largeMessageBytes } from './failure-detector.ts';
+import { LinkProber } from './link-prober.ts';
 import type { Packet, RelayedPacket } from './packet.ts';
 import { cancelPathSwitch, createPeer, isDirect, type Peer } from './peer.ts';
-import { LinkProber } from './surveyor.ts';
+import { adoptReversePath, claimDirectLinkCheck, tryNextRoute } from './relay-routes.ts';
 
 /** The fields of a message that this transport uses. */
 export interface Addressed {

@@ -2,8 +2,8 @@
 
 import { gunzip, gunzipSync } from 'node:zlib';
 import type { Stream } from '../http2/stream.ts';
-import { ReassemblyBuffer } from '../kept-bytes.ts';
-import { type Account, unlimited } from '../shares.ts';
+import { type Account, unlimited } from '../memory-shares.ts';
+import { ReassemblyBuffer } from '../reassembly-buffer.ts';
 import { codes, GrpcError } from './status.ts';
 
 const prefixBytes = 5;

@@ -5,7 +5,7 @@ import type { Headers } from '../http2/header-table.ts';
 import { errors } from '../http2/protocol.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
-import { type Account, unlimited } from '../shares.ts';
+import { type Account, unlimited } from '../memory-shares.ts';
 import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 

@@ -8,7 +8,7 @@
 import type { Socket } from 'node:net';
 import { after } from '../../common/timers.ts';
 import { TransientMap } from '../../common/transient-map.ts';
-import { callBytes, type Share } from '../shares.ts';
+import { callBytes, type Share } from '../memory-shares.ts';
 import { FloodMeter } from './flood-meter.ts';
 import { checkDependency, checkFrame, checkSetting, withoutPadding } from './frame-checks.ts';
 import { type Frame, FrameReader } from './frame-reader.ts';
@@ -17,7 +17,6 @@ import { type HeaderBlock, HeaderBlocks } from './header-blocks.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HeaderEncoder } from './header-encoder.ts';
 import type { Headers } from './header-table.ts';
-import { ReadThrottle } from './intake.ts';
 import {
   closeTimeoutMs,
   initialReceiveWindowBytes,
@@ -40,6 +39,7 @@ import {
   settings,
   uint31At,
 } from './protocol.ts';
+import { ReadThrottle } from './read-throttle.ts';
 import { ReceiveWindow } from './receive-window.ts';
 import { checkNames, checkRequest } from './requests.ts';
 import { SendWindow } from './send-window.ts';

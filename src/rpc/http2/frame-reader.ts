@@ -1,6 +1,6 @@
 /** Parses HTTP/2 frames from a byte stream. A frame that lies within one chunk is not copied. */
 
-import { ReassemblyBuffer } from '../kept-bytes.ts';
+import { ReassemblyBuffer } from '../reassembly-buffer.ts';
 import {
   ConnectionFault,
   errors,

@@ -1,6 +1,6 @@
 /** Reassembles header blocks from HEADERS and CONTINUATION frames. */
 
-import { ReassemblyBuffer } from '../kept-bytes.ts';
+import { ReassemblyBuffer } from '../reassembly-buffer.ts';
 import type { Frame } from './frame-reader.ts';
 import { ConnectionFault, errors, flags, frameHeaderBytes, frames } from './protocol.ts';
 

@@ -1,7 +1,7 @@
 /** Collects the frames of one turn of the event loop, and writes them to the socket together. */
 
 import type { Socket } from 'node:net';
-import { acquireBlock, blockBytes, releaseBlock } from '../blocks.ts';
+import { acquireBlock, blockBytes, releaseBlock } from '../block-pool.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
 import { flushSoon } from './turn-budgets.ts';

@@ -2,7 +2,7 @@
 
 // Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
 import { setImmediate } from 'node:timers';
-import { releaseBlock } from '../blocks.ts';
+import { releaseBlock } from '../block-pool.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Headers } from './header-table.ts';
 import { errors, maxFrameBytes, maxWindowBytes, StreamFault } from './protocol.ts';

@@ -11,6 +11,7 @@ import { after, monotonicMs } from '../../common/timers.ts';
 import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
+import type { ClusterIdentity } from './cluster-identity.ts';
 import {
   isDefiniteRejection,
   isNotBegun,
@@ -20,10 +21,9 @@ import {
   shouldFailOver,
   storeErrorOf,
 } from './errors.ts';
-import type { FailoverConnection } from './lane.ts';
+import type { FailoverConnection } from './failover-connection.ts';
 import type { Login } from './login.ts';
 import { pause } from './pause.ts';
-import type { ClusterIdentity } from './same-store.ts';
 
 export interface CallOptions {
   /** Whether the request is safe to execute twice. If not, it is retried only if no server started processing it. */

@@ -8,11 +8,11 @@ import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { Call, type CallOptions, type TimedResponse } from './call.ts';
+import { ClusterIdentity } from './cluster-identity.ts';
 import type { Endpoint } from './endpoint.ts';
 import { StoreError } from './errors.ts';
-import { FailoverConnection } from './lane.ts';
+import { FailoverConnection } from './failover-connection.ts';
 import { type Credentials, Login } from './login.ts';
-import { ClusterIdentity } from './same-store.ts';
 
 const defaultTimeoutMs = 10_000;
 

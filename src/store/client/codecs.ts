@@ -9,7 +9,7 @@ import {
   usageError,
   wrongTypeError,
 } from './arguments.ts';
-import { signatures } from './forms.ts';
+import { signatures } from './signatures.ts';
 
 /** Converts values to bytes and back. */
 export interface Codec<Value> {

@@ -24,9 +24,9 @@ import {
 import { type Codec, fromByteString } from './codecs.ts';
 import { type Entry, toEntry, toStored, withContext } from './entries.ts';
 import type { Plan, PlannedOperation } from './expiry.ts';
-import { signatures } from './forms.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';
+import { signatures } from './signatures.ts';
 
 /** An exact number, or an exclusive lower or upper bound. */
 export type NumberTest = number | { readonly above: number } | { readonly below: number };

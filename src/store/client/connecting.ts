@@ -11,8 +11,8 @@ import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { frames } from '../../rpc/http2/protocol.ts';
 import type { Endpoint, TlsDialer } from './endpoint.ts';
 import { keepAlive } from './keepalive.ts';
+import { connectSecurely, UntrustedServerError, unknownIssuer } from './tls-connect.ts';
 import type { Tls } from './tls-options.ts';
-import { connectSecurely, UntrustedServerError, unknownIssuer } from './trusting.ts';
 
 /** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
 const stepTimeoutMs = 5000;

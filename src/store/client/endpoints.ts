@@ -5,7 +5,7 @@ import { systemHost, unixAddress, urlAddress, zoneHint } from '../../common/sock
 import { wrongTypeError } from './arguments.ts';
 import { dialerOf } from './connecting.ts';
 import type { Endpoint, TlsDialer } from './endpoint.ts';
-import { signatures } from './forms.ts';
+import { signatures } from './signatures.ts';
 import { readTls, type TlsNames } from './tls-options.ts';
 
 /** @throws TypeError when an address cannot be used */

@@ -7,7 +7,7 @@ import { type Event, eventTypes } from '../api/watch.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { fromStored } from './entries.ts';
 import { StoreError } from './errors.ts';
-import type { Subscription, WatchMultiplexer } from './watching.ts';
+import type { Subscription, WatchMultiplexer } from './watch-multiplexer.ts';
 
 /** A change of a key. `value` is the new value. */
 export type WatchEvent<Value> = {

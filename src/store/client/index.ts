@@ -23,11 +23,12 @@ import { checkHints, lastArgument } from './arguments.ts';
 import { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
 import { parseEndpoints } from './endpoints.ts';
-import { signatures } from './forms.ts';
 import type { Credentials } from './login.ts';
 import { settingsOf } from './settings.ts';
+import { signatures } from './signatures.ts';
 import { StoreClient } from './store.ts';
 
+export type { HoldOptions } from './acquire.ts';
 export { bytes, type Codec, json, text } from './codecs.ts';
 export type {
   Commit,
@@ -40,7 +41,6 @@ export type {
 export type { Entry } from './entries.ts';
 export { StoreError } from './errors.ts';
 export { Watch, type WatchEvent } from './events.ts';
-export type { HoldOptions } from './holding.ts';
 export type { Keys } from './keys.ts';
 export type { LeadingOptions } from './leading.ts';
 export { Hold, Lease, type PutOptions } from './lease.ts';

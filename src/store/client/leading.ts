@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { withAnySignal } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
+import type { HoldOptions } from './acquire.ts';
 import { StoreError } from './errors.ts';
-import type { HoldOptions } from './holding.ts';
 import type { Hold } from './lease.ts';
 import { pause } from './pause.ts';
 

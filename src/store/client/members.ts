@@ -17,7 +17,7 @@ import { numberOf, optionsAt, type Signature, wrongTypeError } from './arguments
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
-import { signatures } from './forms.ts';
+import { signatures } from './signatures.ts';
 
 /** A member of a store. */
 export interface Member {

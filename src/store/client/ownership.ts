@@ -22,7 +22,7 @@ import { getOperation, putOperation, targets } from './commit.ts';
 import { StoreError } from './errors.ts';
 import { prefixSpan, type Span } from './keys.ts';
 import type { Hold } from './lease.ts';
-import type { WatchMultiplexer } from './watching.ts';
+import type { WatchMultiplexer } from './watch-multiplexer.ts';
 
 export interface OwnershipOptions {
   readonly channel: Channel;

@@ -6,9 +6,9 @@ import { onlyAsync } from './arguments.ts';
 import type { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
 import { type Entry, toEntry } from './entries.ts';
-import { signatures } from './forms.ts';
 import type { Span } from './keys.ts';
 import { type ResolvedReadOptions, read } from './reading.ts';
+import { signatures } from './signatures.ts';
 
 /** The entries of some keys, for `for await`. */
 export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {

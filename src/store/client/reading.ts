@@ -11,7 +11,7 @@ import {
   signalOf,
 } from './arguments.ts';
 import type { Channel } from './channel.ts';
-import { signatures } from './forms.ts';
+import { signatures } from './signatures.ts';
 
 /** The options of a read. */
 export interface ReadOptions {

@@ -2,8 +2,8 @@
 
 import { fieldsOf, type Signature, usageError } from './arguments.ts';
 import { type Codec, checkCodec, text } from './codecs.ts';
-import { signatures } from './forms.ts';
 import type { Credentials } from './login.ts';
+import { signatures } from './signatures.ts';
 
 export interface Settings<Value> {
   readonly auth: Credentials | undefined;

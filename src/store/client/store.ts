@@ -13,6 +13,14 @@ import {
   txnResponse,
 } from '../api/kv.ts';
 import {
+  acquire,
+  type HoldOptions,
+  nameOf,
+  type OwnershipStrategy,
+  type ResolvedHoldOptions,
+  resolveHoldOptions,
+} from './acquire.ts';
+import {
   booleanOf,
   integerOf,
   keyOf,
@@ -40,15 +48,6 @@ import { StoreError } from './errors.ts';
 import { toEvent, Watch } from './events.ts';
 import { Expiry, ttlOf } from './expiry.ts';
 import { follow } from './following.ts';
-import { signatures } from './forms.ts';
-import {
-  acquire,
-  type HoldOptions,
-  nameOf,
-  type OwnershipStrategy,
-  type ResolvedHoldOptions,
-  resolveHoldOptions,
-} from './holding.ts';
 import { type Keys, keysOf, prefixSpan, type Span } from './keys.ts';
 import { type LeadingOptions, printerFor, whileLeading } from './leading.ts';
 import {
@@ -77,9 +76,10 @@ import {
   read,
   resolveReadOptions,
 } from './reading.ts';
+import { signatures } from './signatures.ts';
 import { claimTick, tickOf } from './ticks.ts';
 import { type Transaction, transact } from './transaction.ts';
-import { WatchMultiplexer } from './watching.ts';
+import { WatchMultiplexer } from './watch-multiplexer.ts';
 
 /** A client of a store, or of etcd. Each method throws a TypeError for an argument that it cannot use. */
 export class StoreClient<Value> {

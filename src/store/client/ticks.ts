@@ -20,7 +20,7 @@ import type { Channel } from './channel.ts';
 import { fromByteString } from './codecs.ts';
 import { getOperation, targets } from './commit.ts';
 import { StoreError } from './errors.ts';
-import { signatures } from './forms.ts';
+import { signatures } from './signatures.ts';
 
 /** A tick that is further in the future was claimed with a wrong clock, and would stop its job silently. */
 const maxAheadMs = 3_600_000;

@@ -20,7 +20,7 @@ import {
 import type { Revoked } from '../x509/revoked.ts';
 import { checkHints, usageError, wrongTypeError } from './arguments.ts';
 import { CrlWarnings } from './crl-warnings.ts';
-import { signatures } from './forms.ts';
+import { signatures } from './signatures.ts';
 
 /** The names of the settings in error messages. */
 export interface TlsNames {

@@ -17,12 +17,12 @@ import type { Channel } from './channel.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
 import type { Expiry } from './expiry.ts';
-import { signatures } from './forms.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';
 import { pause } from './pause.ts';
 import { Read } from './read.ts';
 import { limitOf } from './reading.ts';
+import { signatures } from './signatures.ts';
 
 /**
  * The operations of a transaction. All reads use one revision, and see the transaction's own writes. The writes are

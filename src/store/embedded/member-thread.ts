@@ -5,8 +5,8 @@
 
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { backgroundIo, sharedBudget } from '../../common/background-io.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { backgroundIo, sharedBudget } from '../../common/side-work.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import { systemTimers } from '../../common/system-timers.ts';
 import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';

@@ -23,6 +23,7 @@ import {
 } from './paths.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import { RecentChanges } from './recent-changes.ts';
+import { RefCount } from './ref-count.ts';
 import {
   type Bytes,
   type DeleteRequest,
@@ -40,7 +41,6 @@ import { pairsIn, Scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
 import { awaited, type Steps } from './steps.ts';
-import { RefCount } from './use-count.ts';
 import { isPair, pairOf, textOf } from './values.ts';
 import {
   bytesOf,

@@ -1,9 +1,9 @@
 /** A worker thread that runs one member. ../embedded/member-thread.ts starts it. */
 
 import { type MessagePort, parentPort, threadId, workerData } from 'node:worker_threads';
+import { backgroundIo } from '../../common/background-io.ts';
 import { Phrase, type Text } from '../../common/phrase.ts';
 import { textOf } from '../../common/phrased-error.ts';
-import { backgroundIo } from '../../common/side-work.ts';
 import { after } from '../../common/timers.ts';
 import type { Access, Report, Request, ThreadData } from '../embedded/messages.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/config/flags.ts';

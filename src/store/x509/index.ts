@@ -8,13 +8,12 @@ export {
   keyIn,
   missingBlockError,
 } from './files.ts';
-export { hostsOf, revocationFault, type Trust, verifyClient, verifyServer } from './judge.ts';
 export { matchesHost, type Names } from './names.ts';
 export { caOption, certOption, exactCertOption, withSecurityLevel } from './openssl.ts';
 export { opensslFault, type Verified } from './openssl-verdict.ts';
+export { parseAndCheck, pathOf, peerChains } from './peer-chains.ts';
 export { type Block, isCutOff, pemOf } from './pem.ts';
 export { type Crl, coversPath, crlsIn, type Revoked, revokedBy, revokedIn } from './revoked.ts';
-export { parseAndCheck, pathOf, peerChains } from './shown-chains.ts';
 export { readWithTrust } from './trust-settings.ts';
 export {
   allows,
@@ -24,3 +23,4 @@ export {
   type VerifyFailure,
   verify,
 } from './verify.ts';
+export { hostsOf, revocationFault, type Trust, verifyClient, verifyServer } from './verify-peer.ts';

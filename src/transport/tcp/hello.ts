@@ -11,7 +11,7 @@ import {
   zoneHint,
 } from '../../common/socket-address.ts';
 import { connectUnenforced } from '../../common/tls-connect.ts';
-import { dialOptions } from './call-options.ts';
+import { dialOptions } from './dial-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 /**

@@ -10,7 +10,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
-import { HandshakeDeltas } from '../greeting-changes.ts';
+import { HandshakeDeltas } from '../handshake-deltas.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
 import { ConnectionFault, dialFault, timeoutOf } from './faults.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
-import { freeAddresses } from '../../transport/tcp-world.ts';
+import { freeAddresses } from '../../transport/tcp-helpers.ts';
 
 const page = readdirSync(repositoryFile('docs/library'))
   .filter((name) => name !== 'engine.md')

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Ended, hangMs, repositoryFile, run } from '../../support/process.ts';
 import { deepUnless } from '../../support/tiers.ts';
-import { documentedRunsIn } from './shown.ts';
+import { documentedRunsIn } from './documented-runs.ts';
 
 const shown = documentedRunsIn('examples/README.md');
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
-import { documentedRunsIn } from './shown.ts';
+import { documentedRunsIn } from './documented-runs.ts';
 
 /** Two replicas can create the cluster and bill before the third one has started. */
 const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTimeout(go, 3000));`;

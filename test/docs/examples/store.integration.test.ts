@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { needsEtcd, startEtcd } from '../../store/client/stores.ts';
 import { Members } from '../../store/server/members.ts';
 import { repositoryFile, run } from '../../support/process.ts';
-import { documentedRunsIn } from './shown.ts';
+import { documentedRunsIn } from './documented-runs.ts';
 
 const shown = documentedRunsIn('examples/store/README.md');
 

@@ -9,7 +9,7 @@ import { diffLines } from '../../scenarios/diff.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { GuideError } from './blocks.ts';
 import { readGuide } from './chapter.ts';
-import { regenerate } from './renew.ts';
+import { regenerate } from './regenerate.ts';
 
 /** Fails without a stack trace, because the error is in the chapter rather than in this file. */
 function failWith(message: string): never {

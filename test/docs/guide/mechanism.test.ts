@@ -11,7 +11,7 @@ import { diffOf, exhibitOf } from './exhibits.ts';
 import { structureProblems } from './form.ts';
 import { takePart } from './part.ts';
 import { brokenReferences } from './references.ts';
-import { regenerate } from './renew.ts';
+import { regenerate } from './regenerate.ts';
 import { fold } from './wrap.ts';
 
 /** Runs the generator on a chapter with a single block, and returns that block's new contents. */

@@ -12,7 +12,7 @@ import {
   type Member,
   SumMemoryStore,
   submit,
-} from '../../replica/world.ts';
+} from '../../replica/replica-cluster.ts';
 import { type MeasuredWorld, measured } from './measured-world.ts';
 
 const stepDowns = (world: MeasuredWorld, member: Member, reason: string) =>

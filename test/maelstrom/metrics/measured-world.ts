@@ -8,7 +8,7 @@ import {
   type ReplicaCluster,
   type ReplicaClusterOptions,
   start,
-} from '../../replica/world.ts';
+} from '../../replica/replica-cluster.ts';
 import { Scrape } from './scrape.ts';
 
 export interface MeasuredWorld extends ReplicaCluster {

@@ -12,7 +12,7 @@ import {
   SumMemoryStore,
   submit,
   sum,
-} from '../../replica/world.ts';
+} from '../../replica/replica-cluster.ts';
 import { measured } from './measured-world.ts';
 
 test('metrics: the commit duration is one round trip, and only the leader records it', async () => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultSettings } from '../../../src/raft/index.ts';
-import { add, leaderAndFollower, SumMemoryStore, submit } from '../../replica/world.ts';
+import { add, leaderAndFollower, SumMemoryStore, submit } from '../../replica/replica-cluster.ts';
 import { type MeasuredWorld, measured } from './measured-world.ts';
 
 const settings = {

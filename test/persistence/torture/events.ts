@@ -1,6 +1,9 @@
 /** The messages of a process that writes to a store, line by line. */
 
-import type { ExpectedWrites, Pending } from '../../../src/persistence/conformance/ledger.ts';
+import type {
+  ExpectedWrites,
+  Pending,
+} from '../../../src/persistence/conformance/expected-writes.ts';
 import type { StoredState, StoreWrite } from '../../../src/persistence/log-store.ts';
 import type { SnapshotMeta } from '../../../src/raft/index.ts';
 

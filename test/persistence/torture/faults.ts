@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ExpectedWrites } from '../../../src/persistence/conformance/ledger.ts';
+import { ExpectedWrites } from '../../../src/persistence/conformance/expected-writes.ts';
 import { command } from '../../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../../src/persistence/file-store.ts';
 import type { StoredState } from '../../../src/persistence/log-store.ts';

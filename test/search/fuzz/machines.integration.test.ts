@@ -13,7 +13,7 @@ import {
   type AnyKit,
   type MachineFixture,
   machineFixtures,
-} from '../../machine/drawn-operations.ts';
+} from '../../machine/random-operations.ts';
 import { happens, jsonText, pick } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere, mutateBytes } from './mutators.ts';

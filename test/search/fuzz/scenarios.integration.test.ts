@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { expectations, nodeExpectations } from '../../../src/lab/simulate/scenario/expectations.ts';
-import { ScriptError } from '../../../src/lab/simulate/scenario/fault.ts';
 import { messageKinds } from '../../../src/lab/simulate/scenario/messages.ts';
 import { commands, runScenario } from '../../../src/lab/simulate/scenario/run.ts';
 import { parseScenario, type Scenario } from '../../../src/lab/simulate/scenario/script.ts';
+import { ScriptError } from '../../../src/lab/simulate/scenario/script-error.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import { readScenarios } from '../../scenarios/collection.ts';
 import { happens, oddNames, oddNumerals, pick, several } from './generators.ts';

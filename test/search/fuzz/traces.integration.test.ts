@@ -9,7 +9,7 @@ import { checkTrace } from '../../../src/lab/check/invariants/trace-check.ts';
 import { drawPlan } from '../../../src/lab/simulate/raft/plan.ts';
 import { runPlan } from '../../../src/lab/simulate/raft/simulate.ts';
 import { simulationHeader } from '../../../src/lab/simulate/raft/trace.ts';
-import { TraceFormatter } from '../../../src/lab/simulate/shrinking/trace-words.ts';
+import { TraceFormatter } from '../../../src/lab/simulate/shrinking/trace-formatter.ts';
 import {
   encodeEvent,
   encodeHeader,

@@ -1,7 +1,7 @@
 /** Fuzzes a node's network input, and the encoding of state machine values. */
 
 import assert from 'node:assert/strict';
-import { type Handshake, parseHandshake } from '../../../src/identity/greeting.ts';
+import { type Handshake, parseHandshake } from '../../../src/identity/handshake.ts';
 import { mergeRecords } from '../../../src/identity/record.ts';
 import { loggedFormat } from '../../../src/library/logged-command.ts';
 import { jsonFormat } from '../../../src/machine/json-format.ts';

@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { connect, type StoreClient, type StoreError } from '../../../src/store/client/index.ts';
-import { WatchMultiplexer } from '../../../src/store/client/watching.ts';
+import { WatchMultiplexer } from '../../../src/store/client/watch-multiplexer.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 

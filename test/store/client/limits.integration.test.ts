@@ -9,7 +9,7 @@ import { runInNewContext } from 'node:vm';
 import { keyValue } from '../../../src/store/api/kv.ts';
 import { leaseGrantResponse } from '../../../src/store/api/lease.ts';
 import { connect, type StoreClient, Watch } from '../../../src/store/client/index.ts';
-import type { Subscription } from '../../../src/store/client/watching.ts';
+import type { Subscription } from '../../../src/store/client/watch-multiplexer.ts';
 import { framed } from '../../rpc/framed.ts';
 import { hangMs } from '../../support/process.ts';
 

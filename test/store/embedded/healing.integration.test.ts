@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { firstOf, flipBit } from '../../library/damaged-site.ts';
 import { hangMs } from '../../support/process.ts';
-import { freeAddresses, until } from '../../transport/tcp-world.ts';
+import { freeAddresses, until } from '../../transport/tcp-helpers.ts';
 
 async function site(t: TestContext) {
   const root = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));

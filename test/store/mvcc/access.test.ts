@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { AccessControl, permissionTypes } from '../../../src/store/mvcc/access.ts';
+import { Authorizer } from '../../../src/store/mvcc/authorizer.ts';
 import { Leases } from '../../../src/store/mvcc/leases.ts';
 import { type Keys, rangeOf } from '../../../src/store/mvcc/requests.ts';
-import { Authorizer } from '../../../src/store/mvcc/rights.ts';
 
 /** A store with root, and a user who has one role. */
 function withUser(): AccessControl {

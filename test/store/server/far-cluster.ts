@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { Hosts } from '../../../src/lab/ground/network/hosts.ts';
 import { type Link, perfectLink } from '../../../src/lab/ground/network/wire.ts';
+import { ActiveFaults } from '../../../src/lab/simulate/store/active-faults.ts';
 import { Connection } from '../../../src/lab/simulate/store/connection.ts';
-import { Rng } from '../../../src/lab/simulate/store/dice.ts';
 import { Machine, peerUrlOf } from '../../../src/lab/simulate/store/machine.ts';
+import { Rng } from '../../../src/lab/simulate/store/rng.ts';
 import type { DrawnThresholds } from '../../../src/lab/simulate/store/thresholds.ts';
-import { ActiveFaults } from '../../../src/lab/simulate/store/troubles.ts';
 import { World } from '../../../src/lab/simulate/store/world.ts';
 import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect, createServer, type SecureVersion, type TlsOptions } from 'node:tls';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { connectSecurely } from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
-import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
 import { askNode, parseAddress, type Reply } from '../../../src/transport/index.ts';
@@ -22,7 +22,7 @@ import {
   freeAddresses,
   listening,
   openTestNode,
-} from '../../transport/tcp-world.ts';
+} from '../../transport/tcp-helpers.ts';
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
 import { type Case, cases, inboundCases } from './chains.ts';

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect, createServer, type SecureVersion, type Server } from 'node:tls';
 import { pathToFileURL } from 'node:url';
+import type * as Trusting from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
-import type * as Trusting from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import type * as Certificates from '../../../src/store/server/tls/certificates.ts';
 import { askNode, parseAddress } from '../../../src/transport/index.ts';
@@ -21,7 +21,7 @@ import {
   freeAddresses,
   listening,
   openTestNode,
-} from '../../transport/tcp-world.ts';
+} from '../../transport/tcp-helpers.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
 import {
   address,

@@ -8,7 +8,6 @@ import { describe, type TestContext, test } from 'node:test';
 import { earlierVersion, releases } from '../../store/server/earlier-version.ts';
 import { hangMs } from '../../support/process.ts';
 import { isDeep } from '../../support/tiers.ts';
-import { withStableLeader } from './calm.ts';
 import { Cluster, eventually, ownStore } from './cluster.ts';
 import { alarmsOf, askDoctor, namesSlowLink, showsRoundTrips } from './doctor.ts';
 import { type Link, whyNoEmulator } from './emulator.ts';
@@ -23,6 +22,7 @@ import {
   shortLog,
   writeLarge,
 } from './scenarios.ts';
+import { withStableLeader } from './stable-leader.ts';
 
 const networks = {
   far: { roundTripMs: 600 },

@@ -5,7 +5,7 @@ import { parseAllDocuments } from 'yaml';
 import { TestCa } from '../../store/client/certificates.ts';
 import { Members } from '../../store/server/members.ts';
 import { deepTest } from '../../support/tiers.ts';
-import { until } from '../../transport/tcp-world.ts';
+import { until } from '../../transport/tcp-helpers.ts';
 import { deployFile } from '../deploy/files.ts';
 import { ApiServer, type Resource } from './api-server.ts';
 

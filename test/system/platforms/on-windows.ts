@@ -16,7 +16,7 @@ import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { Sum } from '../../library/cluster.ts';
 import { firstOf, flipBit } from '../../library/damaged-site.ts';
 import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
-import { freeAddresses, until } from '../../transport/tcp-world.ts';
+import { freeAddresses, until } from '../../transport/tcp-helpers.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright Zoë '));
 after(() => rmSync(root, { recursive: true }));

@@ -18,7 +18,7 @@ import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, PersistEffect } from '../../../raft/index.ts';
 import { ClusterInvariants } from './cluster-invariants.ts';
 import { DurableLog } from './durable-log.ts';
-import { SpecificationChecker } from './second-opinion.ts';
+import { SpecificationChecker } from './specification-checker.ts';
 
 /** A rule violation, or a divergence between a replayed core and the trace. */
 export interface TraceViolation {

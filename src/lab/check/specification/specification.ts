@@ -51,13 +51,13 @@ import {
   type Node,
   ReadIndexRequests,
 } from './node.ts';
+import { checkMessage, noteSent } from './outgoing-messages.ts';
 import { checkCompletedProposals, checkRejection } from './proposals.ts';
 import { isSameMembership } from './quorums.ts';
 import { checkReadReady, confirmReads, noteRead, noteReadMessage } from './reads.ts';
 import { SentMessages } from './sent-messages.ts';
 import { checkCompaction, checkTakeSnapshot, noteNotTaken, noteTaken } from './snapshots.ts';
 import type { EffectView, InputView } from './step-view.ts';
-import { checkMessage, noteSent } from './truth.ts';
 import type { MembershipAtView, NodeView } from './view.ts';
 import { assertRule, SpecificationViolation } from './violation.ts';
 import { checkRestart, checkWrite, noteDurable } from './writes.ts';

@@ -6,9 +6,9 @@
 
 import { type Disk, partsOf } from './disk.ts';
 import { type ClusterState, durableUpTo, type Node } from './node.ts';
+import { noteSent } from './outgoing-messages.ts';
 import { checkChunk } from './snapshots.ts';
 import type { WriteView } from './step-view.ts';
-import { noteSent } from './truth.ts';
 import type { NodeView } from './view.ts';
 import { assertRule } from './violation.ts';
 

@@ -5,10 +5,10 @@
  */
 
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
-import type { WorkloadDefinition } from './bench-workload.ts';
-import { strictProtocol, validateList, validateReplyFields } from './closed-protocol.ts';
-import { checkSetWorkload, setClaim } from './set-judgement.ts';
+import { checkSetWorkload, setClaim } from './set-check.ts';
+import { strictProtocol, validateList, validateReplyFields } from './strict-protocol.ts';
 import { makeTopology } from './topology.ts';
+import type { WorkloadDefinition } from './workload-definition.ts';
 
 export const broadcast: WorkloadDefinition = {
   name: 'broadcast',

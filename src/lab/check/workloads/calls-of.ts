@@ -2,7 +2,7 @@
 
 import type { Json } from '../../../machine/json.ts';
 import { type Call, MalformedHistory } from '../checker/index.ts';
-import type { CheckContext, ClientEvent } from './bench-workload.ts';
+import type { CheckContext, ClientEvent } from './workload-definition.ts';
 
 /** An operation with its request and its result. */
 export interface TracedCall extends Call {

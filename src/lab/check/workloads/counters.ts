@@ -6,9 +6,9 @@
 
 import { nextInteger } from '../../../raft/index.ts';
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
-import type { WorkloadDefinition } from './bench-workload.ts';
-import { strictProtocol, validateInteger } from './closed-protocol.ts';
-import { checkCounterWorkload, counterClaim } from './counter-judgement.ts';
+import { checkCounterWorkload, counterClaim } from './counter-check.ts';
+import { strictProtocol, validateInteger } from './strict-protocol.ts';
+import type { WorkloadDefinition } from './workload-definition.ts';
 
 /** @param leastDelta the smallest delta of an add; the greatest is 4 */
 function counter(name: string, minDelta: number): WorkloadDefinition {

@@ -1,16 +1,16 @@
 /** The echo workload as in Maelstrom: a node must return each string unchanged. */
 
 import { nextInteger } from '../../../raft/index.ts';
+import { answered, callsOf } from './calls-of.ts';
+import { describeClient, describeFindings, truncate } from './describe-calls.ts';
+import { strictProtocol } from './strict-protocol.ts';
+import { textOf } from './value-text.ts';
 import type {
   CheckContext,
   ClientEvent,
   WorkloadDefinition,
   WorkloadResult,
-} from './bench-workload.ts';
-import { describeClient, describeFindings, truncate } from './call-words.ts';
-import { answered, callsOf } from './calls-of.ts';
-import { strictProtocol } from './closed-protocol.ts';
-import { textOf } from './value-text.ts';
+} from './workload-definition.ts';
 
 function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
   const echoes = answered(callsOf(events, context.lineOf), 'echo');

@@ -4,9 +4,9 @@
  */
 
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
-import type { WorkloadDefinition } from './bench-workload.ts';
-import { strictProtocol, validateList } from './closed-protocol.ts';
-import { checkSetWorkload, setClaim } from './set-judgement.ts';
+import { checkSetWorkload, setClaim } from './set-check.ts';
+import { strictProtocol, validateList } from './strict-protocol.ts';
+import type { WorkloadDefinition } from './workload-definition.ts';
 
 export const gSet: WorkloadDefinition = {
   name: 'g-set',

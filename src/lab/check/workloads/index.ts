@@ -1,6 +1,5 @@
 /** All workloads of the test harness, by their names in `--workload`. */
 
-import type { WorkloadDefinition } from './bench-workload.ts';
 import { broadcast } from './broadcast.ts';
 import { gCounter, pnCounter } from './counters.ts';
 import { echo } from './echo.ts';
@@ -10,6 +9,7 @@ import { linKv } from './lin-kv.ts';
 import { txnListAppend } from './txn-list-append.ts';
 import { txnRwRegister } from './txn-rw-register.ts';
 import { uniqueIds } from './unique-ids.ts';
+import type { WorkloadDefinition } from './workload-definition.ts';
 
 export const workloads: readonly WorkloadDefinition[] = [
   linKv,

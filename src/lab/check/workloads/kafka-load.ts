@@ -9,8 +9,8 @@ import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
 import type { Workload } from '../../ground/workload/workload.ts';
-import type { WorkloadOptions } from './bench-workload.ts';
 import { KeyPool } from './key-pool.ts';
+import type { WorkloadOptions } from './workload-definition.ts';
 
 /** The chance, for each operation, that a client is assigned other keys. */
 const assignChance = 1 / 16;

@@ -9,11 +9,11 @@ import {
   type Placed,
   reasonsOfKafka,
 } from '../checker/index.ts';
-import type { CheckContext, WorkloadDefinition, WorkloadResult } from './bench-workload.ts';
 import { callsOf, type TracedCall } from './calls-of.ts';
-import { strictProtocol, validateList } from './closed-protocol.ts';
 import { KafkaLoad, messagesIn } from './kafka-load.ts';
+import { strictProtocol, validateList } from './strict-protocol.ts';
 import { textOf } from './value-text.ts';
+import type { CheckContext, WorkloadDefinition, WorkloadResult } from './workload-definition.ts';
 
 /** A model that Maelstrom does not have: the offsets of a key are 0, 1, 2 and so on. */
 const contiguousOffsets = 'contiguous-offsets';

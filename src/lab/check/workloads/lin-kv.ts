@@ -12,14 +12,14 @@ import { nextInteger, type Random } from '../../../raft/index.ts';
 import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
 import type { Protocol, Workload } from '../../ground/workload/workload.ts';
 import { checkHistory, describeResult } from '../checker/index.ts';
+import { asCheckerHistory } from './checker-history.ts';
+import { strictProtocol } from './strict-protocol.ts';
 import type {
   CheckContext,
   ClientEvent,
   WorkloadDefinition,
   WorkloadResult,
-} from './bench-workload.ts';
-import { asCheckerHistory } from './checker-history.ts';
-import { strictProtocol } from './closed-protocol.ts';
+} from './workload-definition.ts';
 
 /**
  * The next operation of a client. `value` is the value to write, or [from, to]; null for a read.

@@ -19,17 +19,17 @@ import {
   type TransactionsResult,
 } from '../checker/index.ts';
 import { ruledOutBy } from '../checker/transactions/models.ts';
+import { callsOf, type TracedCall } from './calls-of.ts';
+import { KeyPool } from './key-pool.ts';
+import { strictProtocol } from './strict-protocol.ts';
+import { textOf } from './value-text.ts';
 import type {
   CheckContext,
   WorkloadDefinition,
   WorkloadOptions,
   WorkloadResult,
   WorkloadSetup,
-} from './bench-workload.ts';
-import { callsOf, type TracedCall } from './calls-of.ts';
-import { strictProtocol } from './closed-protocol.ts';
-import { KeyPool } from './key-pool.ts';
-import { textOf } from './value-text.ts';
+} from './workload-definition.ts';
 
 /** One step of a transaction: the verb, the key, and the value to write; null for a read. */
 type Step = readonly [verb: string, key: Json, value: Json];

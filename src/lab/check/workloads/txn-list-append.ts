@@ -1,9 +1,9 @@
 /** Maelstrom's txn-list-append: transactions that read lists and append to them. */
 
 import { checkListAppend } from '../checker/index.ts';
-import type { WorkloadDefinition } from './bench-workload.ts';
 import { transactionWorkload } from './transactions.ts';
 import { textOf } from './value-text.ts';
+import type { WorkloadDefinition } from './workload-definition.ts';
 
 export const txnListAppend: WorkloadDefinition = transactionWorkload<readonly string[]>({
   name: 'txn-list-append',

@@ -1,9 +1,9 @@
 /** Maelstrom's txn-rw-register: transactions that read and write registers. */
 
 import { checkRwRegister, MalformedHistory, type RegisterTransaction } from '../checker/index.ts';
-import type { WorkloadDefinition } from './bench-workload.ts';
 import { transactionWorkload } from './transactions.ts';
 import { textOf } from './value-text.ts';
+import type { WorkloadDefinition } from './workload-definition.ts';
 
 export const txnRwRegister: WorkloadDefinition = transactionWorkload<string | null>({
   name: 'txn-rw-register',

@@ -1,16 +1,16 @@
 /** The unique-ids workload: nodes generate ids, and no id may occur twice. */
 
 import { findRepeatedIds } from '../checker/index.ts';
+import { answered, callsOf } from './calls-of.ts';
+import { describeClient, describeFindings, maxDescribed, truncate } from './describe-calls.ts';
+import { strictProtocol } from './strict-protocol.ts';
+import { textOf } from './value-text.ts';
 import type {
   CheckContext,
   ClientEvent,
   WorkloadDefinition,
   WorkloadResult,
-} from './bench-workload.ts';
-import { describeClient, describeFindings, maxDescribed, truncate } from './call-words.ts';
-import { answered, callsOf } from './calls-of.ts';
-import { strictProtocol } from './closed-protocol.ts';
-import { textOf } from './value-text.ts';
+} from './workload-definition.ts';
 
 function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
   const given = answered(callsOf(events, context.lineOf), 'generate').map((call) => ({

@@ -5,7 +5,7 @@
  * separately.
  */
 
-import { abbreviate } from './brief.ts';
+import { abbreviate } from './abbreviate.ts';
 
 /** The maximum number of distinct warnings whose text is kept. Further warnings are only counted. */
 const maxDistinct = 20;

@@ -8,7 +8,7 @@ import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.t
 import type { RunFiles } from '../../run/recorded/files.ts';
 import { RunFault } from '../../run/recorded/run-fault.ts';
 import { workloadIn } from '../../run/recorded/workload-in.ts';
-import { abbreviate } from './brief.ts';
+import { abbreviate } from './abbreviate.ts';
 import { extractNodeError, findingsIn, type LogFindings } from './log-warnings.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';
 

@@ -3,9 +3,9 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { RunFiles } from '../../run/recorded/files.ts';
-import { readHarnessOutcome } from './bench-outcome.ts';
 import { type ChildResult, type Interrupt, runChild } from './child-run.ts';
 import { commandOf, flagsOf } from './command.ts';
+import { readHarnessOutcome } from './harness-outcome.ts';
 import type { Environment } from './installation.ts';
 import { type LogFindings, mergeFindings, type Warning } from './log-warnings.ts';
 import { readMaelstromOutcome } from './maelstrom-results.ts';

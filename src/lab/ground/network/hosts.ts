@@ -8,7 +8,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Network, TcpNetwork } from '../../../transport/index.ts';
 import { ConnectionFault } from '../../../transport/index.ts';
 import { LinkMeter } from '../../../transport/link-meter.ts';
-import type { Reply } from '../../../transport/tcp/ask.ts';
+import type { Reply } from '../../../transport/tcp/discovery.ts';
 import { maxClosedPortRetryMs, maxRetryMs } from '../../../transport/tcp/options.ts';
 import {
   Connection,

@@ -2,7 +2,10 @@
 
 import type { Json } from '../../../machine/json.ts';
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
-import type { WorkloadDefinition, WorkloadOptions } from '../../check/workloads/bench-workload.ts';
+import type {
+  WorkloadDefinition,
+  WorkloadOptions,
+} from '../../check/workloads/workload-definition.ts';
 import type { FaultKind } from '../../ground/faults/nemesis.ts';
 import type { AvailabilityBound } from '../../ground/history/availability-bound.ts';
 import type { Statistics } from '../../ground/history/statistics.ts';

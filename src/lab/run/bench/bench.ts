@@ -26,7 +26,7 @@ import {
 import { createRandom } from '../../../raft/index.ts';
 import { type Cancel, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import type { WorkloadSetup } from '../../check/workloads/bench-workload.ts';
+import type { WorkloadSetup } from '../../check/workloads/workload-definition.ts';
 import { startLeaderIsolation } from '../../ground/faults/leader-isolation.ts';
 import { type FaultEvent, faultKinds, startNemesis } from '../../ground/faults/nemesis.ts';
 import { History, type HistoryEvent } from '../../ground/history/history.ts';

@@ -4,7 +4,7 @@ import type {
   CheckContext,
   WorkloadDefinition,
   WorkloadResult,
-} from '../../check/workloads/bench-workload.ts';
+} from '../../check/workloads/workload-definition.ts';
 import {
   type AvailabilityBound,
   availabilityBound,

@@ -1,7 +1,7 @@
 /** Sends each node its setup request, such as its neighbours, before clients begin. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { SetUpRequest } from '../../check/workloads/bench-workload.ts';
+import type { SetUpRequest } from '../../check/workloads/workload-definition.ts';
 import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
 import { Client } from '../../ground/workload/client.ts';
 import { MalformedReply } from '../../ground/workload/workload.ts';

@@ -3,9 +3,12 @@
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import { harnessTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { WorkloadDefinition, WorkloadResult } from '../../check/workloads/bench-workload.ts';
 import { findWorkload, workloads } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
+import type {
+  WorkloadDefinition,
+  WorkloadResult,
+} from '../../check/workloads/workload-definition.ts';
 import { plural } from '../../ground/counts.ts';
 import {
   type AnswersAlone,

@@ -2,7 +2,10 @@
 
 import { type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
 import { lineCounter } from '../../check/checker/line-counter.ts';
-import type { WorkloadDefinition, WorkloadResult } from '../../check/workloads/bench-workload.ts';
+import type {
+  WorkloadDefinition,
+  WorkloadResult,
+} from '../../check/workloads/workload-definition.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { at, numberIn, textIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';

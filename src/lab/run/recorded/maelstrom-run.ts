@@ -4,8 +4,11 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { WorkloadDefinition, WorkloadResult } from '../../check/workloads/bench-workload.ts';
 import { findWorkload } from '../../check/workloads/index.ts';
+import type {
+  WorkloadDefinition,
+  WorkloadResult,
+} from '../../check/workloads/workload-definition.ts';
 import { plural } from '../../ground/counts.ts';
 import {
   availabilityBound,

@@ -3,9 +3,9 @@
 import type { Json } from '../../../machine/json.ts';
 import { plainWord } from '../../check/checker/event-fields.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { WorkloadDefinition } from '../../check/workloads/bench-workload.ts';
 import { findWorkload } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
+import type { WorkloadDefinition } from '../../check/workloads/workload-definition.ts';
 import { fieldsIn } from './history-events.ts';
 
 /** Functions and transaction steps that identify a workload. */

@@ -2,7 +2,7 @@
 
 import { isCurrentIncarnation, type MemberCopy, takeStaleCopy } from './copying.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';
-import { WorstCaseRestart } from './worst-order.ts';
+import { WorstCaseRestart } from './worst-case-restart.ts';
 
 /**
  * Runs a clone from a stale copy. Other faults may partition or stop the real member, and an up-to-date copy could then

@@ -10,7 +10,7 @@ import {
   corruptionKinds,
   filesIn,
   pickFile,
-} from './file-harm.ts';
+} from './file-corruption.ts';
 import { scrubPassesOf } from './gateway.ts';
 import { reportsCorruption } from './member-logs.ts';
 import { until } from './sleep.ts';

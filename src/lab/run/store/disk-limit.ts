@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { filesIn } from './file-harm.ts';
+import { filesIn } from './file-corruption.ts';
 
 export interface DiskLimit {
   readonly directory: string;

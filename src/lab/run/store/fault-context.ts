@@ -2,10 +2,10 @@
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
+import type { ExpectedWrites } from './expected-writes.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { type IsOver, MemberLocks, Permits } from './fault-locks.ts';
 import { isHealthyVoter, isReadyVoter } from './gateway.ts';
-import type { ExpectedWrites } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { until } from './sleep.ts';
 

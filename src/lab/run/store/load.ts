@@ -10,8 +10,8 @@ import {
 } from '../../../store/api/watch.ts';
 import { Channel } from '../../../store/client/channel.ts';
 import { parseEndpoints } from '../../../store/client/endpoints.ts';
-import { anyDrawnKey, drawTransaction } from '../../check/store/drawn-transactions.ts';
-import type { Call, Condition, Watched } from '../../check/store/judge.ts';
+import type { Call, Condition, Watched } from '../../check/store/checker.ts';
+import { anyDrawnKey, drawTransaction } from '../../check/store/random-transactions.ts';
 import {
   checkRejectedRange,
   drawRange,

@@ -3,8 +3,11 @@
 import { nextInteger } from '../../../raft/index.ts';
 import { allPartitionShapes, drawPartition } from '../../ground/faults/partitions.ts';
 import { drawTarget } from '../../ground/faults/targets.ts';
+import { bootstrapWithFault } from './bootstrap-faults.ts';
 import { clone } from './clones.ts';
 import { corrupt } from './corruption.ts';
+import { rollBack, wipe } from './data-loss.ts';
+import type { ExpectedWrites } from './expected-writes.ts';
 import {
   FaultContext,
   type FaultContextOptions,
@@ -17,14 +20,11 @@ import {
   type ProcessFault,
   type StoreFault,
 } from './fault-kinds.ts';
-import { rollBack, wipe } from './forgetting.ts';
-import { bootstrapWithFault } from './founding-faults.ts';
+import { ForeignCluster } from './foreign-cluster.ts';
 import { changeMember, isLeader } from './gateway.ts';
-import type { ExpectedWrites } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
 import { type Compact, SmallDisks } from './small-disks.ts';
-import { ForeignCluster } from './stranger.ts';
 import { thinLinks } from './thin-link.ts';
 import type { TimeLimit } from './time-limit.ts';
 

@@ -10,7 +10,7 @@ import {
   type MinimalPart,
   minimize,
 } from '../../check/checker/index.ts';
-import type { Call } from '../../check/store/judge.ts';
+import type { Call } from '../../check/store/checker.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
 import type { ClientEvent } from '../../ground/history/history.ts';
 

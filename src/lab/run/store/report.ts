@@ -2,7 +2,7 @@
 
 import type { ConditionSpan, Fault } from '../../../observe/pages/timeline.ts';
 import { describeResult } from '../../check/checker/index.ts';
-import { type Call, showWrites } from '../../check/store/judge.ts';
+import { type Call, showWrites } from '../../check/store/checker.ts';
 import type { Write } from '../../check/store/timeline.ts';
 import { plural } from '../../ground/counts.ts';
 import type { ClientEvent } from '../../ground/history/history.ts';

@@ -13,24 +13,24 @@ import {
   checkCalls,
   checkRevisions,
   checkWatches,
-} from '../../check/store/judge.ts';
+} from '../../check/store/checker.ts';
 import { checkRanges } from '../../check/store/ranges.ts';
 import { RunDirectory } from '../bench/run-directory.ts';
-import { HashChecker } from './agreement.ts';
+import { ExpectedWrites } from './expected-writes.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { isReadyVoter } from './gateway.ts';
+import { HashChecker } from './hash-checker.ts';
 import { LeaseTest } from './leases.ts';
-import { ExpectedWrites } from './ledger.ts';
 import { Load, prefix, rotated } from './load.ts';
+import { LocalReadTest } from './local-reads.ts';
 import { checkLocks, LockTest } from './locks.ts';
+import { MaintenanceTest } from './maintenance.ts';
 import { ManyKeys } from './many-keys.ts';
 import { StoreMembers } from './members.ts';
 import { Nemesis } from './nemesis.ts';
-import { LocalReadTest } from './own-copies.ts';
 import { storeCallsName, writeReport } from './report.ts';
 import { resolvesInTime, until } from './sleep.ts';
 import { TimeLimit } from './time-limit.ts';
-import { MaintenanceTest } from './upkeep.ts';
 import { UserTest } from './users.ts';
 import { historyOf, Watcher } from './watcher.ts';
 

@@ -11,7 +11,7 @@ import {
   watchResponse,
 } from '../../../store/api/watch.ts';
 import type { Channel } from '../../../store/client/channel.ts';
-import type { Watched } from '../../check/store/judge.ts';
+import type { Watched } from '../../check/store/checker.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 
 /** The interval between progress requests, in milliseconds. */

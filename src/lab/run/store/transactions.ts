@@ -15,7 +15,7 @@ import {
 } from '../../../store/api/kv.ts';
 import type { Channel } from '../../../store/client/channel.ts';
 import { StoreError } from '../../../store/client/index.ts';
-import type { Answer, Call, Condition } from '../../check/store/judge.ts';
+import type { Answer, Call, Condition } from '../../check/store/checker.ts';
 import type { Write } from '../../check/store/timeline.ts';
 import { isNoSpace } from './gateway.ts';
 

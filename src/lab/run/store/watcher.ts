@@ -1,7 +1,7 @@
 /** A long-running watch that survives member failures until it is closed. */
 
 import { connect, type StoreClient } from '../../../store/client/index.ts';
-import type { Watched } from '../../check/store/judge.ts';
+import type { Watched } from '../../check/store/checker.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 import { digestIfBallast } from './ballast.ts';
 

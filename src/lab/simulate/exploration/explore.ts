@@ -3,8 +3,8 @@
  * shortest path.
  */
 
-import { type Counterexample, describeCounterexample } from './narrate.ts';
-import { BrokenRule } from './promises.ts';
+import { type Counterexample, describeCounterexample } from './counterexample.ts';
+import { BrokenRule } from './durability-checks.ts';
 import { type Action, type Row, StateSpace } from './space.ts';
 import { StateSet } from './state-set.ts';
 import type { World } from './world.ts';

@@ -1,5 +1,6 @@
 /** Model checking: exhaustive exploration of small cluster models ("worlds"), for the CLI and the tests. */
 
+export type { Counterexample } from './counterexample.ts';
 export {
   type Exploration,
   type ExplorationStats,
@@ -7,6 +8,5 @@ export {
   type Limits,
   type Verdict,
 } from './explore.ts';
-export type { Counterexample } from './narrate.ts';
 export { type Budgets, type World, type WorldOptions, worldOf } from './world.ts';
 export { worlds } from './worlds.ts';

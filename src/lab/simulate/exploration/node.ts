@@ -26,9 +26,9 @@ import {
 } from './abstraction.ts';
 import { canonical } from './canonical.ts';
 import { type Disk, noBytes, OpenDisk, type Persist } from './disk.ts';
+import { BrokenRule, checkDisk, checkSentMessage, type SentVote } from './durability-checks.ts';
 import { type EntryKey, entryKey } from './entry-key.ts';
 import type { LocalInput, SmallMessage } from './local-input.ts';
-import { BrokenRule, checkDisk, checkSentMessage, type SentVote } from './promises.ts';
 import type { NodeStart, World } from './world.ts';
 
 export interface NodeMemory {

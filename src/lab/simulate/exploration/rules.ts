@@ -7,9 +7,9 @@
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
 import type { NodeFacts } from './automaton.ts';
+import { BrokenRule } from './durability-checks.ts';
 import { codeAt, type EntryKey, firstDifference, type LogFacts, lastOf } from './entry-key.ts';
 import type { NodeEvent } from './node.ts';
-import { BrokenRule } from './promises.ts';
 import { isProposal } from './world.ts';
 
 /** Past events that later states must not contradict. */

@@ -8,9 +8,9 @@
 import type { Membership, NodeId } from '../../../raft/index.ts';
 import { Automaton, type NodeFacts } from './automaton.ts';
 import { canonical, Interner, renamingsOf } from './canonical.ts';
+import { BrokenRule } from './durability-checks.ts';
 import type { LocalAction, LocalInput } from './local-input.ts';
 import { startNode } from './node.ts';
-import { BrokenRule } from './promises.ts';
 import { advance, emptyHistory, type History } from './rules.ts';
 import {
   type BudgetName,

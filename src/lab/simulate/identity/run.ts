@@ -14,7 +14,7 @@ import {
 } from '../../../raft/index.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
-import { FaultInjector, type FaultKind, faultKinds, savedCluster } from './accidents.ts';
+import { FaultInjector, type FaultKind, faultKinds, savedCluster } from './fault-injector.ts';
 import { createSite, type Machine, type World } from './site.ts';
 
 export interface IdentityResult {

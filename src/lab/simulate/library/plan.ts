@@ -1,6 +1,6 @@
 /** The parameters of one simulation of the library, generated from a seed. */
 
-import type { Rng } from '../store/dice.ts';
+import type { Rng } from '../store/rng.ts';
 
 /** The functions of operations.ts, disasters.ts and bugs.ts. */
 export const stepNames = [

@@ -1,7 +1,7 @@
 /** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, with random steps. */
 
 import { startNodeOn } from '../../../library/assemble-node.ts';
-import { Rng } from '../store/dice.ts';
+import { Rng } from '../store/rng.ts';
 import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';

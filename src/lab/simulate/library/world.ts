@@ -3,7 +3,7 @@
 import type { startNodeOn } from '../../../library/assemble-node.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
-import type { Rng } from '../store/dice.ts';
+import type { Rng } from '../store/rng.ts';
 import type { Plan } from './plan.ts';
 
 export const rules = {

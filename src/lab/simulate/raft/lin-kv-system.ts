@@ -13,9 +13,9 @@ import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
 import { LinKvWorkload, linKvProtocol, type Operation } from '../../check/workloads/lin-kv.ts';
 import { History } from '../../ground/history/history.ts';
 import type { Completion } from '../../ground/workload/client-operation.ts';
+import { ObservedMachine } from './observed-machine.ts';
 import { type Plan, settingsOf } from './plan.ts';
 import type { Clients, HistoryVerdict, NodeContext, NodeProcess, System } from './system.ts';
-import { ObservedMachine } from './witness.ts';
 
 /** The client that initializes the nodes. Its answers are ignored. */
 const initializer = 'c0';

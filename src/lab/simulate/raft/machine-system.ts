@@ -21,10 +21,10 @@ import type {
   OperationEnding,
 } from '../../ground/workload/numbered-operation.ts';
 import type { Protocol } from '../../ground/workload/workload.ts';
+import { ObservedMachine } from './observed-machine.ts';
 import { OperationRecord } from './operation-record.ts';
 import { type Plan, settingsOf } from './plan.ts';
 import type { Clients, NodeContext, NodeProcess, System } from './system.ts';
-import { ObservedMachine } from './witness.ts';
 
 export interface MachineSystemOptions<Command, Query, Result, Snapshot> {
   /** Creates a state machine in its initial state. */

@@ -7,7 +7,7 @@
 import { createRandom } from '../../../raft/index.ts';
 import type { Observer } from '../../../replica/index.ts';
 import { ClusterInvariants, type OnBroken } from '../../check/invariants/cluster-invariants.ts';
-import { SpecificationChecker } from '../../check/invariants/second-opinion.ts';
+import { SpecificationChecker } from '../../check/invariants/specification-checker.ts';
 import {
   type AnyBody,
   MaelstromNetwork,

@@ -11,8 +11,8 @@ import type { LogEntry } from '../../check/invariants/node-watch.ts';
 import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
 import type { Recorder } from '../../ground/workload/load.ts';
 import type { Ending, Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { OnApplied } from './observed-machine.ts';
 import type { Plan } from './plan.ts';
-import type { OnApplied } from './witness.ts';
 
 /** The arguments for one incarnation of a node. */
 export interface NodeContext<Command, B extends AnyBody> {

@@ -1,7 +1,7 @@
 /** The commands of scenarios: entries of a table, each with its documentation. */
 
-import { ensure } from './fault.ts';
 import type { ScenarioNode } from './node.ts';
+import { ensure } from './script-error.ts';
 import type { Words } from './words.ts';
 import type { World } from './world.ts';
 

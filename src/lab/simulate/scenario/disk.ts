@@ -10,8 +10,8 @@ import type { StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Entry, HardState } from '../../../raft/index.ts';
 import { type DiskWork, DrivenDisk, type StoredSnapshot } from './driver.ts';
-import { ensure } from './fault.ts';
 import type { Command } from './notation.ts';
+import { ensure } from './script-error.ts';
 
 export type DiskMode = 'instant' | 'slow' | 'failing' | 'slowSnapshots';
 

@@ -4,11 +4,11 @@
  */
 
 import { takeNode, takeNodes } from './command.ts';
-import { ensure, entryOf } from './fault.ts';
 import type { ScenarioNode } from './node.ts';
 import { formatEntries, formatMembership, formatSnapshot } from './notation.ts';
 import { matches, parsePattern } from './pattern.ts';
 import type { Outcome } from './requests.ts';
+import { ensure, entryOf } from './script-error.ts';
 import { Words } from './words.ts';
 import type { World } from './world.ts';
 

@@ -5,8 +5,8 @@
  */
 
 import type { Entry } from '../../../raft/index.ts';
-import { ensure } from './fault.ts';
 import type { Command } from './notation.ts';
+import { ensure } from './script-error.ts';
 
 /** The state that a machine got from a snapshot; index 0 without one. */
 export interface Restored {

@@ -1,10 +1,10 @@
 /** The in-flight messages of a scenario. Only script commands deliver or drop them. */
 
 import type { Message } from '../../../raft/index.ts';
-import { ScriptError } from './fault.ts';
 import { formatMessage } from './messages.ts';
 import type { Command } from './notation.ts';
 import { formatPattern, matches, type Pattern } from './pattern.ts';
+import { ScriptError } from './script-error.ts';
 
 /** The maximum number of in-flight messages that an error lists. */
 const shownMessages = 50;

@@ -5,6 +5,7 @@
  * A kind without an entry here is printed field by field, and cannot be forged.
  */
 
+import { sequencesPerIncarnation } from '../../../raft/incarnation.ts';
 import {
   asNodeId,
   type Entry,
@@ -14,8 +15,6 @@ import {
   parseMessage,
   type SnapshotMeta,
 } from '../../../raft/index.ts';
-import { sequencesPerIncarnation } from '../../../raft/life.ts';
-import { ensure } from './fault.ts';
 import {
   type Command,
   formatEntries,
@@ -27,6 +26,7 @@ import {
   parseMembershipAt,
   parsePosition,
 } from './notation.ts';
+import { ensure } from './script-error.ts';
 import { NamedWords } from './words.ts';
 
 type Values = { readonly [name: string]: unknown };

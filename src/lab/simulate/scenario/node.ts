@@ -16,15 +16,15 @@ import {
   type Settings,
 } from '../../../raft/index.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
+import type { ScenarioChecker } from './checker.ts';
 import { Disk } from './disk.ts';
 import { Driver, type StoredSnapshot } from './driver.ts';
 import type { Journal } from './events.ts';
-import { ensure } from './fault.ts';
-import { type InitialState, snapshotOf } from './given.ts';
-import type { ScenarioChecker } from './judge.ts';
+import { type InitialState, snapshotOf } from './initial-state.ts';
 import { type Restored, type SnapshotContents, StateMachine } from './machine.ts';
 import { type Command, formatSnapshot } from './notation.ts';
 import type { Requests } from './requests.ts';
+import { ensure } from './script-error.ts';
 
 type EffectOf<K extends Effect<Command>['kind']> = Extract<Effect<Command>, { kind: K }>;
 

@@ -19,7 +19,7 @@ import {
   type MembershipAt,
   type SnapshotMeta,
 } from '../../../raft/index.ts';
-import { ensure } from './fault.ts';
+import { ensure } from './script-error.ts';
 import { checkCountLimit, parseCount } from './words.ts';
 
 export type Command = string;

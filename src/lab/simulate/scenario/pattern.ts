@@ -4,9 +4,9 @@
  */
 
 import type { Message } from '../../../raft/index.ts';
-import { ensure } from './fault.ts';
 import { formatMessageFields, messageKinds } from './messages.ts';
 import type { Command } from './notation.ts';
+import { ensure } from './script-error.ts';
 import type { Words } from './words.ts';
 
 export interface Pattern {

@@ -1,7 +1,7 @@
 /** The requests of clients, by the names in the script, with their outcomes. */
 
 import { asRequestId, type Refusal, type RequestId } from '../../../raft/index.ts';
-import { ensure } from './fault.ts';
+import { ensure } from './script-error.ts';
 
 export type Outcome =
   | { readonly kind: 'undecided' }

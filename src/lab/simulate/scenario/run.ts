@@ -1,19 +1,19 @@
 /** Runs a scenario: its commands in order, each with its trace. */
 
+import type { ScenarioViolation } from './checker.ts';
 import type { Commands, ScenarioState } from './command.ts';
 import { clients } from './commands/clients.ts';
 import { network } from './commands/delivery.ts';
 import { disks } from './commands/disks.ts';
 import { elections } from './commands/elections.ts';
-import { inspection } from './commands/looking.ts';
-import { setup } from './commands/setting-up.ts';
+import { inspection } from './commands/inspection.ts';
+import { setup } from './commands/setup.ts';
 import { time } from './commands/time.ts';
 import type { Event } from './events.ts';
 import { type Finding, findExpected } from './expectations.ts';
-import { entryOf, ScriptError } from './fault.ts';
-import type { ScenarioViolation } from './judge.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 import { renderScenario, type Scenario, type Step } from './script.ts';
+import { entryOf, ScriptError } from './script-error.ts';
 import { printTrace } from './trace.ts';
 import { Words } from './words.ts';
 import { World } from './world.ts';

@@ -8,7 +8,7 @@
  * comments is free text. A script that is only run does not need these fields.
  */
 
-import { ScriptError } from './fault.ts';
+import { ScriptError } from './script-error.ts';
 
 /** A function of the core that implements the rule. */
 export interface CodeReference {

@@ -1,6 +1,6 @@
 /** Parses the words of a command from left to right, with an error for missing or extra words. */
 
-import { ensure, ScriptError } from './fault.ts';
+import { ensure, ScriptError } from './script-error.ts';
 
 export function parseCount(text: string, what: string): number {
   const count = Number(text);

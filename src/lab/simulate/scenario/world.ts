@@ -8,9 +8,8 @@ import {
   type NodeId,
   type Settings,
 } from '../../../raft/index.ts';
+import { ScenarioChecker } from './checker.ts';
 import { Journal } from './events.ts';
-import { ensure } from './fault.ts';
-import { ScenarioChecker } from './judge.ts';
 import { SnapshotContents } from './machine.ts';
 import { MessagesInFlight } from './messages-in-flight.ts';
 import { maxLoopIterations, ScenarioNode } from './node.ts';
@@ -18,6 +17,7 @@ import type { Command } from './notation.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 import { Requests } from './requests.ts';
 import { Safety } from './safety.ts';
+import { ensure } from './script-error.ts';
 
 /** Short timeouts keep scenarios short. */
 export const scenarioSettings: Settings = {

@@ -9,9 +9,9 @@ import type { Violation } from '../raft/violation.ts';
 import { playScenario } from '../scenario/run.ts';
 import { parseScript } from '../scenario/script.ts';
 import { formatEvents } from './format-events.ts';
+import { convertToScript } from './run-to-script.ts';
 import { type RunPlan, type ShrinkOptions, shrinkPlan } from './shrink-plan.ts';
 import { shrinkScript } from './shrink-script.ts';
-import { convertToScript } from './story.ts';
 
 /** A failing run after shrinking, with its description. */
 export interface FailureReport {

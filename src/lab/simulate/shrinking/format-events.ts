@@ -1,7 +1,7 @@
 /** Formats the events of a simulated run, one per line. */
 
 import type { TraceEvent } from '../raft/trace.ts';
-import { linesOf } from './trace-words.ts';
+import { linesOf } from './trace-formatter.ts';
 
 /** The longest repeated group of lines, such as a request and its refusal. */
 const alternatingLines = 2;

@@ -4,11 +4,11 @@
  * simplified. A line that can no longer run, because it depends on a removed line, is removed too.
  */
 
+import type { ScenarioViolation } from '../scenario/checker.ts';
 import type { ScenarioState } from '../scenario/command.ts';
-import { ScriptError } from '../scenario/fault.ts';
-import type { ScenarioViolation } from '../scenario/judge.ts';
 import { performStep } from '../scenario/run.ts';
 import { parseLine } from '../scenario/script.ts';
+import { ScriptError } from '../scenario/script-error.ts';
 import { World } from '../scenario/world.ts';
 import { shortenings } from './shorter-lines.ts';
 

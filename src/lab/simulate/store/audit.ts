@@ -15,9 +15,9 @@ import { EngineVersions } from '../../../store/server/state/engine-versions.ts';
 import { type Attempt, attemptAt, rootAt } from './attempt.ts';
 import { isNoSpace, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Rng } from './dice.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, transferMs } from './network.ts';
+import { NetworkLivenessTest } from './network-liveness.ts';
 import {
   type Answer,
   compaction,
@@ -31,12 +31,12 @@ import {
 import { addMember, askStatus, disarm, hasNoAlarm, plainCall } from './other-calls.ts';
 import { hasNetwork } from './plan.ts';
 import { Recovery } from './recovery.ts';
-import { clear, clearAndPut, clearWithLeases, startSpaceOperator } from './relief.ts';
 import { Requests } from './requests.ts';
+import { Rng } from './rng.ts';
+import { checkSizeEstimate } from './size-estimate.ts';
+import { clear, clearAndPut, clearWithLeases, startSpaceOperator } from './space-operator.ts';
 import { strandWatches } from './stranded-watches.ts';
-import { NetworkLivenessTest } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
-import { checkSizeEstimate } from './weighing.ts';
 import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';
 

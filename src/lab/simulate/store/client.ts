@@ -10,8 +10,8 @@
 import { codes } from '../../../rpc/grpc/status.ts';
 import { type ApiErrorName, apiError } from '../../../store/api/errors.ts';
 import type { CallError, Connection, Credentials } from './connection.ts';
-import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './ledger.ts';
 import { type State, sizeOf } from './model.ts';
+import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './model-history.ts';
 import { responseLimitMs, transferMs } from './network.ts';
 import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
 import type { Plan } from './plan.ts';

@@ -3,14 +3,14 @@
 import { ownLevel } from '../../../store/server/config/version.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { perfectLink } from '../../ground/network/wire.ts';
-import { RetransmissionCheck } from './copies.ts';
-import { Rng } from './dice.ts';
+import { ActiveFaults } from './active-faults.ts';
 import { Elections } from './elections.ts';
-import type { ModelHistory } from './ledger.ts';
 import { Machine } from './machine.ts';
+import type { ModelHistory } from './model-history.ts';
 import { aftermathMs, linkName } from './network.ts';
 import { hasNetwork, nameOf, type Plan, promisedFiles } from './plan.ts';
-import { ActiveFaults } from './troubles.ts';
+import { RetransmissionCheck } from './retransmissions.ts';
+import { Rng } from './rng.ts';
 import type { World } from './world.ts';
 
 const clusterOf = (machines: readonly Machine[]): string =>

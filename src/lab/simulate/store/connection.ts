@@ -2,7 +2,7 @@
 
 import type { LongReply, MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes } from '../../../rpc/grpc/status.ts';
-import { type Account, unlimited } from '../../../rpc/shares.ts';
+import { type Account, unlimited } from '../../../rpc/memory-shares.ts';
 import type { ClientSocket } from '../../../store/server/net/client.ts';
 import { grpcErrorOf } from '../../../store/server/net/unary.ts';
 import type { FrontendContext } from '../../../store/server/start/setup.ts';

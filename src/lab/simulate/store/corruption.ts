@@ -2,9 +2,9 @@
 
 import type { RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Rng } from './dice.ts';
-import { corruptFile } from './harm.ts';
+import { corruptFile } from './corrupt-file.ts';
 import type { Machine } from './machine.ts';
+import { Rng } from './rng.ts';
 
 /** How often to check for members that have healed, in milliseconds. */
 const pollIntervalMs = 20;

@@ -4,8 +4,8 @@
  */
 
 import type { RoleChange } from '../../../raft/index.ts';
+import type { ActiveFaults } from './active-faults.ts';
 import type { Machine } from './machine.ts';
-import type { ActiveFaults } from './troubles.ts';
 import type { World } from './world.ts';
 
 export class Elections {

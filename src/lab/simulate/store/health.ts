@@ -1,6 +1,6 @@
 /** Tracks the corruption injected into one member's files, and checks the member's reaction. */
 
-import type { FileCorruption } from './harm.ts';
+import type { FileCorruption } from './corrupt-file.ts';
 import { dayMs, type World } from './world.ts';
 
 /** The daily limit of automatic repairs, as documented in docs/store/damage.md. */

@@ -10,9 +10,9 @@ import { damagedFilesOf } from '../../../store/server/directory/damaged-files.ts
 import type { TextFiles } from '../../../store/server/directory/text-files.ts';
 import type { Host } from '../../../store/server/host.ts';
 import type { Hosts } from '../../ground/network/hosts.ts';
-import type { Rng } from './dice.ts';
+import type { Threads } from './background-io-faults.ts';
 import { type Mount, mountFolder, mountTables } from './member-disk.ts';
-import type { Threads } from './side-faults.ts';
+import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 
 export interface HostOptions {

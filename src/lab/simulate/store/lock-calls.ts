@@ -6,11 +6,11 @@ import { afterPrefix } from '../../../store/api/prefix.ts';
 import type { Pair } from '../../check/store/timeline.ts';
 import { type Client, type CompletedCall, isError, type RunContext, statesRead } from './client.ts';
 import { deadlineExceeded } from './connection.ts';
-import type { Rng } from './dice.ts';
-import type { HistoryEntry } from './ledger.ts';
 import { lockNames, lockWriteName, ownerOf } from './locks-model.ts';
 import type { State } from './model.ts';
+import type { HistoryEntry } from './model-history.ts';
 import { type Answer, deletion, type Operation, transaction } from './operations.ts';
+import type { Rng } from './rng.ts';
 import { show } from './world.ts';
 
 /** A call, with the key requests that determine which permissions it needs. */

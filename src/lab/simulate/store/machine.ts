@@ -16,12 +16,12 @@ import type { FrontendContext, Setup } from '../../../store/server/start/setup.t
 import { defaultThresholds, type Thresholds } from '../../../store/tuning/thresholds.ts';
 import type { Hosts } from '../../ground/network/hosts.ts';
 import { NodeClock } from '../../ground/time/node-clock.ts';
-import { Rng } from './dice.ts';
+import type { ActiveFaults } from './active-faults.ts';
+import { type BackgroundIoFault, Threads } from './background-io-faults.ts';
 import { Health } from './health.ts';
 import { simulatedHost } from './host.ts';
-import { type BackgroundIoFault, Threads } from './side-faults.ts';
+import { Rng } from './rng.ts';
 import type { DrawnThresholds } from './thresholds.ts';
-import type { ActiveFaults } from './troubles.ts';
 import { Volume } from './volume.ts';
 import { show, type World } from './world.ts';
 

@@ -7,8 +7,8 @@ import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts'
 import type { DiskObserver } from '../../../persistence/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
-import type { Rng } from './dice.ts';
-import type { Threads } from './side-faults.ts';
+import type { Threads } from './background-io-faults.ts';
+import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 
 export interface Mount {

@@ -10,7 +10,7 @@ import {
   retransmissionMs,
   sendingMs,
 } from '../../ground/network/wire.ts';
-import type { Rng } from './dice.ts';
+import type { Rng } from './rng.ts';
 
 export interface Network {
   /** The links by names such as `n1-n3`. A link that is not listed is perfect. */

@@ -5,10 +5,10 @@
 
 import { ownLevel } from '../../../store/server/config/version.ts';
 import type { ThresholdName } from '../../../store/tuning/thresholds.ts';
-import { Rng } from './dice.ts';
 import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
-import { drawTransientFault, type TransientFault } from './passing-faults.ts';
+import { Rng } from './rng.ts';
 import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
+import { drawTransientFault, type TransientFault } from './transient-faults.ts';
 
 /** The kinds of steps, with their relative frequencies in runs that enable them. */
 const weights = {

@@ -6,16 +6,16 @@
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
 import { memberListResponse, memberUpdateRequest } from '../../../store/api/maintenance.ts';
 import { attemptAt } from './attempt.ts';
+import { isBackgroundIoFault } from './background-io-faults.ts';
 import type { Client, RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Rng } from './dice.ts';
 import { FailoverClient } from './failover-client.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, outageMs, responseLimitMs, transferMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { plainCall } from './other-calls.ts';
-import { type Fault, faults, type Replacement, type TransientFault } from './passing-faults.ts';
-import { isBackgroundIoFault } from './side-faults.ts';
+import { Rng } from './rng.ts';
+import { type Fault, faults, type Replacement, type TransientFault } from './transient-faults.ts';
 import { show } from './world.ts';
 
 const rules = {

@@ -1,6 +1,6 @@
 /** Shrinks a failing run to few steps, few non-default thresholds and few slow links. */
 
-import { deltaDebug } from '../../../common/leave-out-parts.ts';
+import { deltaDebug } from '../../../common/delta-debug.ts';
 import { drawPlan, type Selection } from './plan.ts';
 import { type StoreResult, simulateStore } from './run.ts';
 import { alwaysDrawn, drawnNames } from './thresholds.ts';

@@ -3,9 +3,9 @@
 import * as kv from '../../../store/api/kv.ts';
 import { type WatchCreateRequest, watchCreateRequest } from '../../../store/api/watch.ts';
 import { within } from '../../check/store/model.ts';
-import type { Rng } from './dice.ts';
 import type { Model } from './model.ts';
 import type { Plan } from './plan.ts';
+import type { Rng } from './rng.ts';
 
 type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
 

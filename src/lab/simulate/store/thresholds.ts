@@ -1,7 +1,7 @@
 /** Randomizes the thresholds of a member, as FoundationDB's simulator randomizes its knobs. */
 
 import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
-import { Rng } from './dice.ts';
+import { Rng } from './rng.ts';
 
 export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 

@@ -9,7 +9,7 @@ import {
   watchRequest,
   watchResponse,
 } from '../../../store/api/watch.ts';
-import { checkWatchEvents } from '../../check/store/judge.ts';
+import { checkWatchEvents } from '../../check/store/checker.ts';
 import { within } from '../../check/store/model.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 import type { Client } from './client.ts';

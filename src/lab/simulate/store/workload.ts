@@ -5,7 +5,6 @@ import * as api from '../../../store/api/maintenance.ts';
 import { Client, isError, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { Connection, type Credentials } from './connection.ts';
-import { Rng } from './dice.ts';
 import { LeaseCalls } from './lease-calls.ts';
 import { LockCalls } from './lock-calls.ts';
 import { lockNames } from './locks-model.ts';
@@ -23,6 +22,7 @@ import {
 } from './other-calls.ts';
 import type { Step, StepKind } from './plan.ts';
 import { Requests } from './requests.ts';
+import { Rng } from './rng.ts';
 import { WatchStream } from './watch-stream.ts';
 import type { Reached } from './world.ts';
 

@@ -4,11 +4,11 @@
  */
 
 import type { Entry, Membership, MessageKind } from '../../../raft/index.ts';
-import { ensure } from '../../simulate/scenario/fault.ts';
 import { formatMessageFields } from '../../simulate/scenario/messages.ts';
 import type { ScenarioNode } from '../../simulate/scenario/node.ts';
 import { type Command, formatMembership } from '../../simulate/scenario/notation.ts';
 import type { Outcome } from '../../simulate/scenario/requests.ts';
+import { ensure } from '../../simulate/scenario/script-error.ts';
 import type { World } from '../../simulate/scenario/world.ts';
 
 /** The cluster view has no space for more nodes. */

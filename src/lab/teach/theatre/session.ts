@@ -8,11 +8,11 @@
  */
 
 import { asLogIndex } from '../../../raft/index.ts';
+import type { ScenarioViolation } from '../../simulate/scenario/checker.ts';
 import type { Event } from '../../simulate/scenario/events.ts';
-import { ensure, ScriptError } from '../../simulate/scenario/fault.ts';
-import type { ScenarioViolation } from '../../simulate/scenario/judge.ts';
 import { ScenarioRun } from '../../simulate/scenario/run.ts';
 import { parseLine, parseScript, type ScriptLine } from '../../simulate/scenario/script.ts';
+import { ensure, ScriptError } from '../../simulate/scenario/script-error.ts';
 import { emptyPicture, type Picture, pictureOf } from './picture.ts';
 import { type PlayStep, stepsOf } from './steps.ts';
 

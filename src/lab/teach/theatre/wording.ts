@@ -1,9 +1,9 @@
 /** Short and long names of nodes, messages and entries in the cluster view. */
 
 import type { MessageKind } from '../../../raft/index.ts';
-import { entryOf } from '../../simulate/scenario/fault.ts';
 import { commands } from '../../simulate/scenario/run.ts';
 import { parseLine } from '../../simulate/scenario/script.ts';
+import { entryOf } from '../../simulate/scenario/script-error.ts';
 import type { MessagePicture, NodePicture, RolePicture } from './picture.ts';
 
 export const roleNames: { readonly [role in RolePicture]: string } = {

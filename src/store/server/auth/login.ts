@@ -2,7 +2,7 @@
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import type { Account } from '../../../rpc/shares.ts';
+import type { Account } from '../../../rpc/memory-shares.ts';
 import { authenticateRequest, authenticateResponse } from '../../api/auth.ts';
 import { apiError } from '../../api/errors.ts';
 import { root } from '../../mvcc/access.ts';

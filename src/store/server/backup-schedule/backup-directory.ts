@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { AuxiliaryVolume } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume } from '../../../common/auxiliary-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { ignoreUnsupportedSync, syncFlags } from '../../../persistence/windows-files.ts';
 import type { Clock } from '../../../replica/index.ts';

@@ -1,9 +1,9 @@
 /** The problems that the backup schedule reports to the operator. */
 
+import { Hanging } from '../../../common/auxiliary-volume.ts';
 import { durationText } from '../../../common/duration-text.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
-import { Hanging } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';

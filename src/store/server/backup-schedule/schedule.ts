@@ -11,6 +11,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { AvailableSpace } from '../backup/free-space.ts';
 import {
   backupName,
   type Draft,
@@ -19,7 +20,6 @@ import {
   parseBackupName,
   parseDraftName,
 } from '../backup/names.ts';
-import type { AvailableSpace } from '../backup/room.ts';
 import type { SendBlob } from '../backup/send-file.ts';
 import type { BackupFlags } from '../config/backup-flags.ts';
 import type { Log } from '../log/logger.ts';

@@ -31,10 +31,10 @@ import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { newestFormat } from '../state/records.ts';
 import { ExternalSort } from './external-sort.ts';
+import { checkFreeSpace } from './free-space.ts';
 import { copiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
-import { checkFreeSpace } from './room.ts';
 import { number64 } from './schema.ts';
 import { blockingScratch } from './scratch.ts';
 

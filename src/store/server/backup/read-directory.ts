@@ -5,9 +5,9 @@
 
 import { copyFile, mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { faultOf } from '../../../lsm/checking.ts';
 import { decodeManifest } from '../../../lsm/manifest.ts';
 import { tableName } from '../../../lsm/table-format.ts';
+import { faultOf } from '../../../lsm/verify.ts';
 import type { StateFiles } from '../../../machine/machine.ts';
 import { crc32c } from '../../../persistence/crc32c.ts';
 import { identityFile, readIdentity } from '../../../persistence/identity.ts';
@@ -26,8 +26,8 @@ import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
+import { checkFreeSpace } from './free-space.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
-import { checkFreeSpace } from './room.ts';
 
 /** @throws DataFault when this is not a data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {

@@ -9,7 +9,12 @@ import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
 import type { Scratch } from './external-sort.ts';
-import { type AvailableSpace, checkFits, checkFreeSpace, spaceCheckIntervalBytes } from './room.ts';
+import {
+  type AvailableSpace,
+  checkFits,
+  checkFreeSpace,
+  spaceCheckIntervalBytes,
+} from './free-space.ts';
 
 const newName = (directory: string): string =>
   join(directory, `sorting-${randomBytes(8).toString('hex')}`);

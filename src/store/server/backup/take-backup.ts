@@ -7,8 +7,8 @@ import { stateDirectory } from '../directory/state-directory.ts';
 import type { Member } from '../member/member.ts';
 import { BackupContents } from './contents.ts';
 import { ExternalSort } from './external-sort.ts';
+import type { AvailableSpace } from './free-space.ts';
 import { copiedBytes, sortBytesOf } from './limits.ts';
-import type { AvailableSpace } from './room.ts';
 import { memberScratch } from './scratch.ts';
 import { type SendBlob, sendFile } from './send-file.ts';
 

@@ -7,8 +7,8 @@ import { isatty } from 'node:tty';
 import { createGunzip, createInflateRaw } from 'node:zlib';
 import { DataFault } from '../directory/data-fault.ts';
 import { BadBackup } from './bad-backup.ts';
+import { checkFreeSpace } from './free-space.ts';
 import type { OnProgress } from './restoring.ts';
-import { checkFreeSpace } from './room.ts';
 import { openUnlinked } from './scratch.ts';
 
 /**

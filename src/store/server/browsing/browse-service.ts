@@ -19,7 +19,7 @@ import type { RangeState } from '../../mvcc/ranges.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods, streaming, unary } from '../net/unary.ts';
 import { listKeys, listVersions } from './listing.ts';
-import { UsageScanner } from './space-survey.ts';
+import { UsageScanner } from './usage-scanner.ts';
 
 /** The maximum number of concurrent listings. */
 const maxListings = 16;

@@ -9,7 +9,7 @@ import { defaultHost } from './default-host.ts';
 import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 import { bindingsOf, isPeerUrl, normalizeUrl } from './urls.ts';
 
 export interface AddressFlags {

@@ -4,7 +4,7 @@ import { phrase, setting } from '../../../common/phrase.ts';
 import { maxCost } from '../passwords/bcrypt.ts';
 import { defaults } from './flag-table.ts';
 import { duration, FlagFault } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 export interface SigningKeys {
   /** The algorithm's name in RFC 7518, such as RS256. */

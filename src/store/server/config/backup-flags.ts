@@ -4,7 +4,7 @@ import { join, resolve, sep } from 'node:path';
 import { phrase, setting } from '../../../common/phrase.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 export interface BackupFlags {
   /** An absolute path. */

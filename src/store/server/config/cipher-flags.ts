@@ -3,7 +3,7 @@
 import { phrase, setting } from '../../../common/phrase.ts';
 import type { Protocol } from '../tls/certificates.ts';
 import { FlagFault } from './flag-values.ts';
-import { type RawFlags, withoutEffect } from './given.ts';
+import { type RawFlags, withoutEffect } from './raw-flags.ts';
 
 /** The TLS 1.3 suites, which are always enabled, as in Go. OpenSSL uses the same names. */
 const tls13Suites = [

@@ -3,7 +3,7 @@
 import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
 import { type FlagReader, isFlag, isSwitch, stableName } from './flag-reader.ts';
 import { FlagFault } from './flag-values.ts';
-import { withoutEffect } from './given.ts';
+import { withoutEffect } from './raw-flags.ts';
 import { YamlFault } from './yaml/cursor.ts';
 import { type Entry, type Mapping, readYaml, type YamlNode } from './yaml/yaml.ts';
 

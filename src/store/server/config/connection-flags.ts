@@ -1,7 +1,7 @@
 /** The flags for the connections of clients. */
 
 import type { ValueName } from './flag-table.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 /** The idle time after which an HTTP/2 connection is pinged, and the ping timeout. */
 export interface Keepalive {

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { identityFile } from '../../../persistence/identity.ts';
 import { snapshotFileSuffix } from '../../../persistence/snapshot-file.ts';
 import { defaults } from './flag-table.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 export interface DirectoryFlags {
   readonly dataDir: string;

@@ -2,7 +2,7 @@
 
 import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { FlagFault } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 /** Discovery through the DNS SRV records of a domain. */
 export interface DnsDiscovery {

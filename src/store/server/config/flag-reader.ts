@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { nearest } from '../../../common/options.ts';
 import { defaults, switches } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
-import { type Settings, type StartupNotice, withoutEffect } from './given.ts';
 import { gates, ignoredSwitches, ignoredValues } from './ignored-flags.ts';
+import { type Settings, type StartupNotice, withoutEffect } from './raw-flags.ts';
 
 const ignored = new Map(Object.entries({ ...ignoredSwitches, ...ignoredValues }));
 const names = [...Object.keys({ ...defaults, ...switches }), 'feature-gates', ...ignored.keys()];

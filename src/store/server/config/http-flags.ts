@@ -3,7 +3,7 @@
 import { phrase, setting } from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import { FlagFault } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 export interface HttpFlags {
   /** The allowed CORS origins, in the form that browsers send. Null allows all. */

@@ -7,7 +7,7 @@ import type { LogOutputOptions } from '../log/log-outputs.ts';
 import { type LogLevel, logLevels } from '../log/logger.ts';
 import type { Rotation } from '../log/rotation.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 export interface LogFlags extends LogOutputOptions {
   readonly logLevel: LogLevel;

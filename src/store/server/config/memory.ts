@@ -5,7 +5,7 @@ import { memoryLimit, ownMemoryLimit } from '../../../common/memory-limit.ts';
 import { type Thresholds, thresholdsFor } from '../../tuning/thresholds.ts';
 import type { ValueName } from './flag-table.ts';
 import { size } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 
 const mebibyte = 2 ** 20;
 

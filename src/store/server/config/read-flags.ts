@@ -4,7 +4,7 @@ import { readConfigFile } from './config-file.ts';
 import { FlagReader, isFlag, isSwitch, stableName, suggestFlag } from './flag-reader.ts';
 import { ownFlags } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
-import { RawFlags, withoutEffect } from './given.ts';
+import { RawFlags, withoutEffect } from './raw-flags.ts';
 
 export type Environment = { readonly [name: string]: string | undefined };
 

@@ -10,7 +10,7 @@ import { protocolOf } from './cipher-flags.ts';
 import { directoriesOf } from './directory-flags.ts';
 import type { FlagName, ValueName } from './flag-table.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
-import type { RawFlags } from './given.ts';
+import type { RawFlags } from './raw-flags.ts';
 import { isPeerUrl, isSecure, socketAddressOf } from './urls.ts';
 
 export interface TlsFlags {

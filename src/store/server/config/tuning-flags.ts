@@ -4,9 +4,9 @@ import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { duration, FlagFault, unitsMs } from './flag-values.ts';
-import { type RawFlags, withoutEffect } from './given.ts';
 import { thresholdsOf } from './memory.ts';
 import type { ElectionTimes } from './raft-settings.ts';
+import { type RawFlags, withoutEffect } from './raw-flags.ts';
 
 /** How much history automatic compaction keeps. */
 export type Retention =

@@ -3,8 +3,8 @@
 import { durationText } from '../../../common/duration-text.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
+import type { ClusterView, MemberView } from './cluster-view.ts';
 import { isAbout } from './member-findings.ts';
-import type { ClusterView, MemberView } from './picture.ts';
 import { counted, groupsOf, reasonsOf, subject, type TakeProblems } from './wording.ts';
 
 /**

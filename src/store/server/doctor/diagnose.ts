@@ -4,6 +4,7 @@
  */
 
 import type { Diagnosis, Finding, MemberHealth, Report, Verdict } from '../../api/doctor.ts';
+import { type ClusterView, clusterViewOf, type MemberView } from './cluster-view.ts';
 import {
   corruptionFindings,
   diskFindings,
@@ -21,7 +22,6 @@ import {
   versionFindings,
 } from './member-findings.ts';
 import { linksOf, speedFindings } from './network-findings.ts';
-import { type ClusterView, clusterViewOf, type MemberView } from './picture.ts';
 import {
   counted,
   groupsOf,

@@ -11,8 +11,8 @@ import { diagnosis, doctorMethod, type Report, report } from '../../api/doctor.t
 import { apiError } from '../../api/errors.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, type Methods, unary } from '../net/unary.ts';
+import { isEarlier } from './cluster-view.ts';
 import { diagnose } from './diagnose.ts';
-import { isEarlier } from './picture.ts';
 import type { Reporter } from './reporter.ts';
 
 /** A request for a report or, if `report` is set, the response. */

@@ -1,8 +1,8 @@
 /** Findings on the quorum, on members, and on the links between them. */
 
 import type { Finding } from '../../api/doctor.ts';
+import { type ClusterView, type MemberView, quorumOf } from './cluster-view.ts';
 import { isHeldUpByLinks } from './network-findings.ts';
-import { type ClusterView, type MemberView, quorumOf } from './picture.ts';
 import {
   counted,
   groupsOf,

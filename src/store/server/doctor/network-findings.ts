@@ -2,7 +2,7 @@
 
 import type { Finding, Link } from '../../api/doctor.ts';
 import { backlogReasons } from './backlogs.ts';
-import { type ClusterView, type MemberView, quorumOf } from './picture.ts';
+import { type ClusterView, type MemberView, quorumOf } from './cluster-view.ts';
 import { namesOf, type TakeProblems } from './wording.ts';
 
 /** The measured links between running members, identified by member name. */

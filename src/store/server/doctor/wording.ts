@@ -1,7 +1,7 @@
 /** Helpers for formatting the doctor's findings. */
 
 import type { Finding, ReportedProblem } from '../../api/doctor.ts';
-import type { MemberView } from './picture.ts';
+import type { MemberView } from './cluster-view.ts';
 
 type Named = Pick<MemberView, 'name'>;
 

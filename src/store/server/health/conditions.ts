@@ -9,7 +9,7 @@
 import { etcdctl, phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import { hasQuorum, type RaftStatus } from '../../../raft/index.ts';
-import type { FileMonitor } from '../../../startup/file-watch.ts';
+import type { FileMonitor } from '../../../startup/file-monitor.ts';
 import { isVoter } from '../cluster/cluster-service.ts';
 import type { Leadership } from '../cluster/leadership.ts';
 import { graceMs } from '../cluster/link-watch.ts';

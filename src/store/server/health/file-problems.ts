@@ -9,7 +9,7 @@ import { stateFile } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
 import type { ReadFailure } from '../../../persistence/read-failure.ts';
 import { damagedFolder, healingsPerDay } from '../../../startup/damaged-files.ts';
-import type { DamageStatus, Repairability } from '../../../startup/prospect.ts';
+import type { DamageStatus, Repairability } from '../../../startup/repairability.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 

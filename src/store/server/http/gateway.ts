@@ -11,9 +11,9 @@ import {
   type OpenStreams,
 } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError, parseTimeout } from '../../../rpc/grpc/status.ts';
+import { type Account, unlimited } from '../../../rpc/memory-shares.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { type Account, unlimited } from '../../../rpc/shares.ts';
 import { type HttpExchange, type ResponseHeaders, send } from '../net/http-exchange.ts';
 import { type Route, routes } from './gateway-routes.ts';
 import { errorAnswer, JsonCall } from './json-call.ts';

@@ -21,7 +21,7 @@ import {
 import { probeMethods } from '../net/probes.ts';
 import { checkHost, checkOrigin, corsFields } from './access.ts';
 import { answerJson, type GatewayOptions, isGatewayPath, routeAt } from './gateway.ts';
-import type { RecentMetrics } from './recent-figures.ts';
+import type { RecentMetrics } from './recent-metrics.ts';
 
 export interface HttpOptions extends GatewayOptions {
   /** Undefined for a metrics listener. As in etcd, these flags do not apply there. */

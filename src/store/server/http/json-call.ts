@@ -9,9 +9,9 @@ import {
   type StreamCall,
 } from '../../../rpc/grpc/server.ts';
 import { codes, type GrpcError } from '../../../rpc/grpc/status.ts';
+import type { Account } from '../../../rpc/memory-shares.ts';
 import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import type { Account } from '../../../rpc/shares.ts';
 import {
   type HttpExchange,
   type HttpResponse,

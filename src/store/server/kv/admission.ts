@@ -7,13 +7,18 @@ import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { GrpcError } from '../../../rpc/grpc/status.ts';
-import { callBytes } from '../../../rpc/shares.ts';
+import { callBytes } from '../../../rpc/memory-shares.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
-import { estimateSize, operationsIn, type SizeEstimate, type Write } from '../space/price.ts';
 import { type SpaceReports, verdicts } from '../space/reports.ts';
+import {
+  estimateSize,
+  operationsIn,
+  type SizeEstimate,
+  type Write,
+} from '../space/size-estimate.ts';
 import type { Quota } from './quota.ts';
 import { Reads } from './reads.ts';
 

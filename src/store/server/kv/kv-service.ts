@@ -17,8 +17,8 @@ import { attempt, grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import type { GarbageCollection } from '../state/garbage-collection.ts';
 import type { Admission } from './admission.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
-import { answerRange, answerTransaction } from './read-answers.ts';
 import { ReadBatches } from './read-batches.ts';
+import { answerRange, answerTransaction } from './read-responses.ts';
 import type { Reads } from './reads.ts';
 
 export interface KvLimits {

@@ -9,7 +9,7 @@ import { rangeRequest } from '../../api/kv.ts';
 import { readRange } from '../../mvcc/ranges.ts';
 import { type Operation, type RangeRequest, RefusedRequest } from '../../mvcc/requests.ts';
 import type { Member } from '../member/member.ts';
-import { maxHeldBytes, viewFor } from './read-answers.ts';
+import { maxHeldBytes, viewFor } from './read-responses.ts';
 import type { Reads } from './reads.ts';
 
 /** The ranges whose pairs an operation returns, in any branch. */

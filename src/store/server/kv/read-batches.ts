@@ -4,7 +4,7 @@
  */
 
 import { defaultTickMs } from '../../../replica/index.ts';
-import { callBytes, unlimited } from '../../../rpc/shares.ts';
+import { callBytes, unlimited } from '../../../rpc/memory-shares.ts';
 import {
   type Member,
   type RequestContext,

@@ -3,7 +3,7 @@
 import type { Clock } from '../../../replica/index.ts';
 import { DeadlineQueue, type Queued } from '../../../replica/overload/deadline-queue.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
-import { type Account, callBytes } from '../../../rpc/shares.ts';
+import { type Account, callBytes } from '../../../rpc/memory-shares.ts';
 import { requestTimeoutMs, slowRequestMs } from '../member/member.ts';
 
 type Caller = Pick<UnaryCall, 'account' | 'timeoutMs' | 'elapsedMs' | 'isOver'>;

@@ -16,7 +16,7 @@ import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import type { Account } from '../../../rpc/shares.ts';
+import type { Account } from '../../../rpc/memory-shares.ts';
 import type { KeyspaceView } from '../../mvcc/keyspace.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import { awaited, type Pause, runSteps, type Steps, until } from '../../mvcc/steps.ts';

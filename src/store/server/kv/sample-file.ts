@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import { damageOf, type FileDamage } from '../../../persistence/file-damage.ts';
+import { parseWithChecksum, stringifyWithChecksum } from '../directory/checksummed-json.ts';
 import { samplesFile } from '../directory/files.ts';
-import { parseWithChecksum, stringifyWithChecksum } from '../directory/sealed-json.ts';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';
 
 export interface Sample {

@@ -4,8 +4,8 @@
  */
 
 import { apiError } from '../../api/errors.ts';
-import { LeaseResponder, type LeaseResponderOptions } from './lease-answers.ts';
-import { type LeaseMessage, leaseMessage } from './lease-note.ts';
+import { type LeaseMessage, leaseMessage } from './lease-message.ts';
+import { LeaseResponder, type LeaseResponderOptions } from './lease-responder.ts';
 
 export interface LeaseTimesOptions extends LeaseResponderOptions {
   /** Sends bytes to another member. They may be lost. */

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { constants, type Stats, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { AuxiliaryVolume, Hanging } from '../../../common/side-volume.ts';
+import { AuxiliaryVolume, Hanging } from '../../../common/auxiliary-volume.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Clock } from '../../../replica/index.ts';
 

@@ -2,8 +2,8 @@
 
 import { existsSync, fstatSync, write } from 'node:fs';
 import { promisify } from 'node:util';
+import { AuxiliaryVolume } from '../../../common/auxiliary-volume.ts';
 import { messageOf } from '../../../common/message-of.ts';
-import { AuxiliaryVolume } from '../../../common/side-volume.ts';
 import { type Clock, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { LineFile, type OpenFile, openFile, unopened } from './line-file.ts';

@@ -4,8 +4,8 @@ import { appendFile, chmod, open, readdir, rename, rm, stat, writeFile } from 'n
 import { join, parse } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { AuxiliaryVolume } from '../../../common/auxiliary-volume.ts';
 import { messageOf } from '../../../common/message-of.ts';
-import { AuxiliaryVolume } from '../../../common/side-volume.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 
 export interface Rotation {

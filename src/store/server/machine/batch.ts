@@ -13,7 +13,7 @@ import { Slabs } from '../../../common/slabs.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';
-import { putsIn } from './earlier-commands.ts';
+import { putsIn } from './legacy-commands.ts';
 
 /** Slab-allocated, because commands stay in memory until a snapshot covers them. */
 const logMemory = new Slabs();

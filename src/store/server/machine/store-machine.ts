@@ -7,21 +7,21 @@ import type { Assembler, MachineFiles, SteppingMachine } from '../../../machine/
 import { compactionRequest, deleteRangeRequest, putResponse } from '../../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
+import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { LeaseReader } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
-import { Authorizer } from '../../mvcc/rights.ts';
 import { runSteps, runSync, type Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { newFormsLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
-import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
 import type { Announce } from './events.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import type { KeyReader, MachineReader, SizeReader } from './readers.ts';
+import { encodeDeletion, encodeTxn } from './responses.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
 import {

@@ -6,14 +6,13 @@ import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
 import { type Clock, type Outcome, type Replica, realClock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
-import { type Account, callBytes, unlimited } from '../../../rpc/shares.ts';
+import { type Account, callBytes, unlimited } from '../../../rpc/memory-shares.ts';
 import { apiError } from '../../api/errors.ts';
 import { responseHeader } from '../../api/kv.ts';
 import type { Identity } from '../../mvcc/access.ts';
-import { Authorizer } from '../../mvcc/rights.ts';
+import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { type Wait, WriteBatches } from '../batching/write-batches.ts';
-import { encodeHeader } from '../machine/answers.ts';
 import {
   type CommandKind,
   commandKinds,
@@ -22,6 +21,7 @@ import {
   neededLevels,
 } from '../machine/commands.ts';
 import type { MachineReader } from '../machine/readers.ts';
+import { encodeHeader } from '../machine/responses.ts';
 import { decodeResult } from '../machine/results.ts';
 import type { StoreQuery } from '../machine/store-machine.ts';
 import { encodeUserCommand } from '../machine/user-command.ts';

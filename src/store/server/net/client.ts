@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Connection } from '../../../rpc/http2/connection.ts';
 import { errors } from '../../../rpc/http2/protocol.ts';
-import { type Account, type Pool, Share } from '../../../rpc/shares.ts';
+import { type Account, type Pool, Share } from '../../../rpc/memory-shares.ts';
 
 export type ClientSocket = Pick<
   Socket,

@@ -20,7 +20,7 @@ import type { Headers } from '../../../rpc/http2/header-table.ts';
 import { errors, preface } from '../../../rpc/http2/protocol.ts';
 import { headerOf } from '../../../rpc/http2/requests.ts';
 import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
-import type { Account } from '../../../rpc/shares.ts';
+import type { Account } from '../../../rpc/memory-shares.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { addressOf, underlyingSocketOf } from './address.ts';

@@ -1,7 +1,7 @@
 /** Password hashing with scrypt. A hash has the format `scrypt:COST:SALT:KEY`. */
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { backgroundIo, shortTaskLane } from '../../../common/side-work.ts';
+import { backgroundIo, shortTaskLane } from '../../../common/background-io.ts';
 import { bcryptHash, isBcrypt, isBcryptPassword, type OnStep } from './bcrypt.ts';
 
 const method = 'scrypt';

@@ -3,10 +3,10 @@
  */
 
 import { sizeText } from '../../../common/size-text.ts';
+import { availableOnDisk } from '../backup/free-space.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import type { RestoredState } from '../backup/restoring.ts';
-import { availableOnDisk } from '../backup/room.ts';
-import { type BackupSummary, summarizeBackup } from '../backup/survey.ts';
+import { type BackupSummary, summarizeBackup } from '../backup/summary.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { isEtcdDirectory } from '../directory/etcd-files.ts';

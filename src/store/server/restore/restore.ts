@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import { realLoop } from '../../../replica/event-loop.ts';
+import { checkFreeSpace } from '../backup/free-space.ts';
 import { sortBytesOf } from '../backup/limits.ts';
 import { loadBackup } from '../backup/load-backup.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from '../backup/read-directory.ts';
 import type { OnProgress, RestoredState } from '../backup/restoring.ts';
-import { checkFreeSpace } from '../backup/room.ts';
 import { configuredAddresses } from '../cluster/bootstrap.ts';
 import { restoredCluster } from '../cluster/cluster-name.ts';
 import { defaults } from '../config/flag-table.ts';

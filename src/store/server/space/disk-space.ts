@@ -10,8 +10,8 @@ import { wait } from '../pauses.ts';
 import type { GarbageCollection } from '../state/garbage-collection.ts';
 import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';
 import { type Action, decide, type Measurements } from './pressure.ts';
-import { requestCopies } from './price.ts';
 import { parseReport, repeatMs, type SpaceReport, type SpaceReports } from './reports.ts';
+import { requestCopies } from './size-estimate.ts';
 import type { Owner, Volume } from './volume.ts';
 
 export interface DiskSpaceOptions extends IntakeOptions {

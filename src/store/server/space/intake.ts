@@ -9,7 +9,7 @@ import type { ReplicaMessage, SessionCommand } from '../../../replica/index.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import type { MemberState } from '../state/member-state.ts';
-import { requestCopies } from './price.ts';
+import { requestCopies } from './size-estimate.ts';
 import type { Volumes } from './volume.ts';
 
 /** The kind of data that does not fit, and how many bytes are missing for it. */

@@ -9,7 +9,7 @@ import { quorumValue } from '../../../raft/quorum.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
 import { successorBytes } from './pressure.ts';
-import type { SizeEstimate } from './price.ts';
+import type { SizeEstimate } from './size-estimate.ts';
 
 /** The message, in JSON. 0.4.0 sends and reads the same fields, except the last. Sizes are in bytes. */
 export interface SpaceReport {

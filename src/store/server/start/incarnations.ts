@@ -13,7 +13,7 @@ import {
   createRepairRequester,
   intactBootstrap,
   type RepairRequesterOptions,
-} from '../cluster/petitioner.ts';
+} from '../cluster/repair-requester.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { membersFile } from '../directory/files.ts';
 import { awaitingApproval, damaged, remedyOf, unreadable } from '../health/file-problems.ts';

@@ -1,6 +1,6 @@
 /** The state shared by all startup phases: timers, problems, and the shutdown sequence. */
 
-import { Shutdown } from '../../../common/ending.ts';
+import { Shutdown } from '../../../common/shutdown.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { Step } from '../../../startup/life-cycle.ts';

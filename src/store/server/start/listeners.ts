@@ -6,7 +6,7 @@ import type { Registry } from '../../../observe/metrics/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { type Binding, bindingsOf, hasAnyPort, socketAddressOf, withPort } from '../config/urls.ts';
 import { answerHttp, isProbeTarget } from '../http/http-routes.ts';
-import { RecentMetrics } from '../http/recent-figures.ts';
+import { RecentMetrics } from '../http/recent-metrics.ts';
 import { noteFailedTask } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import { type Listener, listen } from '../net/listener.ts';

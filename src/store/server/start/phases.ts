@@ -12,7 +12,7 @@ import {
 } from '../../../persistence/index.ts';
 import { withLoading } from '../../../persistence/with-loading.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
-import type { FileMonitor } from '../../../startup/file-watch.ts';
+import type { FileMonitor } from '../../../startup/file-monitor.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
 import { caughtUp } from '../cluster/caught-up.ts';
 import { Leadership } from '../cluster/leadership.ts';
@@ -31,7 +31,7 @@ import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
 import { createServices } from '../services.ts';
-import { retryingDisk } from '../space/patient-disk.ts';
+import { retryingDisk } from '../space/retrying-disk.ts';
 import { openVolumes, type Volumes } from '../space/volume.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';

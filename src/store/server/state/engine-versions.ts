@@ -3,10 +3,10 @@
 import type { MachineEngine, View as StoredView } from '../../../lsm/index.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
 import type { Releasable, View } from '../../mvcc/ordered-map.ts';
+import { RefCount } from '../../mvcc/ref-count.ts';
 import type { Bytes } from '../../mvcc/requests.ts';
 import { Scan } from '../../mvcc/scan.ts';
 import type { Steps } from '../../mvcc/steps.ts';
-import { RefCount } from '../../mvcc/use-count.ts';
 import type { ChangeRecord, Version, Versions, Views } from '../../mvcc/versions.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import { CountedMap } from './counted-map.ts';

@@ -16,9 +16,9 @@ import {
 import { leaseGrantRequest, leaseRequest } from '../../api/lease.ts';
 import { type AlarmMember, alarmMember, alarmRequest } from '../../api/maintenance.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
+import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { Leases } from '../../mvcc/leases.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
-import { Authorizer } from '../../mvcc/rights.ts';
 import { unknownPassword } from '../backup/users.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';

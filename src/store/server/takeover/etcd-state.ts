@@ -7,7 +7,7 @@ import { Leases } from '../../mvcc/leases.ts';
 import { type LoadOptions, loadBackup } from '../backup/load-backup.ts';
 import { restoredFrom } from '../backup/read-directory.ts';
 import { engineOptions, type OnProgress, type RestoredState } from '../backup/restoring.ts';
-import { type BackupSummary, summarizeBackup } from '../backup/survey.ts';
+import { type BackupSummary, summarizeBackup } from '../backup/summary.ts';
 import type { EtcdLogEnd } from '../cluster/introduction.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { decodeResult } from '../machine/results.ts';

@@ -1,8 +1,8 @@
 /** Loads a member's certificates when their files change, and reports what is wrong with them. */
 
 import { readFile, stat } from 'node:fs/promises';
+import { AuxiliaryVolume, Hanging } from '../../../common/auxiliary-volume.ts';
 import { messageOf } from '../../../common/message-of.ts';
-import { AuxiliaryVolume, Hanging } from '../../../common/side-volume.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';

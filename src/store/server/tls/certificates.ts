@@ -23,7 +23,7 @@ import {
 import { type Rules, verifierOf } from './checks.ts';
 import { RevocationList } from './revocations.ts';
 import { selfSigned } from './self-signed.ts';
-import { systemCas } from './system-authorities.ts';
+import { systemCas } from './system-cas.ts';
 
 /** A certificate and its key: their files, or their contents. */
 export interface KeyPair {

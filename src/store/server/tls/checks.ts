@@ -17,8 +17,8 @@ import {
   verifyClient,
   verifyServer,
 } from '../../x509/index.ts';
-import { mayConnectFrom } from './caller-address.ts';
 import type { RevocationList } from './revocations.ts';
+import { mayConnectFrom } from './source-address.ts';
 
 export interface Rules {
   /** If not empty, the certificate must have one of these common names. */

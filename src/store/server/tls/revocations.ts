@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { AuxiliaryVolume, Hanging } from '../../../common/auxiliary-volume.ts';
 import { messageOf } from '../../../common/message-of.ts';
-import { AuxiliaryVolume, Hanging } from '../../../common/side-volume.ts';
 import { type Revoked, revokedIn } from '../../x509/index.ts';
 
 export class RevocationList {

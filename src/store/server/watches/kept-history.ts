@@ -5,7 +5,7 @@
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
-import { RefCount } from '../../mvcc/use-count.ts';
+import { RefCount } from '../../mvcc/ref-count.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { KeyReader } from '../machine/readers.ts';
 

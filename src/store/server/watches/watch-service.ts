@@ -18,7 +18,7 @@ import {
 import type { KeyEvent, Wanted } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { runSync, type Steps } from '../../mvcc/steps.ts';
-import { maxEncodedBytes } from '../machine/answers.ts';
+import { maxEncodedBytes } from '../machine/responses.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import type { Watch, WatchHub } from './watch-hub.ts';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultWorkloadOptions } from '../../../../src/lab/check/workloads/bench-workload.ts';
 import { kafka } from '../../../../src/lab/check/workloads/kafka.ts';
+import { defaultWorkloadOptions } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { ClientOperation } from '../../../../src/lab/ground/workload/client-operation.ts';
 import { MalformedReply } from '../../../../src/lab/ground/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { findWorkload } from '../../../../src/lab/check/workloads/index.ts';
 import {
   type ClientOperation,
   defaultWorkloadOptions,
   type WorkloadDefinition,
   type WorkloadSetup,
-} from '../../../../src/lab/check/workloads/bench-workload.ts';
-import { findWorkload } from '../../../../src/lab/check/workloads/index.ts';
+} from '../../../../src/lab/check/workloads/workload-definition.ts';
 import { MalformedReply } from '../../../../src/lab/ground/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';

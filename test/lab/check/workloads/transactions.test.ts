@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-append.ts';
+import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
 import {
   defaultWorkloadOptions,
   type WorkloadDefinition,
   type WorkloadOptions,
-} from '../../../../src/lab/check/workloads/bench-workload.ts';
-import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-append.ts';
-import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
+} from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { ClientEvent } from '../../../../src/lab/ground/history/history.ts';
 import { MalformedReply } from '../../../../src/lab/ground/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';

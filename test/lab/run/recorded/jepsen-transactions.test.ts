@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedHistory } from '../../../../src/lab/check/checker/index.ts';
-import type { WorkloadDefinition } from '../../../../src/lab/check/workloads/bench-workload.ts';
 import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-append.ts';
 import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
+import type { WorkloadDefinition } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts';
 import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';

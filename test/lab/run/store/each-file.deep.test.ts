@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { corruptAndWait } from '../../../../src/lab/run/store/corruption.ts';
-import { corruptionKinds, filesIn, kindOf } from '../../../../src/lab/run/store/file-harm.ts';
+import { corruptionKinds, filesIn, kindOf } from '../../../../src/lab/run/store/file-corruption.ts';
 import { putOnce } from '../../../../src/lab/run/store/gateway.ts';
 import { reportsCorruption } from '../../../../src/lab/run/store/member-logs.ts';
 import { until } from '../../../../src/lab/run/store/sleep.ts';

@@ -4,9 +4,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { MaintenanceTest } from '../../../../src/lab/run/store/maintenance.ts';
 import { runStoreTest } from '../../../../src/lab/run/store/run.ts';
 import { resolvesInTime, sleep } from '../../../../src/lab/run/store/sleep.ts';
-import { MaintenanceTest } from '../../../../src/lab/run/store/upkeep.ts';
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';

@@ -4,8 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeFacts } from '../../../../src/lab/simulate/exploration/automaton.ts';
 import type { Disk } from '../../../../src/lab/simulate/exploration/disk.ts';
+import {
+  BrokenRule,
+  checkSentMessage,
+} from '../../../../src/lab/simulate/exploration/durability-checks.ts';
 import type { EntryKey } from '../../../../src/lab/simulate/exploration/entry-key.ts';
-import { BrokenRule, checkSentMessage } from '../../../../src/lab/simulate/exploration/promises.ts';
 import {
   advance,
   type Change,
@@ -13,7 +16,7 @@ import {
   type History,
 } from '../../../../src/lab/simulate/exploration/rules.ts';
 import { asNodeId, type RaftView } from '../../../../src/raft/index.ts';
-import { membershipOf, message, type VoteResponse } from './vocabulary.ts';
+import { membershipOf, message, type VoteResponse } from './builders.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(asNodeId);
 const firstMembership = membershipOf(['a', 'b', 'c']);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../src/lab/simulator.ts';
-import { machineFixtures } from '../../../machine/drawn-operations.ts';
+import { machineFixtures } from '../../../machine/random-operations.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
 for (const { name, kit, draw } of machineFixtures) {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { drawPlan, type Plan } from '../../../../src/lab/simulate/raft/plan.ts';
 import { listChanges, parseChanges } from '../../../../src/lab/simulate/raft/plan-changes.ts';
 import { runPlan, simulate } from '../../../../src/lab/simulate/raft/simulate.ts';
-import type { ScenarioViolation } from '../../../../src/lab/simulate/scenario/judge.ts';
+import type { ScenarioViolation } from '../../../../src/lab/simulate/scenario/checker.ts';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { explainFailure } from '../../../../src/lab/simulate/shrinking/explain-failure.ts';

@@ -1,8 +1,8 @@
 /** Directed plans: fixed plans that each lead to one situation, independent of the plans that seeds generate. */
 
-import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
 import type { Plan, StepKind } from '../../../../src/lab/simulate/store/plan.ts';
+import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { simulatePlan } from '../../../../src/lab/simulate/store/run.ts';
 import type { DrawnThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
 import { ownLevel } from '../../../../src/store/server/config/version.ts';

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from '../../../../src/lab/simulate/store/cluster.ts';
-import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import { type Exemption, exemptions } from '../../../../src/lab/simulate/store/exemptions.ts';
 import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
+import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
 import { drawThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
 import { allModes } from '../../../../src/lab/simulate/store/world.ts';

@@ -80,7 +80,7 @@ export const durability: readonly Exhibit[] = [
     title: 'an ack for entries that are in memory but not yet durable',
     note: 'The leader counts the entries as replicated, and a crash loses them. (Paper, Figure 2)',
     seen: 'https://github.com/deventlab/d-engine/pull/447',
-    file: 'raft/following.ts',
+    file: 'raft/follower.ts',
     find: "result.kind === 'accepted' ? result.matchIndex : asLogIndex(0),",
     replace: 'asLogIndex(0),',
     caughtBy: { rules: 'durability/entries-before-their-ack', simulation: '20' },

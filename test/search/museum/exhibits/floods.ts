@@ -7,7 +7,7 @@ export const floods: readonly Exhibit[] = [
     number: 194,
     title: 'a large cluster surveys all its links when one answer is late',
     note: 'With 25 nodes, each survey has thousands of messages, and makes more answers late.',
-    file: 'replica/relaying/surveyor.ts',
+    file: 'replica/relaying/link-prober.ts',
     find: 'return this.#options.nodes.length <= smallClusterSize;',
     replace: 'return this.#options.nodes.length <= 1000 * smallClusterSize;',
     caughtBy: {
@@ -19,7 +19,7 @@ export const floods: readonly Exhibit[] = [
     number: 195,
     title: 'a survey begins while the messages of the last one are still on their way',
     note: 'On an overloaded network no survey ends, and surveys alone keep it overloaded.',
-    file: 'replica/relaying/surveyor.ts',
+    file: 'replica/relaying/link-prober.ts',
     find: 'const maxOvertaken = 6;',
     replace: 'const maxOvertaken = 0;',
     caughtBy: {
@@ -61,7 +61,7 @@ export const floods: readonly Exhibit[] = [
     number: 233,
     title: 'a node that gets no answers goes on asking all voters',
     note: 'After a stall, the pre-votes of 25 nodes keep a narrow network full, and no leader is elected.',
-    file: 'raft/timing/trials.ts',
+    file: 'raft/timing/pre-vote-probing.ts',
     find: '  state.unansweredPreVotes += missing.length;\n',
     replace: '',
     caughtBy: { rules: 'timers/unanswered-node-asks-one-voter' },

@@ -35,7 +35,7 @@ export const foundHere: readonly Exhibit[] = [
     title: 'the reply to a heartbeat counts entries that are not yet durable',
     note: 'Like 35, but through replies to heartbeats.',
     seen: 'https://github.com/cloud-software-foundation/c5/issues/263',
-    file: 'raft/following.ts',
+    file: 'raft/follower.ts',
     find: 'matchIndex: earlier(state.verifiedIndex, state.durability.durableIndex),',
     replace: 'matchIndex: state.verifiedIndex,',
     caughtBy: { rules: 'durability/heartbeat-is-answered-for-what-is-durable' },

@@ -23,7 +23,7 @@ export const identity: readonly Exhibit[] = [
     number: 186,
     title: 'members do not compare the identities of their clusters',
     note: 'A reused address makes members of two clusters lock each other out. This project had it.',
-    file: 'identity/verdicts.ts',
+    file: 'identity/rejections.ts',
     find: '  if (cluster.id !== other.cluster.id) {',
     replace: '  if (cluster.id === node) {',
     caughtBy: {
@@ -34,7 +34,7 @@ export const identity: readonly Exhibit[] = [
     number: 187,
     title: 'a member counts on an older copy of its directory',
     note: 'It answers nothing for ever, or helps to elect a leader that lacks a write. This project had it.',
-    file: 'identity/verdicts.ts',
+    file: 'identity/rejections.ts',
     find: '  if (!isBefore(holdings, mark)) return null;',
     replace: '  if (!isBefore(holdings, mark) || node !== directory) return null;',
     caughtBy: {
@@ -46,7 +46,7 @@ export const identity: readonly Exhibit[] = [
     number: 188,
     title: 'a process that a clone has displaced is refused for ever',
     note: 'The clone has long gone. This project had it.',
-    file: 'transport/tcp/callers.ts',
+    file: 'transport/tcp/peer-listener.ts',
     find: 'known?.socket.writable && known.earlierLives',
     replace: 'known?.earlierLives',
     caughtBy: {
@@ -68,7 +68,7 @@ export const identity: readonly Exhibit[] = [
     number: 190,
     title: 'members whose histories have forked accept each other',
     note: 'Linearizable reads differ by member. This project had it.',
-    file: 'identity/verdicts.ts',
+    file: 'identity/rejections.ts',
     find: 'forkBetween(cluster.terms, other.cluster.terms)',
     replace: 'forkBetween(cluster.terms, [])',
     caughtBy: {

@@ -22,7 +22,7 @@ export const replication: readonly Exhibit[] = [
     title: 'truncation at prev instead of at the conflict',
     note: "An append that arrives after a later one deletes the later one's entries. (Paper 5.3)",
     seen: 'https://github.com/hashicorp/raft/pull/113',
-    file: 'raft/following.ts',
+    file: 'raft/follower.ts',
     find: `
   const conflictIndex = firstConflict(log, message.entries);
   if (conflictIndex !== null) truncate(state, conflictIndex);
@@ -40,7 +40,7 @@ export const replication: readonly Exhibit[] = [
       'Compacted entries were committed, so they always agree. Refusing them stops ' +
       'replication.',
     seen: 'https://github.com/databendlabs/openraft/pull/509',
-    file: 'raft/following.ts',
+    file: 'raft/follower.ts',
     find: 'message.prevIndex < log.baseIndex || termAt(',
     replace: 'termAt(',
     caughtBy: { rules: 'snapshots/compacted-prev-is-no-conflict' },
@@ -50,7 +50,7 @@ export const replication: readonly Exhibit[] = [
     title: 'an empty append advances the commit index past what was verified',
     note: 'An unverified entry there may differ from the committed one.',
     seen: 'https://github.com/atomix/copycat/issues/265',
-    file: 'raft/following.ts',
+    file: 'raft/follower.ts',
     find: `  verifyTo(state, state.verifiedIndex, message.commitIndex);
   sendWhenDurable(state, {`,
     replace: `  commitTo(state, asLogIndex(Math.min(message.commitIndex, lastIndex(state.log))));

@@ -65,7 +65,7 @@ export const slowLinks: readonly Exhibit[] = [
     number: 165,
     title: 'a link that is transferring a long message is treated as broken',
     note: 'Later messages are relayed, over two links instead of one.',
-    file: 'replica/relaying/conversation.ts',
+    file: 'replica/relaying/failure-detector.ts',
     find: '    return nowMs < this.#heldUpUntilMs;\n',
     replace: '    return nowMs < 0;\n',
     caughtBy: {

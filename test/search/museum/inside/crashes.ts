@@ -1,6 +1,6 @@
 /** Runs in a build: executes the named crash tests, or all, and prints the failures as JSON. */
 
-import { fileStoreCases } from '../../../persistence/file-store-trials.ts';
+import { fileStoreCases } from '../../../persistence/file-store-cases.ts';
 
 const say = (problem: string | null): void => void process.stdout.write(JSON.stringify(problem));
 

@@ -13,7 +13,7 @@ import { MemoryStore } from '../../../../src/persistence/index.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { runSync } from '../../../../src/store/mvcc/steps.ts';
-import { availableOnDisk } from '../../../../src/store/server/backup/room.ts';
+import { availableOnDisk } from '../../../../src/store/server/backup/free-space.ts';
 import { memberScratch, ScratchFault } from '../../../../src/store/server/backup/scratch.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';

@@ -13,7 +13,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { snapshotResponse } from '../../../../src/store/api/maintenance.ts';
-import { availableOnDisk } from '../../../../src/store/server/backup/room.ts';
+import { availableOnDisk } from '../../../../src/store/server/backup/free-space.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';

@@ -41,10 +41,10 @@ import { repositoryFile } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
 import { accountOf, clientsOf } from '../net/accounts.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 
 const timedOut = 'etcdserver: request timed out';
 

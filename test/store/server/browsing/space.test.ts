@@ -13,8 +13,8 @@ import { everything, type KeyRange } from '../../../../src/store/mvcc/ordered-ma
 import { databaseBytesOf } from '../../../../src/store/mvcc/sizes.ts';
 import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import type { Version } from '../../../../src/store/mvcc/versions.ts';
-import { UsageScanner } from '../../../../src/store/server/browsing/space-survey.ts';
 import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts';
+import { UsageScanner } from '../../../../src/store/server/browsing/usage-scanner.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 

@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
-import { listening } from '../../../transport/tcp-world.ts';
+import { listening } from '../../../transport/tcp-helpers.ts';
 import { Members, post } from '../members.ts';
 import { headerAt, keysAt, listed, put, untilVoters } from '../operator.ts';
 

@@ -16,7 +16,7 @@ import { commandKinds, neededLevels } from '../../../../src/store/server/machine
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
-import { eventLoopClock, freeAddresses, openTestNode } from '../../../transport/tcp-world.ts';
+import { eventLoopClock, freeAddresses, openTestNode } from '../../../transport/tcp-helpers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members } from '../members.ts';
 

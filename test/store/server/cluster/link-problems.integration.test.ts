@@ -32,7 +32,7 @@ import {
   RawClient,
   stoppedClock,
   until,
-} from '../../../transport/tcp-world.ts';
+} from '../../../transport/tcp-helpers.ts';
 
 type Tls = TcpNetworkOptions['tls'];
 

@@ -4,7 +4,7 @@ import { LinkWatch } from '../../../../src/store/server/cluster/link-watch.ts';
 import { Search } from '../../../../src/store/server/cluster/search.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { ConnectionFault } from '../../../../src/transport/index.ts';
-import { ended, recordProblems } from '../log/told.ts';
+import { ended, recordProblems } from '../log/recorded-problems.ts';
 
 const url = 'http://10.0.0.2:2380';
 const cause = new ConnectionFault(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReadFailure } from '../../../../src/persistence/read-failure.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
-import type { DamageStatus } from '../../../../src/startup/prospect.ts';
+import type { DamageStatus } from '../../../../src/startup/repairability.ts';
 import { Leadership } from '../../../../src/store/server/cluster/leadership.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Health, type HealthOptions } from '../../../../src/store/server/health/health.ts';
@@ -11,7 +11,7 @@ import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/
 import { Quota } from '../../../../src/store/server/kv/quota.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
-import { ended, recordProblems } from '../log/told.ts';
+import { ended, recordProblems } from '../log/recorded-problems.ts';
 
 const nodes = (names: string) => [...names].map(asNodeId);
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
-import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
+import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { authenticateRequest } from '../../../../src/store/api/auth.ts';
 import { leaderRequest, lockRequest } from '../../../../src/store/api/concurrency.ts';
 import { doctorMethod } from '../../../../src/store/api/doctor.ts';

@@ -10,7 +10,7 @@ import { type Route, routes } from '../../../../src/store/server/http/gateway-ro
 import { hangMs } from '../../../support/process.ts';
 import { needsEtcd, startEtcd } from '../../client/stores.ts';
 import { Members } from '../members.ts';
-import { RandomJson } from './drawn-json.ts';
+import { RandomJson } from './random-json.ts';
 import { base64, frame, handshake, type Request, Wire } from './wire.ts';
 
 interface Probe extends Request {

@@ -6,7 +6,7 @@ import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
-import type { Account } from '../../../../src/rpc/shares.ts';
+import type { Account } from '../../../../src/rpc/memory-shares.ts';
 import { keyValue, rangeResponse } from '../../../../src/store/api/kv.ts';
 import { event, watchResponse } from '../../../../src/store/api/watch.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';

@@ -6,8 +6,8 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
+import { unlimited } from '../../../../src/rpc/memory-shares.ts';
 import type { MessageType } from '../../../../src/rpc/protobuf/message-type.ts';
-import { unlimited } from '../../../../src/rpc/shares.ts';
 import { type ApiErrorName, apiError } from '../../../../src/store/api/errors.ts';
 import * as api from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
@@ -28,10 +28,10 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
 import { drawOperation, drawRevision } from '../drawn-requests.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
 import { PlainService } from '../plain-service.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 
 const types = {
   Range: [api.rangeRequest, api.rangeResponse],

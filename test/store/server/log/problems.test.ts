@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ended, recordProblems } from './told.ts';
+import { ended, recordProblems } from './recorded-problems.ts';
 
 const problem = (what: string) => ({ what, cause: 'a cause', remedy: 'a remedy' });
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
+import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
 import { campaignRequest } from '../../../../src/store/api/concurrency.ts';
 import {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { Rng } from '../../../../src/lab/simulate/store/dice.ts';
+import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import * as kv from '../../../../src/store/api/kv.ts';
 
 /** Makes a call, such as `KV/Put`. */

@@ -13,7 +13,7 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 import { visible } from '../store-commands.ts';
 
 type Operation = ReturnType<typeof operationOf>;

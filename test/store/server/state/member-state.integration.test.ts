@@ -22,7 +22,7 @@ import { repositoryFile } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 import { drawCommand, visible } from '../store-commands.ts';
 import { levelFiveLog, levelZeroLog } from './level-5-log.ts';
 

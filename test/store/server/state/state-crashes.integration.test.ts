@@ -26,7 +26,7 @@ import { type CrashPoint, recordDisk } from '../../../persistence/recorded-disk.
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf, rangeOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
 const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };

@@ -10,7 +10,7 @@ import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 
 for (const wrongCount of [0, 1_000_000]) {
   test(`range reads and deletions stay correct even if every cached key count is ${wrongCount}`, async (t) => {

@@ -10,9 +10,9 @@ import { watchCertificates } from '../../../../src/store/server/tls/certificate-
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
 import { parseAddress } from '../../../../src/transport/index.ts';
 import { foreign } from '../../../transport/certificates.ts';
-import { addressOf, listening, until } from '../../../transport/tcp-world.ts';
+import { addressOf, listening, until } from '../../../transport/tcp-helpers.ts';
 import { address, critical, type Extension, has, host, issueCa, leaf } from '../../x509/issuing.ts';
-import { ended, recordProblems } from '../log/told.ts';
+import { ended, recordProblems } from '../log/recorded-problems.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
 type Pair = typeof foreign;

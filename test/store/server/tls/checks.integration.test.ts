@@ -9,7 +9,6 @@ import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { linkProblem } from '../../../../src/store/server/cluster/link-problems.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { SecureServer } from '../../../../src/store/server/net/secure-server.ts';
-import { mayConnectFrom } from '../../../../src/store/server/tls/caller-address.ts';
 import { watchCertificates } from '../../../../src/store/server/tls/certificate-watch.ts';
 import {
   type Certificates,
@@ -17,6 +16,7 @@ import {
 } from '../../../../src/store/server/tls/certificates.ts';
 import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { mayConnectFrom } from '../../../../src/store/server/tls/source-address.ts';
 import { certificatesIn, matchesHost, type Names } from '../../../../src/store/x509/index.ts';
 import { askNode, parseAddress } from '../../../../src/transport/index.ts';
 import {
@@ -26,10 +26,10 @@ import {
   openTestNode,
   stoppedClock,
   until,
-} from '../../../transport/tcp-world.ts';
+} from '../../../transport/tcp-helpers.ts';
 import { type Certificate, TestCa } from '../../client/certificates.ts';
 import { issueCa, pemOf } from '../../x509/issuing.ts';
-import { recordProblems } from '../log/told.ts';
+import { recordProblems } from '../log/recorded-problems.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-checks-'));

@@ -17,8 +17,8 @@ import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
-import { raiseLevelCommand } from '../all-are-new.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
+import { raiseLevelCommand } from '../raise-level.ts';
 import { createHub, notifyHub, turn, WatchingClient } from '../watching-client.ts';
 
 class Member {

@@ -11,9 +11,9 @@ import {
   KafkaFindings,
   kafkaAnomalyNames,
 } from './anomaly.ts';
-import { checkLog, checkSources } from './judge-log.ts';
-import { checkPolls } from './judge-polls.ts';
-import { checkRealTime } from './judge-time.ts';
+import { checkLog, checkSources } from './check-log.ts';
+import { checkPolls } from './check-polls.ts';
+import { checkRealTime } from './check-real-time.ts';
 import { logsOf } from './log.ts';
 import type { KafkaOperation } from './operation.ts';
 

@@ -2,7 +2,7 @@
 
 import { type KafkaAnomaly, type KafkaAnomalyName, kafkaMeaningOf } from './anomaly.ts';
 import type { KafkaResult } from './check.ts';
-import { letter } from './judge-log.ts';
+import { letter } from './check-log.ts';
 import type { KafkaOperation, Offsets, Placed } from './operation.ts';
 
 /** The maximum number of anomalies described in full. */

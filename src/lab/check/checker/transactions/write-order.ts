@@ -13,8 +13,8 @@
 import { type CycleClass, type CycleRule, cyclesWith } from './cycle-classes.ts';
 import { type Cycle, CycleSearch } from './cycle-search.ts';
 import { type Graph, GraphBuilder, label } from './graph.ts';
+import { maxSources, type PathRule, pathRuleOf, Reachability } from './reachability.ts';
 import type { Reason } from './reason.ts';
-import { maxSources, type PathRule, pathRuleOf, Reachability } from './ways.ts';
 
 /** A version of a key: the last value that one transaction wrote to it. */
 export interface Version {

@@ -2,7 +2,7 @@
 
 import { asNodeId } from '../../../../raft/index.ts';
 import { type Commands, takeNode, takeRestAsNodes } from '../command.ts';
-import { ensure } from '../fault.ts';
+import { ensure } from '../script-error.ts';
 import { NamedWords, type Words } from '../words.ts';
 import type { World } from '../world.ts';
 

@@ -2,10 +2,10 @@
 
 import type { Message } from '../../../../raft/index.ts';
 import { type Commands, takeNode, takeRestAsNodes } from '../command.ts';
-import { ensure } from '../fault.ts';
 import { formatMessage, parseForged } from '../messages.ts';
 import type { Command } from '../notation.ts';
 import { parsePattern } from '../pattern.ts';
+import { ensure } from '../script-error.ts';
 import type { Words } from '../words.ts';
 import type { World } from '../world.ts';
 

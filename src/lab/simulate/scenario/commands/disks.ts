@@ -2,8 +2,8 @@
 
 import { type Commands, takeNode, takeNodes, takeRestAsNodes } from '../command.ts';
 import { diskModes } from '../disk.ts';
-import { ensure } from '../fault.ts';
 import { formatEntries, formatSnapshot } from '../notation.ts';
+import { ensure } from '../script-error.ts';
 
 export const disks: Commands = {
   disk: {

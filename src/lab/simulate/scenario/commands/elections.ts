@@ -7,9 +7,9 @@
 
 import type { Message } from '../../../../raft/index.ts';
 import { type Commands, type ScenarioState, takeNode, takeRestAsNodes } from '../command.ts';
-import { ensure } from '../fault.ts';
 import type { ScenarioNode } from '../node.ts';
 import type { Command } from '../notation.ts';
+import { ensure } from '../script-error.ts';
 import type { Words } from '../words.ts';
 import type { World } from '../world.ts';
 import { tickUntil, timeOut } from './time.ts';

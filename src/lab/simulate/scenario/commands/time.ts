@@ -1,8 +1,8 @@
 /** Commands that advance time. */
 
 import { type Commands, takeNode, takeNodes } from '../command.ts';
-import { ensure } from '../fault.ts';
 import { maxLoopIterations, type ScenarioNode } from '../node.ts';
+import { ensure } from '../script-error.ts';
 import { checkCountLimit } from '../words.ts';
 import type { World } from '../world.ts';
 

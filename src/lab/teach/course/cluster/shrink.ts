@@ -3,7 +3,7 @@
  * has really failed, even if the program is nondeterministic.
  */
 
-import { deltaDebug } from '../../../../common/leave-out-parts.ts';
+import { deltaDebug } from '../../../../common/delta-debug.ts';
 import type { Plan, Step } from './plan.ts';
 import type { FailedRun, Outcome } from './run.ts';
 

@@ -1,0 +1,118 @@
+/**
+ * The logic of a node that has no cluster ID yet: it either bootstraps a cluster or waits to be admitted to one.
+ *
+ * Such a node cannot distinguish its own cluster from another, and may have been given an address that another cluster
+ * still dials. It therefore joins only nodes that it has dialed at its configured peer addresses. Inbound connections
+ * can delay joining, but never cause it.
+ */
+
+import { membersOf, type RaftView } from '../raft/index.ts';
+import { bootstrapPeers, clusterOf, type InitialMembers, nextPledge } from './bootstrap.ts';
+import {
+  type Contents,
+  type Handshake,
+  type PeerHandshakes,
+  runsWithoutIdentity,
+} from './handshake.ts';
+import { membershipOf } from './positions.ts';
+import { bindingOf, type ClusterRecord } from './record.ts';
+import { emptyDirectoryLossReason } from './rejections.ts';
+import type { GuardState } from './state-file.ts';
+
+export interface ClusterJoinerOptions {
+  readonly node: string;
+  readonly directory: string;
+  readonly contents: Contents;
+  /** The initial members of the cluster. */
+  readonly first: readonly string[];
+  readonly createId: () => string;
+}
+
+export interface PeerView {
+  readonly handshakes: PeerHandshakes;
+  /** The subset of `handshakes` that was received on outbound connections. */
+  readonly dialed: PeerHandshakes;
+  readonly core: RaftView | null;
+  /** Whether each peer has answered, or could not be reached. */
+  readonly hasTriedAll: boolean;
+  /** Whether to bootstrap without waiting longer for the initial members that have not pledged. */
+  readonly hasWaited: boolean;
+}
+
+/** Bounds memory use, because anyone who can reach the port can connect under arbitrary names. */
+const maxRememberedPeers = 64;
+
+const clustersIn = (handshakes: PeerHandshakes): ClusterRecord[] =>
+  [...handshakes.values()].flatMap((handshake) => handshake?.cluster ?? []);
+
+export class ClusterJoiner {
+  readonly #options: ClusterJoinerOptions;
+  /** The latest cluster record of each peer. It is kept even after the peer has rejected this node. */
+  readonly #clusters = new Map<string, ClusterRecord>();
+  contents: Contents;
+  proposal: string | null = null;
+  /** Whether the dialed peers belong to a cluster, and no connected peer belongs to a different one. */
+  isClusterUnambiguous = false;
+
+  constructor(options: ClusterJoinerOptions) {
+    this.#options = options;
+    this.contents = options.contents;
+  }
+
+  /** Whether the cluster exists already. */
+  get hasFoundCluster(): boolean {
+    return this.#clusters.size > 0;
+  }
+
+  get loss(): string | null {
+    const self = { ...this.#options, contents: this.contents, cluster: null };
+    return this.contents === 'empty'
+      ? emptyDirectoryLossReason(self, [...this.#clusters.values()])
+      : null;
+  }
+
+  /** Records the handshake of a peer that is not from another cluster. */
+  recordHandshake(peer: string, handshake: Handshake | null): void {
+    if (!handshake?.cluster) this.#clusters.delete(peer);
+    else if (this.#clusters.has(peer) || this.#clusters.size < maxRememberedPeers) {
+      this.#clusters.set(peer, handshake.cluster);
+    }
+  }
+
+  /** Returns the next state, which may add a pledge or the record of a cluster that has admitted this node. */
+  next(state: GuardState, view: PeerView): GuardState {
+    const { node, directory, createId } = this.#options;
+    if (!this.hasFoundCluster && [...view.dialed.values()].some(runsWithoutIdentity)) {
+      this.contents = 'unidentified';
+    }
+    const dialed = clustersIn(view.dialed);
+    const [one] = dialed;
+    this.isClusterUnambiguous =
+      one !== undefined && clustersIn(view.handshakes).every(({ id }) => id === one.id);
+    const admitting = dialed.find((cluster) => {
+      const binding = bindingOf(cluster, node);
+      return binding?.isAdmitted === true && binding.directory === directory;
+    });
+    const initialMembers = this.#initialMembers(view.core);
+    if (this.hasFoundCluster || !initialMembers.nodes.includes(node)) {
+      this.proposal = null;
+      return admitting === undefined ? state : { ...state, cluster: admitting, pledge: null };
+    }
+    const others = bootstrapPeers(initialMembers, view.dialed);
+    const pledge = nextPledge(node, state.pledge, initialMembers, others);
+    // Each new proposal has a new id, because pledges to a withdrawn one no longer hold.
+    this.proposal = pledge === null ? (this.proposal ?? createId()) : null;
+    const { proposal } = this;
+    const cluster =
+      proposal === null ? null : clusterOf({ node, directory, proposal }, initialMembers, others);
+    const { length } = initialMembers.nodes;
+    const isUnanimous = length > 1 && cluster?.bindings.length === length;
+    const mayBootstrap = view.hasTriedAll && (view.hasWaited || isUnanimous);
+    return { ...state, pledge, cluster: mayBootstrap ? cluster : null };
+  }
+
+  #initialMembers(core: RaftView | null): InitialMembers {
+    if (this.contents !== 'unidentified') return { nodes: this.#options.first, isUpgrade: false };
+    return { nodes: core === null ? [] : membersOf(membershipOf(core)), isUpgrade: true };
+  }
+}

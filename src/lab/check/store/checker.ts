@@ -1,0 +1,314 @@
+/**
+ * Checks the responses that a store's clients received. No search is needed, because the store reports its own order:
+ * each response has a revision, and the event history lists each revision's changes. It is enough to check that both
+ * agree, and that the order respects real time.
+ */
+
+import type { TxnRequest, TxnResponse } from '../../../store/api/kv.ts';
+import { filterTypes, type WatchCreateRequest } from '../../../store/api/watch.ts';
+import { transact, within } from './model.ts';
+import { mayBeStale } from './random-transactions.ts';
+import { showOperations } from './ranges.ts';
+import {
+  firstFrom,
+  type Pair,
+  type StoreEvent,
+  showPair,
+  Timeline,
+  type Write,
+} from './timeline.ts';
+
+export type Answer =
+  | {
+      readonly kind: 'ok';
+      readonly revision: number;
+      /** Whether the condition held, so that the writes were made. */
+      readonly succeeded: boolean;
+      /** The values read, then the value that each write replaced. */
+      readonly values: readonly (string | null)[];
+      /** How many keys were deleted. Default: 0 */
+      readonly deleted?: number;
+      /** The full response, for a transaction from `drawTransaction`. */
+      readonly response?: TxnResponse;
+    }
+  /** The call had no effect, and will have none. */
+  | { readonly kind: 'refused' }
+  /** The call may have had its effect, or may still have it. */
+  | { readonly kind: 'unknown' };
+
+/** The value that a key must have; null if there must be no such key. */
+export interface Condition extends Write {
+  /** The mod revision of this value, if the transaction compares that instead of the value. */
+  readonly revision?: number;
+}
+
+/** A transaction: if `condition` holds, it reads, and then writes. Otherwise it only reads. */
+export interface Call {
+  readonly id: number;
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly condition: Condition | null;
+  readonly reads: readonly string[];
+  /** Either empty, or contains at least one put. */
+  readonly writes: readonly Write[];
+  readonly answer: Answer;
+  /** A raw transaction, used instead of `condition`, `reads` and `writes`: see random-transactions.ts. */
+  readonly drawn?: TxnRequest;
+}
+
+/** The events that a watch received from a revision on. */
+export interface Watched {
+  readonly name: string;
+  readonly from: number;
+  /** The revision of the progress notification, up to which the watch must have all events. */
+  readonly until?: number;
+  readonly seen: readonly StoreEvent[];
+  /** The watch's request. Default: all keys. */
+  readonly request?: WatchCreateRequest;
+}
+
+/** The number of the call that has written a value. */
+export const callOf = (value: string): number => Number.parseInt(value, 10);
+
+/** @returns one message per violation, naming the calls involved */
+export function checkCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
+  const timeline = new Timeline(events);
+  const byId = new Map(calls.map((call) => [call.id, call]));
+  const { effects, faults } = attribute(timeline, byId);
+  for (const call of calls) faults.push(...checkCall(call, timeline, effects.get(call.id)));
+  faults.push(...checkRealTime(calls, effects));
+  return faults;
+}
+
+/** Finds the revision in which each call took effect. */
+function attribute(
+  timeline: Timeline,
+  calls: ReadonlyMap<number, Call>,
+): { readonly effects: ReadonlyMap<number, number>; readonly faults: string[] } {
+  const effects = new Map<number, number>();
+  const faults: string[] = [];
+  for (const [revision, events] of timeline.revisions) {
+    const puts = events.filter(({ value }) => value !== null);
+    // A put may also leave the value of an earlier call.
+    const isNew = ({ key, value }: Write): boolean => timeline.valueAt(key, revision - 1) !== value;
+    const { value } = puts.find(isNew) ?? puts[0] ?? { value: null };
+    const call = value === null ? undefined : calls.get(callOf(value));
+    if (call === undefined) {
+      faults.push(
+        `revision ${revision} has changed ${showWrites(events)}, which no call had asked for`,
+      );
+      continue;
+    }
+    const earlier = effects.get(call.id);
+    if (earlier !== undefined) {
+      faults.push(`${showCall(call)} took effect twice: in revisions ${earlier} and ${revision}`);
+    }
+    effects.set(call.id, revision);
+    const wanted = call.drawn
+      ? transact(call.drawn, timeline, revision).writes
+      : call.writes.filter(
+          ({ key, value }) => value !== null || timeline.valueAt(key, revision - 1) !== null,
+        );
+    if (showWrites(wanted) !== showWrites(events)) {
+      faults.push(`${showCall(call)} has changed ${showWrites(events)} in revision ${revision}`);
+    }
+  }
+  return { effects, faults };
+}
+
+function checkCall(call: Call, timeline: Timeline, effect: number | undefined): string[] {
+  const { answer, condition, reads, writes } = call;
+  const label = showCall(call);
+  if (answer.kind === 'refused') {
+    return effect === undefined
+      ? []
+      : [`${label} was refused, and took effect in revision ${effect}`];
+  }
+  if (answer.kind === 'unknown') return [];
+  if (call.drawn) return checkAgainstModel(call.drawn, label, answer, timeline, effect);
+  const { revision, succeeded, values, deleted = 0 } = answer;
+  const hasWritten = succeeded && writes.length > 0;
+  if (hasWritten && effect !== revision) {
+    const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
+    return [`${label} was acknowledged with revision ${revision}, and ${where}`];
+  }
+  if (!hasWritten && effect !== undefined) {
+    return [`${label} reported a failed comparison, but took effect in revision ${effect}`];
+  }
+  const seen = hasWritten ? revision - 1 : revision;
+  const reported = hasWritten ? [...reads, ...writes.map(({ key }) => key)] : reads;
+  const faults = reported.flatMap((key, at) => {
+    const expected = timeline.valueAt(key, seen);
+    return values[at] === expected
+      ? []
+      : [`${label} read ${key} = ${values[at]} at revision ${seen}, expected ${expected}`];
+  });
+  const gone = writes.filter(({ key, value }) => value === null && timeline.valueAt(key, seen));
+  if (hasWritten && gone.length !== deleted) {
+    faults.push(`${label} reported ${deleted} deleted keys, expected ${gone.length}`);
+  }
+  const holds = condition === null || timeline.valueAt(condition.key, seen) === condition.value;
+  if (holds !== succeeded) {
+    faults.push(`${label} returned succeeded=${succeeded} at revision ${seen}, expected ${holds}`);
+  }
+  return faults;
+}
+
+/** Compares the full response with that of the reference model. */
+function checkAgainstModel(
+  request: TxnRequest,
+  label: string,
+  { revision, response }: Extract<Answer, { kind: 'ok' }>,
+  timeline: Timeline,
+  effect: number | undefined,
+): string[] {
+  // A transaction that wrote nothing read the state at the revision in its response.
+  const expected = transact(request, timeline, effect ?? revision + 1);
+  if ((effect !== undefined || expected.writes.length > 0) && effect !== revision) {
+    const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
+    return [`${label} was acknowledged with revision ${revision}, and ${where}`];
+  }
+  const reported = showOperations(response);
+  const answers = showOperations(expected.response);
+  const at = answers.findIndex((answer, at) => answer !== reported[at]);
+  if (at < 0 && reported.length === answers.length) return [];
+  return [`${label} reported ${reported[at]} at revision ${revision}, expected ${answers[at]}`];
+}
+
+/** A call that began after another had ended must not be ordered before it. */
+function checkRealTime(calls: readonly Call[], effects: ReadonlyMap<number, number>): string[] {
+  const ended = calls
+    .filter(({ answer }) => answer.kind === 'ok')
+    .sort((a, b) => a.endMs - b.endMs);
+  const faults: string[] = [];
+  let next = 0;
+  let last: { readonly call: Call; readonly revision: number } | null = null;
+  for (const call of [...calls].sort((a, b) => a.startMs - b.startMs)) {
+    for (; next < ended.length; next++) {
+      const earlier = ended[next] as Call;
+      if (earlier.endMs >= call.startMs) break;
+      const revision = earlier.answer.kind === 'ok' ? earlier.answer.revision : 0;
+      if (last === null || revision > last.revision) last = { call: earlier, revision };
+    }
+    const effect = effects.get(call.id);
+    const revision = effect ?? (call.answer.kind === 'ok' ? call.answer.revision : null);
+    if (last === null || revision === null) continue;
+    if (effect === undefined && call.drawn && mayBeStale(call.drawn)) continue;
+    const isLate = effect === undefined ? revision < last.revision : revision <= last.revision;
+    if (!isLate) continue;
+    faults.push(
+      `${showCall(call)} has revision ${revision}, although it began after ` +
+        `${showCall(last.call)} had ended with revision ${last.revision}`,
+    );
+  }
+  return faults;
+}
+
+/** Checks that some watch received an event for every revision. */
+export function checkRevisions(events: readonly StoreEvent[], last: number): string[] {
+  const known = new Set(events.map(({ revision }) => revision));
+  const all = Array.from({ length: Math.max(0, last - 1) }, (_, at) => at + 2);
+  return all
+    .filter((revision) => !known.has(revision))
+    .map((revision) => `no watch received an event for revision ${revision}`);
+}
+
+/** Checks that each watch received every event from its start revision once, in order, with the previous value. */
+export function checkWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
+  const timeline = new Timeline(events);
+  return watches.flatMap((watched) => checkWatchEvents(watched, events, timeline) ?? []);
+}
+
+/** Returns a watch's first violation, or null. `timeline` must be built from `events`. */
+export function checkWatchEvents(
+  { name, from, until, seen, request }: Watched,
+  events: readonly StoreEvent[],
+  timeline: Timeline,
+): string | null {
+  const where = `the watch ${name} from revision ${from}`;
+  const end = until === undefined ? events.length : firstFrom(events, until + 1);
+  const all = events.slice(firstFrom(events, from), end);
+  const wanted = request === undefined ? all : all.filter((event) => isWanted(event, request));
+  const count = until === undefined ? seen.length : wanted.length;
+  for (let at = 0; at < Math.max(count, seen.length); at++) {
+    const [event, expected] = [seen[at], wanted[at]];
+    if (event === undefined || expected === undefined || showEvent(event) !== showEvent(expected)) {
+      const known =
+        until === undefined ? '' : `, despite a progress notification for revision ${until}`;
+      return `${where} got ${showEvent(event)} where ${showEvent(expected)} comes next${known}`;
+    }
+    const fault = checkEventPairs(event, expected, timeline);
+    if (fault !== null) return `${where} ${fault}`;
+  }
+  return null;
+}
+
+/** Checks the key-value pairs of an otherwise correct event. Returns the violation, or null. */
+function checkEventPairs(
+  event: StoreEvent,
+  expected: StoreEvent,
+  timeline: Timeline,
+): string | null {
+  const { key, revision, before, previous } = event;
+  // If the same transaction deleted the pair, the timeline lacks it, and only the event has it.
+  const pair = event.pair && (timeline.pairAt(key, revision) ?? expected.pair);
+  if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
+    return `got ${showPair(event.pair)}, expected ${showPair(pair)}`;
+  }
+  // A put that creates its key has no previous key-value, even if its transaction has just deleted one.
+  const earlier = event.pair?.version === 1 ? null : timeline.pairAt(key, revision - 1);
+  const [reported, was] =
+    previous === undefined
+      ? [before, earlier?.value ?? null]
+      : [previous && showPair(previous), earlier && showPair(earlier)];
+  if (reported === undefined || reported === was) return null;
+  return `got the previous value ${reported} for ${key} at revision ${revision}, expected ${was}`;
+}
+
+function isWanted(event: Write, request: WatchCreateRequest): boolean {
+  const filter = event.value === null ? filterTypes.noDelete : filterTypes.noPut;
+  return within([event], request).length > 0 && !request.filters.includes(filter);
+}
+
+/** The state in a backup, as of its revision. */
+export interface Backup {
+  readonly revision: number;
+  /** In the order of their keys. */
+  readonly pairs: readonly Pair[];
+}
+
+/** Each backup must have the state of its revision. */
+export function checkBackups(backups: readonly Backup[], events: readonly StoreEvent[]): string[] {
+  const timeline = new Timeline(events);
+  return backups.flatMap(({ revision, pairs }) => {
+    const [found, expected] = [pairs, timeline.stateAt(revision)].map((some) => some.map(showPair));
+    const [surplus, missing] = [without(found, expected), without(expected, found)];
+    if (surplus.length + missing.length === 0) return [];
+    const [has, was] = [surplus, missing].map((some) => some.join(', ') || 'nothing');
+    return [`a backup of revision ${revision} has ${has}, expected ${was}`];
+  });
+}
+
+function without(some: readonly string[] = [], others: readonly string[] = []): string[] {
+  const known = new Set(others);
+  return some.filter((one) => !known.has(one));
+}
+
+const showEvent = (event: StoreEvent | undefined): string =>
+  event === undefined ? 'nothing' : `${showWrites([event])} of revision ${event.revision}`;
+
+export const showWrites = (writes: readonly Write[]): string =>
+  [...writes]
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ key, value }) => (value === null ? `no ${key}` : `${key} = ${value}`))
+    .join(', ');
+
+function showCall({ id, startMs, endMs, condition, reads, writes, drawn }: Call): string {
+  const parts = [
+    ...(condition === null ? [] : [`if ${showWrites([condition])}`]),
+    ...(reads.length === 0 ? [] : [`read ${reads.join(', ')}`]),
+    ...(writes.length === 0 ? [] : [`write ${showWrites(writes)}`]),
+  ];
+  const what = parts.join('; ') || (drawn ? 'a transaction in calls.jsonl' : 'read a range');
+  return `call ${id} (${what}; ${startMs.toFixed(0)} to ${endMs.toFixed(0)} ms)`;
+}

@@ -1,0 +1,62 @@
+/** Describes operations for the reasons of a verdict. */
+
+import type { Call } from '../checker/index.ts';
+import type { TracedCall } from './calls-of.ts';
+import type { CheckContext } from './workload-definition.ts';
+
+/** The maximum number of findings of a kind that are described; the others are only counted. */
+export const maxDescribed = 5;
+
+/** `process 3 at n1 (lines 120–125)` */
+export function describeClient(call: Call, context: CheckContext): string {
+  const { process, invoked, completed } = call;
+  const node = nodeOf(call, context);
+  const at = node === null ? '' : ` at ${node}`;
+  const lines =
+    completed === undefined ? `line ${invoked.line}` : `lines ${invoked.line}–${completed.line}`;
+  return `process ${process}${at} (${lines})`;
+}
+
+/** The node that got the request; null when the nodes are not known. */
+export function nodeOf({ process }: Call, { nodes, concurrency }: CheckContext): string | null {
+  return nodes[(process % Math.max(1, concurrency)) % Math.max(1, nodes.length)] ?? null;
+}
+
+/** `n1, n3`, without duplicates; processes when the nodes are not known. */
+export function nodesOf(calls: readonly Call[], context: CheckContext): string {
+  const names = calls.map((call) => nodeOf(call, context) ?? `process ${call.process}`);
+  return [...new Set(names)].sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).join(', ');
+}
+
+/** Nodes that answered none of the final operations. */
+export function silentNodes(calls: readonly TracedCall[], context: CheckContext): string[] {
+  const final = calls.filter(({ isFinal }) => isFinal);
+  const responded = new Set(
+    final.filter(({ outcome }) => outcome === 'ok').map((call) => nodeOf(call, context)),
+  );
+  const asked = new Set(final.map((call) => nodeOf(call, context)));
+  return context.nodes.filter(
+    (node) => asked.has(node) && !responded.has(node) && !context.silenced?.has(node),
+  );
+}
+
+/** The first few findings, and the number of the others: `and 7 more elements like these`. */
+export function describeFindings<Finding>(
+  findings: readonly Finding[],
+  describe: (finding: Finding) => string,
+  what: string,
+): string[] {
+  const lines = findings.slice(0, maxDescribed).map(describe);
+  const more = findings.length - lines.length;
+  return more > 0 ? [...lines, `and ${more} more ${what}`] : lines;
+}
+
+/** A duration in a readable unit. */
+export function showMs(ms: number): string {
+  return ms < 10_000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
+}
+
+/** The text, shortened when it is long. */
+export function truncate(text: string): string {
+  return text.length <= 60 ? text : `${text.slice(0, 59)}…`;
+}

@@ -1,0 +1,228 @@
+/** Checks the history of a grow-only set: of g-set, and of the messages in broadcast. */
+
+import type { Json } from '../../../machine/json.ts';
+import {
+  checkGrowOnlySet,
+  findSetDisorder,
+  MalformedHistory,
+  type SetAdd,
+  type SetDisorder,
+  type SetFindings,
+  type SetRead,
+} from '../checker/index.ts';
+import { answered, callsOf, type TracedAnswer } from './calls-of.ts';
+import {
+  describeClient,
+  describeFindings,
+  nodesOf,
+  showMs,
+  silentNodes,
+  truncate,
+} from './describe-calls.ts';
+import { textOf } from './value-text.ts';
+import type { CheckContext, ClientEvent, WorkloadResult } from './workload-definition.ts';
+
+/** A workload's terminology: the `f` of its add operation, and its noun for an element. */
+export interface SetTerms {
+  readonly add: string;
+  /** The noun used in messages, such as "element". */
+  readonly thing: string;
+}
+
+interface Reason {
+  readonly verdict: 'invalid' | 'unknown';
+  readonly text: string;
+}
+
+export function checkSetWorkload(
+  events: readonly ClientEvent[],
+  context: CheckContext,
+  words: SetTerms,
+): WorkloadResult {
+  const calls = callsOf(events, context.lineOf);
+  const adds: readonly SetAdd[] = calls
+    .filter(({ f }) => f === words.add)
+    .map((call) => ({ ...call, element: textOf(call.asked) }));
+  const reads: readonly SetRead[] = answered(calls, 'read').map((call) => ({
+    ...call,
+    elements: elementsIn(call).map(textOf),
+  }));
+  const findings = checkGrowOnlySet({ adds, reads });
+  const isLinearizable = context.consistencyModels.includes('linearizable');
+  const disorder = isLinearizable ? findSetDisorder({ adds, reads }) : null;
+  const reasons: readonly Reason[] = [
+    ...describeAnomalies(findings, context, words).map(
+      (text) => ({ verdict: 'invalid', text }) as const,
+    ),
+    ...(disorder === null
+      ? []
+      : [{ verdict: 'invalid', text: describeDisorder(disorder, context, words) } as const]),
+    ...undecided(findings, silentNodes(calls, context), { context, words, isLinearizable }),
+  ];
+  const verdicts = reasons.map(({ verdict }) => verdict);
+  return {
+    verdict: verdicts.includes('invalid') ? 'invalid' : (verdicts[0] ?? 'valid'),
+    reasons: reasons.map(({ text }) => text),
+    figures: statisticsOf(findings, words),
+  };
+}
+
+/** The meaning of a valid verdict. */
+export function setClaim(
+  { consistencyModels }: Pick<CheckContext, 'consistencyModels'>,
+  thing: string,
+): string {
+  const inTheEnd = `every acknowledged ${thing} is in every final read`;
+  return consistencyModels.includes('linearizable')
+    ? `${inTheEnd}, and the history is linearizable`
+    : inTheEnd;
+}
+
+/** An empty list may be null, because Go encodes nil slices as null. */
+function elementsIn({ result, completed }: TracedAnswer): readonly Json[] {
+  if (Array.isArray(result)) return result;
+  if (result === null) return [];
+  throw new MalformedHistory(
+    completed.line,
+    `a read must return a list, not ${truncate(textOf(result))}`,
+  );
+}
+
+function describeAnomalies(
+  findings: SetFindings,
+  context: CheckContext,
+  words: SetTerms,
+): string[] {
+  const { lost, unexpected, duplicated } = findings;
+  const { thing } = words;
+  const asked = (adds: readonly SetAdd[]): string =>
+    adds.map((add) => `${endings[add.outcome]} ${describeClient(add, context)}`).join(', ');
+  return [
+    ...describeFindings(
+      lost,
+      ({ element, adds, missingIn, presentIn, firstSeen }) => {
+        const had =
+          presentIn.length === 0
+            ? 'no final read has it'
+            : `it is in those of ${nodesOf(presentIn, context)}`;
+        const isKnownByReads = adds.every(({ outcome }) => outcome !== 'ok');
+        const seen =
+          isKnownByReads && firstSeen !== null
+            ? `; read by ${describeClient(firstSeen, context)}`
+            : '';
+        return `Lost: ${thing} ${truncate(element)}, ${asked(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
+      },
+      `${thing}s lost`,
+    ),
+    ...describeFindings(
+      unexpected,
+      ({ element, why, adds, read }) =>
+        `Unexpected: ${thing} ${truncate(element)} in the read of ${describeClient(read, context)}: ${
+          why === 'never-added'
+            ? 'it was never added'
+            : why === 'failed'
+              ? `it was definitely ${asked(adds)}`
+              : `it was added only later, ${asked(adds)}`
+        }.`,
+      `unexpected ${thing}s`,
+    ),
+    ...describeFindings(
+      duplicated,
+      ({ element, times, read }) =>
+        `Duplicated: ${thing} ${truncate(element)} appears ${times} times in the read of ${describeClient(read, context)}.`,
+      `${thing}s more than once in a read`,
+    ),
+  ];
+}
+
+const endings: { readonly [O in SetAdd['outcome']]: string } = {
+  ok: 'acknowledged to',
+  fail: 'rejected for',
+  info: 'with an unknown outcome for',
+  open: 'still pending for',
+};
+
+function describeDisorder(
+  disorder: SetDisorder,
+  context: CheckContext,
+  { thing }: SetTerms,
+): string {
+  const who = (call: SetAdd | SetRead): string => describeClient(call, context);
+  switch (disorder.kind) {
+    case 'stale': {
+      const { add, read } = disorder;
+      return `Not linearizable: ${thing} ${truncate(add.element)} was acknowledged to ${who(add)} before ${who(read)} began to read, and that read did not find it.`;
+    }
+    case 'back': {
+      const { reads, element } = disorder;
+      return `Not linearizable: ${who(reads[0])} read ${thing} ${truncate(element)} before ${who(reads[1])} began to read, and that read did not find it.`;
+    }
+    case 'apart': {
+      const { reads, elements } = disorder;
+      return `Not linearizable: ${who(reads[0])} read ${thing} ${truncate(elements[0])} and not ${truncate(elements[1])}, ${who(reads[1])} ${truncate(elements[1])} and not ${truncate(elements[0])}.`;
+    }
+    case 'overtaken': {
+      const { adds, read } = disorder;
+      return `Not linearizable: ${thing} ${truncate(adds[0].element)} was acknowledged to ${who(adds[0])} before ${who(adds[1])} began to add ${truncate(adds[1].element)}; and ${who(read)} read the second without the first.`;
+    }
+    case 'early': {
+      const { add, read } = disorder;
+      return `Not linearizable: ${who(read)} read ${thing} ${truncate(add.element)} before ${who(add)} began to add it.`;
+    }
+  }
+}
+
+interface Setting {
+  readonly context: CheckContext;
+  readonly words: SetTerms;
+  readonly isLinearizable: boolean;
+}
+
+/** Why a history without errors is not enough for a valid verdict. */
+function undecided(
+  { finalReads, disputed, attempted }: SetFindings,
+  silent: readonly string[],
+  { context, words: { thing }, isLinearizable }: Setting,
+): Reason[] {
+  const texts: string[] = [];
+  // A linearizable set needs no final read, because each read must include all earlier adds.
+  if (finalReads === 0 && attempted > 0 && !isLinearizable) {
+    texts.push('No final read succeeded, so lost elements cannot be detected.');
+  }
+  if (finalReads > 0 && silent.length > 0) {
+    texts.push(
+      `No final read was answered by ${silent.join(', ')}: losses there cannot be detected.`,
+    );
+  }
+  texts.push(
+    ...describeFindings(
+      disputed,
+      ({ element, missingIn, presentIn }) =>
+        `Disagreement: ${thing} ${truncate(element)}, whose add has an unknown outcome, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
+      `${thing}s on which final reads disagree`,
+    ),
+  );
+  return texts.map((text) => ({ verdict: 'unknown', text }));
+}
+
+function statisticsOf(findings: SetFindings, { thing }: SetTerms): WorkloadResult['figures'] {
+  const { attempted, acknowledged, lost, stale, neverRead, unexpected, duplicated } = findings;
+  const { visibleAfterMs: latencies, finalReads } = findings;
+  const at = (share: number): string =>
+    showMs(latencies[Math.max(0, Math.ceil(share * latencies.length) - 1)] ?? 0);
+  return {
+    [`${thing}s asked for`]: attempted,
+    acknowledged,
+    lost: lost.length,
+    unexpected: unexpected.length,
+    duplicated: duplicated.length,
+    'never read afterwards': neverRead.length,
+    'missing in a read for a while': stale.length,
+    ...(latencies.length === 0
+      ? {}
+      : {
+          'until visible to every read': `median ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`,
+        }),
+    'final reads answered': finalReads,
+  };
+}

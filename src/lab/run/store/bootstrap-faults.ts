@@ -1,0 +1,104 @@
+/** Injects a fault during cluster bootstrap, before the first write. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { nextInteger } from '../../../raft/index.ts';
+import { membersFile } from '../../../store/server/directory/files.ts';
+import { runClone } from './clones.ts';
+import { isDetectablyStale, type MemberCopy, takeCopy } from './copying.ts';
+import { DataLoss, loseData } from './data-loss.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
+import type { IdentityFault } from './fault-kinds.ts';
+import type { ForeignCluster } from './foreign-cluster.ts';
+import { isHealthyVoter } from './gateway.ts';
+import { sleep, until } from './sleep.ts';
+
+/** The duration of each step of a bootstrap fault, in milliseconds. Long enough for an election. */
+const stepMs = 2500;
+
+/** The polling interval while waiting for a member to create its data directory, in milliseconds. */
+const pollIntervalMs = 2;
+
+/** A fault is delayed by a random time of up to `2 ** maxDelayPower` milliseconds. */
+const maxDelayPower = 9;
+
+/** Starts the members. Resolves when the fault is over. */
+export async function bootstrapWithFault(
+  fault: IdentityFault,
+  context: FaultContext,
+  foreignCluster: ForeignCluster,
+): Promise<void> {
+  const { members, clock } = context;
+  const span: FaultTiming = { pause: () => sleep(clock, stepMs), isOver: context.isStopped };
+  if (fault === 'stranger') {
+    await foreignCluster.bootstrap();
+    const pause = (): Promise<void> => {
+      members.startAll();
+      return span.pause();
+    };
+    return await foreignCluster.crossConnect({ ...span, pause });
+  }
+  const name = context.pick(members.names);
+  if (fault === 'wipe') return await wipeInitialMember(context, name);
+  members.startAll();
+  // Without writes, a copy stays up to date. Such a clone is rejected only because the real member is connected.
+  if (fault === 'clone' && context.pick([true, false])) await context.untilHealthy(members.names);
+  else await untilBootstrapping(context, name);
+  let copy: MemberCopy | null = null;
+  while (copy === null && !context.isStopped()) {
+    copy = await takeCopy(context, name, fault === 'clone' ? 'clone' : 'older');
+    await context.untilHealthy(members.names);
+  }
+  if (copy !== null) await useCopy(fault, context, copy, span);
+}
+
+async function useCopy(
+  fault: 'clone' | 'rollback',
+  context: FaultContext,
+  copy: MemberCopy,
+  span: FaultTiming,
+): Promise<void> {
+  const { name } = copy;
+  if (fault === 'clone') return await runClone(context, copy, span);
+  const isOld = async (): Promise<boolean> => {
+    if (await isDetectablyStale(context, copy)) return true;
+    await context.expectedWrites.write(name);
+    return false;
+  };
+  if (await until(context.clock, isOld, context.isStopped))
+    await loseData(context, name, copy, span);
+}
+
+/** Resolves a random time after a member has started to contact its peers. */
+async function untilBootstrapping(context: FaultContext, name: string): Promise<void> {
+  const file = join(context.members.dataOf(name), membersFile);
+  await until(context.clock, () => existsSync(file), context.isStopped, pollIntervalMs);
+  await sleep(context.clock, 2 ** nextInteger(context.random, 0, maxDelayPower + 1) - 1);
+}
+
+/**
+ * Wipes an initial member, before or after the cluster has come to depend on it. The peers it has contacted stay up.
+ * Otherwise it could bootstrap a second cluster with the remaining members, which would be undetectable.
+ */
+async function wipeInitialMember(context: FaultContext, name: string): Promise<void> {
+  const { members, clock } = context;
+  const late = context.pick([[], [context.pick(context.othersThan(name))]]);
+  for (const other of members.names) if (!late.includes(other)) members.restart(other);
+  await untilBootstrapping(context, name);
+  if (context.isStopped()) return;
+  const order = late.length === 0 ? '' : `, before ${late.join()} has started`;
+  const noteEnd = context.recordFault('wipe', `${name} loses its directory${order}`, [name]);
+  await members.kill(name);
+  const loss = new DataLoss(context, name, null);
+  for (const other of [name, ...late]) members.restart(other);
+  const isHealthy = (other: string): Promise<boolean> => isHealthyVoter(members.endpointOf(other));
+  const isDecided = async (): Promise<boolean> => members.wasRefused(name) || isHealthy(name);
+  await until(clock, isDecided, context.isStopped);
+  if (members.wasRefused(name)) {
+    // Rejoining works only if the other members have a quorum without this one.
+    const health = context.pick([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
+    await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.putBack());
+  }
+  await loss.end();
+  noteEnd();
+}

@@ -1,0 +1,144 @@
+/** The `wipe` and `rollback` faults: a member restarts with an empty data directory, or with a stale copy. */
+
+import { renameSync, rmSync } from 'node:fs';
+import { isCurrentIncarnation, type MemberCopy, takeStaleCopy } from './copying.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
+import { WorstCaseRestart } from './worst-case-restart.ts';
+
+/** How the operator recovers. With `rejoinAtOnce`, the member already has --rejoin when it loses its data. */
+const remedies = ['putBack', 'putBack', 'rejoin', 'rejoinAtOnce'] as const;
+type Remedy = (typeof remedies)[number];
+
+const remedyTexts: { readonly [remedy in Remedy]: string } = {
+  putBack: 'its directory is restored later',
+  rejoin: 'it is restarted with --rejoin later',
+  rejoinAtOnce: 'it has --rejoin',
+};
+
+export async function wipe(context: FaultContext, span: FaultTiming): Promise<void> {
+  const release = await context.dataLossPermits.wait(span.isOver);
+  if (release === null) return;
+  await loseData(context, context.pick(context.intact), null, span);
+  release();
+}
+
+export async function rollBack(context: FaultContext, span: FaultTiming): Promise<void> {
+  const copy = await takeStaleCopy(context, 'older', span.isOver);
+  const releaseLoss = copy && (await context.dataLossPermits.wait(span.isOver));
+  if (!copy || !releaseLoss) return;
+  const releaseCopy = await context.staleCopyPermits.wait(span.isOver);
+  const isPossible =
+    isCurrentIncarnation(context, copy) && !context.membersWithoutData.has(copy.name);
+  if (releaseCopy !== null && isPossible) await loseData(context, copy.name, copy, span);
+  releaseCopy?.();
+  releaseLoss();
+}
+
+/** Simulates data loss: moves a member's data directory away, and optionally replaces it with a copy. */
+export class DataLoss {
+  readonly #context: FaultContext;
+  readonly #name: string;
+  readonly #savedPath: string;
+  readonly #disallowRejection: () => void;
+
+  /** The member must be stopped. */
+  constructor(context: FaultContext, name: string, copy: MemberCopy | null) {
+    const { members } = context;
+    this.#context = context;
+    this.#name = name;
+    this.#savedPath = members.dataOf(`${name}-aside`);
+    this.#disallowRejection = members.allowRejection(name);
+    renameSync(members.dataOf(name), this.#savedPath);
+    if (copy !== null) renameSync(copy.path, members.dataOf(name));
+  }
+
+  /** Restarts the member with its original directory. From now on, the cluster must accept it. */
+  async putBack(): Promise<void> {
+    const { members } = this.#context;
+    await members.kill(this.#name);
+    rmSync(members.dataOf(this.#name), { recursive: true, force: true });
+    renameSync(this.#savedPath, members.dataOf(this.#name));
+    this.#disallowRejection();
+    members.restart(this.#name);
+  }
+
+  /** Restarts the member with --rejoin. */
+  async rejoin(): Promise<void> {
+    const { members } = this.#context;
+    await members.kill(this.#name);
+    members.setRejoining(this.#name, true);
+    members.restart(this.#name);
+  }
+
+  /** Resolves when the member votes again. */
+  async end(): Promise<void> {
+    await this.#context.untilHealthy([this.#name]);
+    this.#context.members.setRejoining(this.#name, false);
+    this.#disallowRejection();
+    rmSync(this.#savedPath, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Removes a member's data, and resolves when the member votes again.
+ *
+ * @param copy the replacement directory; all other members must be able to detect that it is stale
+ */
+export async function loseData(
+  context: FaultContext,
+  name: string,
+  copy: MemberCopy | null,
+  span: FaultTiming,
+): Promise<void> {
+  context.membersWithoutData.add(name);
+  const isFirst = context.pick([true, true, false]);
+  const release = await context.memberLocks.wait(
+    isFirst ? context.members.names : [name],
+    span.isOver,
+  );
+  if (release !== null) await injectDataLoss(context, { name, copy, isFirst, release }, span);
+  context.membersWithoutData.delete(name);
+}
+
+interface Plan {
+  readonly name: string;
+  readonly copy: MemberCopy | null;
+  /** Whether the member restarts before all others that have the last write: see worst-case-restart.ts. */
+  readonly isFirst: boolean;
+  /** Releases the member locks. */
+  readonly release: () => void;
+}
+
+async function injectDataLoss(
+  context: FaultContext,
+  plan: Plan,
+  { pause }: FaultTiming,
+): Promise<void> {
+  const { members, expectedWrites: ledger } = context;
+  const { name, copy, isFirst, release } = plan;
+  const remedy = context.undecided.has(name) ? 'putBack' : context.pick(remedies);
+  if (remedy !== 'putBack') context.undecided.add(name);
+  const order = isFirst ? new WorstCaseRestart(context, name) : null;
+  const what = copy ? `a copy from when it was ${copy.origin}` : 'an empty directory';
+  const text = `${name} starts on ${what}${order?.text ?? ''}; ${remedyTexts[remedy]}`;
+  const noteEnd = context.recordFault(copy ? 'rollback' : 'wipe', text, [name]);
+
+  await (order?.begin() ?? members.kill(name));
+  const loss = new DataLoss(context, name, copy);
+  if (remedy === 'rejoinAtOnce') members.setRejoining(name, true);
+  members.restart(name);
+
+  if (!isFirst) release();
+  await pause();
+  if (remedy !== 'rejoinAtOnce' && (await ledger.write(name))) {
+    context.fail(`${name} has acknowledged a write on ${what}`);
+  }
+  order?.end();
+  if (isFirst) release();
+
+  if (remedy === 'putBack') await context.withMember(name, () => loss.putBack());
+  if (remedy === 'rejoin') await context.withMember(name, () => loss.rejoin());
+  await loss.end();
+  if (remedy !== 'putBack') context.undecided.delete(name);
+  noteEnd();
+}

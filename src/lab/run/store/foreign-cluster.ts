@@ -1,0 +1,77 @@
+/**
+ * The `stranger` fault: a foreign cluster with the same token and member names, and its own writes. For a while, peer
+ * addresses of each cluster are routed to members of the other. Neither cluster's data may be affected.
+ */
+
+import { ExpectedWrites } from './expected-writes.ts';
+import type { FaultContext, FaultTiming } from './fault-context.ts';
+import type { StoreMembers } from './members.ts';
+import { sleep, until } from './sleep.ts';
+
+export class ForeignCluster {
+  readonly #context: FaultContext;
+  #cluster: { readonly members: StoreMembers; readonly ledger: ExpectedWrites } | null = null;
+
+  constructor(context: FaultContext) {
+    this.#context = context;
+  }
+
+  /** Bootstraps the foreign cluster and writes to it. Empty members would be indistinguishable from ours. */
+  async bootstrap(): Promise<{ readonly members: StoreMembers; readonly ledger: ExpectedWrites }> {
+    if (this.#cluster !== null) return this.#cluster;
+    const context = this.#context;
+    const members = await context.members.startSecondCluster();
+    const ledger = new ExpectedWrites(members, 'stranger');
+    this.#cluster = { members, ledger };
+    await context.untilHealthy(members.names, members);
+    await until(context.clock, () => ledger.write(context.pick(members.names)), context.isStopped);
+    return this.#cluster;
+  }
+
+  /** Routes one of our peer addresses to a foreign member, and one foreign peer address to one of our members. */
+  async crossConnect({ pause, isOver }: FaultTiming): Promise<void> {
+    const context = this.#context;
+    const { members: own } = context;
+    const { members, ledger } = await this.bootstrap();
+    const dialable = own.names.filter((name) => !context.undecided.has(name));
+    if (isOver() || dialable.length === 0) return;
+    const [hidden, dialed] = [context.pick(own.names), context.pick(dialable)];
+    const text = `the foreign ${hidden} takes the address of our ${hidden}, and foreign members dial our ${dialed}`;
+    const noteEnd = context.recordFault('stranger', text, []);
+    context.undecided.add(dialed);
+    // A member with an empty directory does not know its cluster, so it exits when either cluster responds.
+    const revokeAllowances = own.names.map((name) => own.allowRejection(name, 'ifEmpty'));
+    own.links.divert(hidden, members.links.portOf(hidden));
+    members.links.divert(dialed, own.links.portOf(dialed));
+    const time = { leftMs: 1, sleep: (ms: number) => sleep(context.clock, ms) };
+    const writing = ledger.run(time);
+    await pause();
+    own.links.divert(hidden, null);
+    members.links.divert(dialed, null);
+    for (const end of revokeAllowances) end();
+    noteEnd();
+    time.leftMs = 0;
+    await writing;
+    context.undecided.delete(dialed);
+  }
+
+  /** Resolves when all foreign members are caught-up voters. */
+  async untilHealthy(): Promise<void> {
+    const members = this.#cluster?.members;
+    if (members) await this.#context.untilHealthy(members.names, members);
+  }
+
+  /** Checks the foreign cluster's data and ID. Call this after all faults have ended. */
+  async check(): Promise<string[]> {
+    if (this.#cluster === null) return [];
+    const { members, ledger } = this.#cluster;
+    const violations = [...(await ledger.check()), ...members.faults];
+    const shared = [...ledger.clusterIds.keys()].filter((id) =>
+      this.#context.expectedWrites.clusterIds.has(id),
+    );
+    return [
+      ...violations.map((fault) => `in the second cluster, ${fault}`),
+      ...shared.map((id) => `both clusters have the cluster_id ${id}`),
+    ];
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Applies the simulator's checks to a scenario: the state and disk of every node, after every step.
+ * It is off when the script forges messages, or starts with logs that no run could produce.
+ */
+
+import type { StoreWrite } from '../../../persistence/log-store.ts';
+import {
+  type Effect,
+  type Input,
+  InvariantViolation,
+  type RaftOptions,
+  type RaftView,
+} from '../../../raft/index.ts';
+import type { PeerMessage } from '../../../replica/transport.ts';
+import { ClusterInvariants } from '../../check/invariants/cluster-invariants.ts';
+import { SpecificationChecker } from '../../check/invariants/specification-checker.ts';
+import type { ScenarioRecorder } from './recorder.ts';
+import { ScriptError } from './script-error.ts';
+
+/** A rule that the cluster has broken. */
+export interface ScenarioViolation {
+  /**
+   * The checker that detected the violation: the cluster invariants, the specification, the core's own assertions, or
+   * `safety`, which stays enabled in scripts that preset logs or terms.
+   */
+  readonly by: 'invariants' | 'specification' | 'core' | 'safety';
+  readonly rule: string;
+  readonly node: string;
+  readonly detail: string;
+}
+
+export class ScenarioChecker {
+  readonly #invariants: ClusterInvariants;
+  readonly #specification: SpecificationChecker;
+  readonly #recorder: ScenarioRecorder | null;
+  #breach: ScenarioViolation | null = null;
+  #isOff = false;
+
+  constructor(
+    nodes: readonly string[],
+    voters: readonly string[] = nodes,
+    learners: readonly string[] = [],
+    recorder: ScenarioRecorder | null = null,
+  ) {
+    this.#recorder = recorder;
+    const noted = (by: ScenarioViolation['by']) => (rule: string, node: string, detail: string) => {
+      // The detail repeats the node and the rule; remove them.
+      const rest = detail.replace(`${node}: ${rule}`, '').trim();
+      this.#report({ by, rule, node, detail: rest });
+      // Later violations may only be consequences of this one.
+      throw new Error(rule);
+    };
+    this.#invariants = new ClusterInvariants(nodes, noted('invariants'));
+    // Scripts control each clock separately, so lease reads are not checked.
+    const settings = { leaseReads: false };
+    this.#specification = new SpecificationChecker(
+      nodes,
+      settings,
+      noted('specification'),
+      voters,
+      learners,
+    );
+  }
+
+  get isOff(): boolean {
+    return this.#isOff;
+  }
+
+  /** Turns the checks off, because the script creates states that no cluster can reach. */
+  turnOff(): void {
+    this.#isOff = true;
+    this.#recorder?.forged();
+  }
+
+  /** The first rule that was broken, or null. */
+  get breach(): ScenarioViolation | null {
+    return this.#breach;
+  }
+
+  #report(breach: ScenarioViolation): void {
+    if (this.#breach !== null) return;
+    this.#breach = breach;
+    this.#recorder?.broken(breach.rule, breach.node, breach.detail);
+  }
+
+  /** Reports a safety violation between two nodes, which counts even if the initial state was preset. */
+  contradicted(how: string): void {
+    this.#report({ by: 'safety', rule: how, node: '', detail: '' });
+  }
+
+  /** Runs code of a core, and records an exception as a violation: a failed invariant, or another bug. */
+  watch<T>(node: string, act: () => T): T {
+    try {
+      return act();
+    } catch (error) {
+      // The script is at fault, not the core.
+      if (error instanceof ScriptError) throw error;
+      const rule = error instanceof InvariantViolation ? error.message : String(error);
+      this.#report({ by: 'core', rule, node, detail: '' });
+      throw error;
+    }
+  }
+
+  loaded(node: string, core: RaftView, options: RaftOptions<unknown>): void {
+    this.#recorder?.loaded(node, core, options);
+    if (this.isOff) return;
+    this.#invariants.loaded(node, core);
+    this.#specification.started(node, core);
+  }
+
+  crashed(node: string): void {
+    this.#recorder?.crashed(node);
+    if (this.isOff) return;
+    this.#invariants.crashed(node);
+    this.#specification.crashed(node);
+  }
+
+  durable(node: string, write: StoreWrite<unknown>): void {
+    this.#recorder?.durable(node, write);
+    if (!this.isOff) this.#invariants.durable(node, write);
+  }
+
+  stepped(node: string, input: Input<unknown>, core: RaftView): void {
+    this.#recorder?.stepped(node, input, core);
+    if (this.isOff) return;
+    this.#invariants.stepped(node, input, core);
+    this.#specification.stepped(node, input, core);
+  }
+
+  drained(node: string, effects: readonly Effect<unknown>[], core: RaftView): void {
+    if (effects.length === 0) return this.#recorder?.idle(node);
+    this.#recorder?.drained(node, effects);
+    if (this.isOff) return;
+    this.#invariants.drained(node, effects, core);
+    this.#specification.drained(node, effects, core);
+  }
+
+  sent(message: PeerMessage<unknown, unknown>): void {
+    if (!this.isOff) this.#invariants.sent(message);
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Simulates faults of background I/O: a hung volume for backups and log files, and unanswered DNS lookups. A simulated
+ * member has no backups or log files, so stubs issue that I/O. It goes through the real concurrency limiter into a
+ * model of Node.js's thread pool, which the member's WAL also needs.
+ */
+
+import { AuxiliaryVolume } from '../../../common/auxiliary-volume.ts';
+import { BackgroundIo, shortTaskLane } from '../../../common/background-io.ts';
+import { Lookups } from '../../../common/host-names.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { wait } from '../../../store/server/pauses.ts';
+
+export type BackgroundIoFault = 'a hung backup volume' | 'DNS timeouts';
+
+export const isBackgroundIoFault = (kind: string): boolean =>
+  kind === 'a hung backup volume' || kind === 'DNS timeouts';
+
+const sideFiles = ['backup', 'draft', 'log', 'audit', 'certificate'].map((name) => `/side/${name}`);
+
+/** The host names of removed members, whose DNS lookups time out. */
+const unresolvableNames = ['gone1', 'gone2', 'gone3'];
+
+/** How long glibc waits for a name server, in milliseconds. */
+const dnsTimeoutMs = 10_000;
+
+/** The interval of the stubs' I/O, and the time limit for I/O that the fault must not delay, in milliseconds. */
+const roundMs = 1000;
+
+/** A thread pool with one queue. */
+class Pool {
+  #free: number;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(threads: number) {
+    this.#free = threads;
+  }
+
+  /** Runs a call that takes no time, as soon as a thread is free. */
+  whenFree(call: () => void): void {
+    if (this.#free > 0) call();
+    else this.#waiting.push(call);
+  }
+
+  run(work: () => Promise<void>): Promise<void> {
+    return new Promise((resolve) =>
+      this.whenFree(async () => {
+        this.#free--;
+        resolve(await work());
+        this.#free++;
+        while (this.#free > 0 && this.#waiting.length > 0) this.#waiting.shift()?.();
+      }),
+    );
+  }
+}
+
+/** The threads of one process. */
+export class Threads {
+  readonly budget: BackgroundIo;
+  readonly #pool = new Pool(4);
+  /** libuv gives lookups half of its threads. */
+  readonly #forLookups = new Pool(2);
+  readonly #lookups: Lookups;
+  readonly #clock: Clock;
+  readonly #fault: () => BackgroundIoFault | null;
+
+  /** @param onDelay called with the work that an unrelated fault has delayed */
+  constructor(
+    clock: Clock,
+    fault: () => BackgroundIoFault | null,
+    onDelay: (what: string) => void,
+  ) {
+    this.budget = new BackgroundIo(clock);
+    this.#lookups = new Lookups(this.budget, clock);
+    this.#clock = clock;
+    this.#fault = fault;
+    const expectInTime = (what: string, work: Promise<unknown>): void =>
+      void work.then(clock.after(roundMs, () => onDelay(what)));
+    let hadFault = false;
+    const round = (): void => {
+      if (hadFault && fault() === null)
+        expectInTime('a recovered volume', this.#write('/side/log'));
+      hadFault = fault() !== null;
+      if (!hadFault) return;
+      for (const path of sideFiles) void this.#write(path);
+      for (const name of unresolvableNames) void this.#find(name);
+      expectInTime('another volume', this.#write('/sound/log'));
+      expectInTime('the DNS lookup of another name', this.#find('near'));
+      expectInTime(
+        'a password hash',
+        this.budget.run(shortTaskLane, () => this.#pool.run(() => wait(clock, 50))),
+      );
+    };
+    round();
+    clock.every(roundMs, round);
+  }
+
+  /** Runs a WAL write as soon as a thread is free. */
+  whenFree(write: () => void): void {
+    this.#pool.whenFree(write);
+  }
+
+  /** Without a fault, a lookup takes no time. */
+  afterLookup(name: string, connect: () => void): void {
+    if (this.#fault() === null) connect();
+    else void this.#find(name).then(connect);
+  }
+
+  #find(name: string): Promise<unknown> {
+    const isSilent = (): boolean =>
+      this.#fault() === 'DNS timeouts' && unresolvableNames.includes(name);
+    const ask = () => wait(this.#clock, isSilent() ? dnsTimeoutMs : 1);
+    const answer = async () => (isSilent() ? Promise.reject(new Error('EAI_AGAIN')) : [name]);
+    const system = () => this.#forLookups.run(() => this.#pool.run(ask)).then(answer);
+    return this.#lookups.find(name, system, () => ask().then(answer)).catch(() => {});
+  }
+
+  #write(path: string): Promise<void> {
+    const [clock, isSide] = [this.#clock, sideFiles.includes(path)];
+    const volume = new AuxiliaryVolume(path, {
+      clock,
+      budget: this.budget,
+      deviceOf: async () => Number(isSide),
+    });
+    const call = async (): Promise<void> => {
+      while (isSide && this.#fault() === 'a hung backup volume') await wait(clock, 100);
+    };
+    return volume.run(() => this.#pool.run(call));
+  }
+}

@@ -1,0 +1,78 @@
+/** Corrupts one file of a member: flips a bit, truncates the file, or removes it. */
+
+import { basename, extname, join } from 'node:path';
+import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
+import { tableName } from '../../../lsm/table-format.ts';
+import { stateDirectory } from '../../../store/server/directory/state-directory.ts';
+import type { SimulatedFile } from '../../ground/disk/simulated-file.ts';
+import type { Rng } from './rng.ts';
+import type { Volume } from './volume.ts';
+
+export interface FileCorruption {
+  /** The description in the trace of a run. */
+  readonly text: string;
+  /** Whether live data is certainly still corrupted. Otherwise, the fault may have hit only unused bytes. */
+  readonly isCertain: () => boolean;
+}
+
+const contentsOf = (file: SimulatedFile): Uint8Array => file.read(0, file.durableLength);
+
+/** A file's name without its number, so that, for example, all segments are of one kind. */
+const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
+
+/**
+ * Corrupts a random file. The choice is by kind of file, regardless of size. Returns null if there are no files.
+ *
+ * @param sparesJson whether to skip the JSON files, which prove the member's cluster identity
+ */
+export function corruptFile(volume: Volume, rng: Rng, sparesJson: boolean): FileCorruption | null {
+  const paths = [volume.dataDir, join(volume.dataDir, stateDirectory)]
+    .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
+    .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
+  const kinds = new Set(paths.map(kindOf));
+  // The member rewrites small files from memory. Only the other files need a repair, so they get twice the weight.
+  const kind = rng.pick([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
+  const path = rng.pick(paths.filter((each) => kindOf(each) === kind));
+  const file = path === undefined ? undefined : volume.file(path);
+  if (file === undefined) return null;
+  // A segment ends with unused zeros.
+  const usedBytes = contentsOf(file).findLastIndex((byte) => byte !== 0) + 1;
+  const at = rng.below(usedBytes > 0 && rng.chance(0.9) ? usedBytes : file.durableLength);
+  const way = rng.pick(['flip', 'flip', 'cut', 'remove']);
+  if (way === 'remove') {
+    volume.remove(path);
+    return { text: `${path} is removed`, isCertain: () => false };
+  }
+  if (way === 'cut') {
+    file.cut(at);
+    return { text: `${path} is truncated at byte ${at} of ${usedBytes}`, isCertain: () => false };
+  }
+  const [right] = file.read(at, 1);
+  file.flip(8 * at + rng.below(8));
+  const [wrong] = file.read(at, 1);
+  // An unsynced write may overwrite the flipped bit.
+  const wasNeeded =
+    wrong !== right &&
+    at < usedBytes &&
+    file.length === file.durableLength &&
+    isNeeded(volume, path);
+  return {
+    text: `${path} has a bit flipped in byte ${at} of ${usedBytes}`,
+    isCertain: () =>
+      wasNeeded &&
+      volume.file(path) === file &&
+      file.read(at, 1)[0] === wrong &&
+      isNeeded(volume, path),
+  };
+}
+
+function isNeeded(volume: Volume, path: string): boolean {
+  if (['.wal', '.snapshot'].includes(extname(path))) return true;
+  const manifest = volume.file(join(volume.dataDir, stateDirectory, manifestName));
+  try {
+    const tables = manifest ? decodeManifest(contentsOf(manifest)).levels.flat() : [];
+    return tables.some(({ number }) => tableName(number) === basename(path));
+  } catch {
+    return false;
+  }
+}

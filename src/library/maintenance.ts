@@ -1,0 +1,151 @@
+/**
+ * A node's background tasks for its state machine. The node reports its machine version, and its state hash for the
+ * latest comparison. The leader also starts comparisons, or transfers leadership if its own state is wrong. Each task
+ * is retried until its result appears in the log.
+ */
+
+import type { NodeId, RaftStatus } from '../raft/index.ts';
+import type { Cancel, Clock, Replica } from '../replica/index.ts';
+import { encodeInternalCommand, type InternalCommand } from './internal-commands.ts';
+import type { RegistryMachine } from './registry-machine.ts';
+import type { StateCheck } from './state-check.ts';
+import type { Text } from './text.ts';
+import type { QueryRequest } from './text-machine.ts';
+import { isOutvoted } from './verdict.ts';
+
+/** How often to check for tasks, in milliseconds. */
+const intervalMs = 1000;
+
+/** The poll interval until the node has registered its version. It is short because commands may be waiting. */
+const startupIntervalMs = 10;
+
+/** How long a new cluster waits for the versions of absent members, in election timeouts. */
+const graceTimeouts = 2;
+
+type AnyReplica<Query> = Pick<
+  Replica<Text, QueryRequest<Query>, Text>,
+  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs' | 'transferLeadership'
+>;
+
+export interface MaintenanceOptions<Query> {
+  readonly id: string;
+  readonly machine: RegistryMachine<Query>;
+  /** The version of this node's machine; 0 for none. */
+  readonly version: number;
+  readonly check: StateCheck;
+  readonly clock: Clock;
+}
+
+export class Maintenance<Query> {
+  readonly #options: MaintenanceOptions<Query>;
+  #replica: AnyReplica<Query> | null = null;
+  #stopPolling: Cancel = () => {};
+  #hasStopped = false;
+  /** The index of this node's last internal command, which may not be applied locally yet. Infinite while in flight. */
+  #lastSubmittedIndex = 0;
+  #comparedAtMs: number;
+  #graceEndMs: number | null = null;
+
+  constructor(options: MaintenanceOptions<Query>) {
+    this.#options = options;
+    this.#comparedAtMs = options.clock.now();
+  }
+
+  /** Starts the tasks once the replica is running. Does nothing if the node has already been stopped. */
+  begin(replica: AnyReplica<Query>): void {
+    if (this.#hasStopped) return;
+    this.#replica = replica;
+    this.checkSoon();
+  }
+
+  /** Checks for tasks now, instead of at the next interval. */
+  checkSoon(): void {
+    this.#schedule(0);
+  }
+
+  #schedule(ms: number): void {
+    const replica = this.#replica;
+    if (replica === null) return;
+    this.#stopPolling();
+    this.#stopPolling = this.#options.clock.after(ms, () => {
+      this.#schedule(this.isRegistered ? intervalMs : startupIntervalMs);
+      if (replica.hasCaughtUp) this.#poll(replica);
+    });
+  }
+
+  stop(): void {
+    this.#hasStopped = true;
+    this.#replica = null;
+    this.#stopPolling();
+  }
+
+  /** Whether this node has caught up since its start, and the log has its version and the initial state. */
+  get isRegistered(): boolean {
+    if (this.#options.machine.awaitsInitialState && !this.isGracePeriodOver) return false;
+    return this.#replica?.hasCaughtUp === true && !this.#mustReportVersion();
+  }
+
+  /** Whether the members that started with this one have had time to report their versions. */
+  get isGracePeriodOver(): boolean {
+    return this.#graceEndMs !== null && this.#options.clock.now() >= this.#graceEndMs;
+  }
+
+  #mustReportVersion(): boolean {
+    const { id, machine, version } = this.#options;
+    const { versions, isNew } = machine.registry;
+    if (machine.missingInitialState !== null) return true;
+    if (versions.has(id)) return versions.get(id) !== version;
+    // In a new cluster, the others cannot tell a node without a version from an absent one.
+    return version > 0 || (isNew && [...versions.values()].some((other) => other > 0));
+  }
+
+  #poll(replica: AnyReplica<Query>): void {
+    this.#graceEndMs ??= this.#options.clock.now() + graceTimeouts * replica.patienceMs();
+    const { leader, membership, appliedIndex } = replica.status();
+    // The leader's machine computes the results for the clients of all nodes.
+    if (leader === this.#options.id && this.#options.check.wrongState !== null) {
+      void replica.transferLeadership(this.#successor(replica.status()));
+    }
+    if (appliedIndex < this.#lastSubmittedIndex) return;
+    const internal = leader === null ? null : this.#nextInternalCommand(leader, membership.voters);
+    if (internal === null) return;
+    this.#lastSubmittedIndex = Number.POSITIVE_INFINITY;
+    const operation = { kind: 'command', command: encodeInternalCommand(internal) } as const;
+    void replica.submit(operation, Number.POSITIVE_INFINITY).then((outcome) => {
+      this.#lastSubmittedIndex = outcome.kind === 'done' ? outcome.index : 0;
+    });
+  }
+
+  /** The most up-to-date voter that is not known to be wrong. */
+  #successor({ peers, membership }: RaftStatus): NodeId | null {
+    const { comparison } = this.#options.machine.registry;
+    const candidates = peers.filter(({ peer }) => {
+      const state = comparison?.states.get(peer);
+      return (
+        membership.voters.includes(peer) && !(comparison && state && isOutvoted(comparison, state))
+      );
+    });
+    candidates.sort(
+      (a, b) => b.matchIndex - a.matchIndex || a.ticksSinceContact - b.ticksSinceContact,
+    );
+    return candidates[0]?.peer ?? null;
+  }
+
+  /** Returns the next internal command that this node must submit, or null. */
+  #nextInternalCommand(leader: string, voters: readonly string[]): InternalCommand | null {
+    const { id, machine, version, check, clock } = this.#options;
+    const { comparison } = machine.registry;
+    if (this.#mustReportVersion()) {
+      return { kind: 'version', node: id, version, initialState: machine.missingInitialState };
+    }
+    if (comparison !== null && check.own !== null) {
+      const { index, voters, states } = comparison;
+      const isDue = voters.includes(id) && !states.has(id);
+      if (isDue) return { kind: 'state', node: id, index, ...check.own };
+    }
+    const nowMs = clock.now();
+    if (leader !== id || !check.isDueAfter(nowMs - this.#comparedAtMs)) return null;
+    this.#comparedAtMs = nowMs;
+    return { kind: 'compare', voters };
+  }
+}

@@ -1,0 +1,284 @@
+/** Keeps one node object usable across incarnations: see startup/life-cycle.ts. */
+
+import { messageOf } from '../common/message-of.ts';
+import { isError } from '../common/realm.ts';
+import { Shutdown } from '../common/shutdown.ts';
+import { nodeHealth } from '../observe/instruments/health.ts';
+import { damageOf } from '../persistence/file-damage.ts';
+import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
+import { joinObservers, type Observer } from '../replica/index.ts';
+import { LifeCycle, type Step } from '../startup/life-cycle.ts';
+import { CurrentReplica, isStoppedOutcome } from './current-replica.ts';
+import { Incarnation, type SharedNodeParts } from './incarnation.ts';
+import type { Readiness } from './instruments.ts';
+import { exclusionOf } from './node-guard.ts';
+import { Recovery } from './recovery.ts';
+import { repairRequesterOf } from './repair-requester.ts';
+import { checkRecoveryOptions } from './survivor.ts';
+import { internalResult } from './text-machine.ts';
+
+export interface NodeSupervisorOptions<Query> extends SharedNodeParts<Query> {
+  readonly seed: number;
+  /** Returns the machine to its initial state. */
+  readonly resetMachine: () => void;
+  /** Ends the work that uses the replica. */
+  readonly onEnding: () => Promise<void> | undefined;
+}
+
+const readyPollMs = 20;
+
+export class NodeSupervisor<Query> {
+  readonly replica: CurrentReplica<Query>;
+  readonly ending: Shutdown = new Shutdown();
+  readonly recovery: Recovery;
+  /** The current incarnation, or the last one. */
+  incarnation: Incarnation<Query> | null = null;
+  readonly #options: NodeSupervisorOptions<Query>;
+  readonly #cycle: LifeCycle;
+  /** The step after this incarnation, if the node keeps running. */
+  #next: Step | null = null;
+  #incarnations = 0;
+  #running: Promise<void> | undefined;
+  /** The last change of role that the replica has reported. */
+  #role: RoleChange | null = null;
+  #hasStarted = false;
+  #onStarted = (): void => {};
+
+  constructor(options: NodeSupervisorOptions<Query>) {
+    const { host, node, clock, seed, reports, directory } = options;
+    const membership = membershipOf(node.nodes.map(asNodeId));
+    const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
+    this.#options = options;
+    this.replica = new CurrentReplica({
+      clock,
+      blank,
+      observer: node.observer ?? {},
+      isWrong: () => this.wrongState !== null,
+    });
+    this.recovery = new Recovery(clock, reports);
+    this.#cycle = new LifeCycle({
+      clock,
+      diskOf: host.disk,
+      incarnate: (onStarted) => this.#runIncarnation(onStarted),
+      repairRequester: async () => directory && repairRequesterOf(node, directory, host.createId()),
+      async setAside(consent) {
+        if (directory !== null) reports.setAside(await directory.setAside(consent));
+      },
+      onDamaged: (damaged) => {
+        reports.damaged(damaged);
+        if (damaged.petition !== null) this.#onStarted();
+      },
+      onUnreadable: (failure) => reports.unreadable(failure),
+      refusal(damage, prospect, error) {
+        const description = reports.damaged({ damage, prospect, petition: null });
+        if (!isError(error)) return new Error(description);
+        const verify = `\`raftwright wal verify ${directory?.disk.path}\` says what can be read`;
+        return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
+      },
+    });
+  }
+
+  /**
+   * Resolves when a replica runs, or the node waits for approval of its repair request.
+   *
+   * @throws see `startNode`. Everything is closed by then
+   */
+  start(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#onStarted = () => {
+        this.#hasStarted = true;
+        resolve();
+      };
+      this.#running = this.#run().catch((error: unknown) => {
+        if (this.#hasStarted) return this.#halt(messageOf(error));
+        this.stop();
+        void this.ending.ended.then(() => reject(error));
+      });
+    });
+  }
+
+  /** @param reason default: a normal stop */
+  stop(reason?: string): void {
+    if (this.ending.hasBegun) return;
+    const { onEnding, instruments } = this.#options;
+    void this.ending.end([onEnding, () => this.#running, async () => instruments.end()]);
+    this.replica.stop(reason);
+    this.recovery.stop();
+    this.#cycle.stop();
+  }
+
+  /** Why the node is excluded from its cluster, and the remedy; null if it is participating or has stopped. */
+  get exclusion(): string | null {
+    if (this.ending.hasBegun) return null;
+    const damage = this.recovery.hasState ? undefined : this.#options.reports.current?.message;
+    return (
+      damage ?? this.wrongState ?? exclusionOf(this.incarnation?.guard ?? null, this.#options.node)
+    );
+  }
+
+  /** See `StateCheck`. */
+  get wrongState(): string | null {
+    return this.incarnation?.check.wrongState ?? null;
+  }
+
+  /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */
+  get readiness(): Readiness {
+    const guard = this.incarnation?.guard;
+    const hasNoHealthierPeer = this.recovery.hasState && guard?.isTroubleShared;
+    return {
+      consistent: this.wrongState,
+      undamaged: hasNoHealthierPeer ? null : (this.#options.reports.current?.message ?? null),
+      rejoined: guard?.isRejoining
+        ? 'this node is rejoining, and has not regained its role yet'
+        : null,
+    };
+  }
+
+  /** Also requires this node's version to be in the log, so an upgrade is in effect once the last node is ready. */
+  get hasCaughtUp(): boolean {
+    return this.incarnation?.maintenance.isRegistered ?? false;
+  }
+
+  /** See `RaftNode.ready`. */
+  whenReady(): Promise<boolean> {
+    const { readyz } = nodeHealth(
+      () => this.replica.status(),
+      () => this.hasCaughtUp,
+    );
+    return new Promise((resolve) => {
+      const end = (isReady: boolean): void => {
+        cancel();
+        resolve(isReady);
+      };
+      const cancel = this.#options.clock.every(readyPollMs, () => {
+        const hasReason = Object.values(this.readiness).some(Boolean);
+        if (!hasReason && readyz.every(({ check }) => check().ok)) end(true);
+      });
+      void this.ending.ended.then(() => end(false));
+    });
+  }
+
+  /** See `RaftNode.commandVersion`. */
+  get commandVersion(): number {
+    return Math.max(this.recovery.commandVersion, this.incarnation?.versions.current ?? 0);
+  }
+
+  async #run(): Promise<void> {
+    const { host, node, machine, directory, reports } = this.#options;
+    await checkRecoveryOptions(host, node, machine.files);
+    const folder = directory && (await directory.unfinishedHealing());
+    if (folder !== null) {
+      this.recovery.begin(0);
+      reports.setAside(folder);
+    }
+    await this.#cycle.run();
+  }
+
+  async #runIncarnation(onStarted: () => void): Promise<Step> {
+    const { node, directory, seed, resetMachine } = this.#options;
+    const count = this.#incarnations++;
+    if (count > 0) resetMachine();
+    const incarnation: Incarnation<Query> = new Incarnation({
+      ...this.#options,
+      seed: seed + count,
+      // A healing node ignores the backup: the cluster has newer data, and the file may have been replaced.
+      backup: this.recovery.hasState ? (node.backup ?? null) : null,
+      observer: this.#observer(),
+      onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
+      onApproval: (consent) => this.#retire({ kind: 'setAside', consent }),
+      onFilesChecked: () => incarnation.watch && this.recovery.report(incarnation.watch),
+    });
+    this.incarnation = incarnation;
+    this.#next = null;
+    try {
+      const replica = await incarnation.start();
+      this.replica.set(replica);
+      this.recovery.follow(incarnation, replica);
+      onStarted();
+      this.#onStarted();
+      await incarnation.stopped;
+    } catch (error) {
+      // The life cycle decides from the error whether another start follows.
+      this.#retire({ kind: 'start' });
+      throw error;
+    } finally {
+      const failure = await incarnation.close();
+      // Corrupt files may fail to close.
+      if (this.#next !== null) await directory?.ofMachine?.close();
+      else if (failure !== null) this.ending.note(failure);
+    }
+    return this.#next ?? { kind: 'stop' };
+  }
+
+  /** The observers of a replica. They are notified of each operation once, and of a halt only if the node stops. */
+  #observer(): Observer {
+    const { node, instruments } = this.#options;
+    const {
+      onHalted: _,
+      onAnswered,
+      ...rest
+    } = joinObservers(instruments.observer, node.observer ?? {}, {
+      onRoleChange: (change) => {
+        this.#role = change;
+      },
+    });
+    if (onAnswered === undefined) return rest;
+    return {
+      ...rest,
+      onAnswered: (kind, outcome, durationMs) => {
+        // Internal commands are not reported as operations of the application.
+        const isInternal = outcome.kind === 'done' && outcome.result === internalResult;
+        const keepsRunning = this.#next !== null && isStoppedOutcome(outcome);
+        if (!isInternal && !keepsRunning) onAnswered(kind, outcome, durationMs);
+      },
+    };
+  }
+
+  #onHalted({ watch }: Incarnation<Query>, reason: string, cause: unknown): void {
+    const { directory, reports } = this.#options;
+    if (this.#next !== null) return;
+    if (!directory || !watch || !this.replica.replica) return this.#halt(reason);
+    const { damaged } = watch;
+    const next = watch.stepAfter(cause);
+    // A machine may use further files, which the node cannot open again.
+    const keepsRunning =
+      next.kind === 'reread'
+        ? directory.isHealable && directory.has(next.failure.path)
+        : damaged?.prospect === 'heals' || (next.kind === 'start' && directory.isHealable);
+    if (keepsRunning) return this.#retire(next);
+    const description = damaged && reports.damaged(damaged);
+    this.#halt((damageOf(cause) && description) ?? reason);
+  }
+
+  #halt(reason: string): void {
+    const { node, instruments } = this.#options;
+    this.ending.note(reason);
+    if (this.ending.hasBegun) return;
+    try {
+      instruments.observer.onHalted?.(reason, null);
+      node.observer?.onHalted?.(reason);
+    } finally {
+      this.stop(reason); // also when the observer throws
+    }
+  }
+
+  /** Stops the replica, if one runs, but not the node. */
+  #retire(next: Step): void {
+    const { node, instruments } = this.#options;
+    this.#next = next;
+    this.recovery.begin(this.commandVersion);
+    if (this.replica.replica === null) return;
+    instruments.observer.onHalted?.('it is healing', null);
+    this.replica.retire();
+    if (this.#role === null) return;
+    const { role: previousRole } = this.#role;
+    this.#role = { ...this.#role, role: 'follower', leader: null, previousRole, reason: 'removed' };
+    node.observer?.onRoleChange?.(this.#role);
+  }
+}
+
+/** Replaces an error's message. Its class and fields stay, because programs use them. */
+function withMessage(error: Error, message: string): Error {
+  const stack = error.stack?.replace(error.message, () => message);
+  return Object.assign(error, { message, stack });
+}

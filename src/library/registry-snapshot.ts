@@ -1,0 +1,64 @@
+/**
+ * The format of a node's snapshots. They start with the machine registry: a magic string, a four-byte length, and the
+ * registry as JSON. The machine's own snapshot follows. An empty registry is omitted, as in 0.1.0.
+ */
+
+import { emptyRegistry, type MachineRegistry } from './machine-registry.ts';
+
+/** Ends with the version of this format. Snapshots without a registry begin with "sessions". */
+const magic = Buffer.from('ledger1');
+
+export interface RegistrySnapshot {
+  /** The version of the machine that has written the snapshot; 0 for none. */
+  readonly version: number;
+  readonly registry: MachineRegistry;
+}
+
+/** Encodes the prefix that precedes the machine's own snapshot. */
+export function encodeRegistry({ version, registry }: RegistrySnapshot): Uint8Array {
+  const { versions, usedVersion, isNew, comparison } = registry;
+  if (version === 0 && versions.size === 0 && comparison === null) return new Uint8Array(0);
+  const compared = comparison && { ...comparison, states: [...comparison.states] };
+  const fields = { version, versions: [...versions], usedVersion, isNew, comparison: compared };
+  const text = Buffer.from(JSON.stringify(fields));
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(text.length);
+  return Buffer.concat([magic, length, text]);
+}
+
+/** Whether these first bytes of a snapshot contain the whole registry, or show that there is none. */
+export function hasCompleteRegistry(data: Uint8Array): boolean {
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+  const start = magic.length + 4;
+  if (bytes.length < start) return false;
+  if (!bytes.subarray(0, magic.length).equals(magic)) return true;
+  return bytes.length >= start + bytes.readUInt32BE(magic.length);
+}
+
+/** @throws Error when the registry is incomplete */
+export function decodeRegistry(
+  data: Uint8Array,
+): RegistrySnapshot & { readonly machine: Uint8Array } {
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+  if (!bytes.subarray(0, magic.length).equals(magic)) {
+    return { version: 0, registry: { ...emptyRegistry, isNew: false }, machine: data };
+  }
+  const start = magic.length + 4;
+  const end = start + bytes.readUInt32BE(magic.length);
+  // Snapshots of 0.5.0 and older lack `isNew`.
+  const {
+    version,
+    versions,
+    usedVersion,
+    isNew = false,
+    comparison,
+  } = JSON.parse(bytes.subarray(start, end).toString());
+  const compared = comparison && { ...comparison, states: new Map(comparison.states) };
+  const registry = {
+    versions: new Map<string, number>(versions),
+    usedVersion,
+    isNew,
+    comparison: compared,
+  };
+  return { version, registry, machine: data.subarray(end) };
+}

@@ -1,0 +1,74 @@
+/** Compares the state that a store has loaded with the expected state. */
+
+import type { Entry, SnapshotMeta } from '../../raft/index.ts';
+import type { StoredState } from '../log-store.ts';
+import type { StoredContents } from '../stored-contents.ts';
+import { firstDifference, formatEntry, formatMeta, formatValue } from './format.ts';
+
+export interface Snapshot {
+  readonly meta: SnapshotMeta;
+  readonly data: Uint8Array;
+}
+
+/**
+ * Describes how the loaded state differs from the expected one, or returns null. The expected state
+ * is not compacted, so a store may or may not have entries that a snapshot covers.
+ */
+export function loadMismatch(
+  wanted: StoredContents<string>,
+  { hardState, snapshot, entries }: StoredState<string>,
+): string | null {
+  return (
+    differs('term and vote', formatValue(wanted.hardState), formatValue(hardState)) ??
+    snapshotMismatch(wanted.snapshot, snapshot) ??
+    gap(entries) ??
+    entriesMismatch(wanted, entries)
+  );
+}
+
+function snapshotMismatch(wanted: Snapshot | null, found: Snapshot | null): string | null {
+  const mismatch = differs('the snapshot', formatMeta(wanted?.meta), formatMeta(found?.meta));
+  if (mismatch !== null || wanted === null || found === null) return mismatch;
+  const difference = firstDifference(wanted.data, found.data);
+  return difference === null ? null : `the contents of the snapshot: ${difference}`;
+}
+
+function entriesMismatch(
+  { snapshot, entries }: StoredContents<string>,
+  found: readonly Entry<string>[],
+): string | null {
+  const coveredIndex = snapshot?.meta.index ?? 0;
+  const isBeyond = ({ index }: Entry<string>): boolean => index > coveredIndex;
+  const wanted = entries.filter(isBeyond);
+  const beyond = found.filter(isBeyond);
+  const length = Math.max(wanted.length, beyond.length);
+  for (let position = 0; position < length; position++) {
+    const where = `entry ${wanted[position]?.index ?? beyond[position]?.index}`;
+    const mismatch = differs(where, formatEntry(wanted[position]), formatEntry(beyond[position]));
+    if (mismatch !== null) return mismatch;
+  }
+  const written = new Map(entries.map((entry) => [entry.index, entry]));
+  for (const entry of found.slice(0, found.length - beyond.length)) {
+    const where = `entry ${entry.index}, which the snapshot covers,`;
+    const mismatch = differs(where, formatEntry(written.get(entry.index)), formatEntry(entry));
+    if (mismatch !== null) return mismatch;
+  }
+  return null;
+}
+
+function differs(what: string, expected: string, found: string): string | null {
+  if (expected === found) return null;
+  return `${what}: expected ${clipped(expected)}, found ${clipped(found)}`;
+}
+
+/** Shortens a long string for an error message. */
+function clipped(text: string): string {
+  return text.length <= 400 ? text : `${text.slice(0, 400)}… (${text.length} characters)`;
+}
+
+function gap(entries: readonly Entry<string>[]): string | null {
+  const first = entries[0]?.index ?? 0;
+  const position = entries.findIndex(({ index }, at) => index !== first + at);
+  if (position === -1) return null;
+  return differs('entries are consecutive', `${first + position}`, `${entries[position]?.index}`);
+}

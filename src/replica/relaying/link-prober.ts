@@ -1,0 +1,249 @@
+/**
+ * Schedules link probes (link-probe.ts) and paces their messages.
+ *
+ * A probe costs a few messages per link. Therefore only small clusters start probes, probe messages are rate-limited,
+ * and the interval between probes backs off while their result does not change.
+ */
+
+import type { NodeId } from '../../raft/index.ts';
+import { smallClusterSize } from '../../raft/settings.ts';
+import type { Cancel, Clock } from '../clock.ts';
+import { LinkProbe, type SurveyWord } from './link-probe.ts';
+
+export interface LinkProberOptions {
+  readonly id: NodeId;
+  /** All nodes of the cluster. The caller may change this list later. */
+  readonly nodes: readonly NodeId[];
+  readonly clock: Clock;
+  readonly send: (to: NodeId, message: SurveyWord) => void;
+  /** Called when the current probe has discovered new links or participants. */
+  readonly onUpdate: () => void;
+  /** Called just before the next link probe replaces the current one. */
+  readonly onEnd: () => void;
+  /** Whether any peer is suspected. */
+  readonly hasSuspects: () => boolean;
+}
+
+/**
+ * A node batches updates for a fraction of the probe's age. The fraction doubles with each batch, because on a
+ * congested network updates arrive one by one, and broadcasting each would prolong the congestion.
+ */
+const linger = { initialFraction: 1 / 8, maxFraction: 2, minMs: 4, maxMs: 1000 };
+
+/** While links are down, the probe interval doubles within this range as long as the result does not change. */
+const intervalMs = { first: 1000, max: 16_000 };
+
+/** The time allowed for a probe to converge: its minimum, and its value before any round trip is measured. */
+const minSettlingMs = 100;
+const initialSettlingMs = 500;
+
+/** The minimum pause after a probe that found no broken link. */
+const pauseAfterHealthyMs = 500;
+
+/**
+ * Packets on a link believed to be down trigger a probe at most this often, because a backlog delivers many at once.
+ */
+const recheckEveryMs = 500;
+
+/** Caps `#overlaps`, which is the exponent of the congestion backoff. */
+const maxOverlaps = 6;
+
+/** Caps the backoff, so that suspected peers are probed again promptly once an overload ends. */
+const maxPauseMs = 4000;
+
+/** The rate limit for probe messages: a token bucket that holds `burstMs` worth of messages. */
+const budget = { perSecond: 50, burstMs: 2000 };
+
+export class LinkProber {
+  readonly probe: LinkProbe;
+  readonly #options: LinkProberOptions;
+  /** Whether a probe is in progress or links are known to be down. */
+  #isProbing = false;
+  #startMs = Number.NEGATIVE_INFINITY;
+  /** When the current probe last received new information. The pause before the next probe starts at this time. */
+  #lastUpdateMs = Number.NEGATIVE_INFINITY;
+  /** The number of update batches that this node has sent in the current probe. */
+  #batchesSent = 0;
+  #intervalMs = intervalMs.first;
+  /** The links that the previous link probe has found. */
+  #previousLinks = '';
+  /**
+   * A congestion estimate: incremented by each probe that receives messages of earlier probes, otherwise decremented.
+   */
+  #overlaps = 0;
+  /** The nodes from which a message of an earlier link probe has arrived during this one. */
+  readonly #laggingNodes = new Set<NodeId>();
+  /** See `recheckEveryMs`. */
+  #nextRecheckMs = Number.NEGATIVE_INFINITY;
+  /** The rate limit allows no further messages until this time. */
+  #spentUntilMs = Number.NEGATIVE_INFINITY;
+  /** The time from this node's probe message to the first sign that another node received it. */
+  readonly #roundTrip: { meanMs: number | null; isMeasured: boolean } = {
+    meanMs: null,
+    isMeasured: false,
+  };
+  #cancelSending: Cancel | null = null;
+  #cancelNext: Cancel = () => {};
+
+  constructor(options: LinkProberOptions) {
+    this.#options = options;
+    this.probe = new LinkProbe(options.id, options.nodes);
+  }
+
+  /** Whether the cluster is small enough for this node to start probes. It always joins probes started by others. */
+  get initiatesProbes(): boolean {
+    return this.#options.nodes.length <= smallClusterSize;
+  }
+
+  /** Starts a link probe, now or when enough time has passed since the last one. */
+  begin(): void {
+    if (!this.initiatesProbes) return;
+    const hasBrokenLink = this.#isProbing && !this.probe.isComplete;
+    const usualMs = Math.max(this.#settlingMs, hasBrokenLink ? 0 : pauseAfterHealthyMs);
+    const pauseMs = Math.min(usualMs * this.#backoff, maxPauseMs);
+    const waitMs = Math.max(this.#lastUpdateMs + pauseMs, this.#spentUntilMs) - this.#now;
+    if (waitMs > 0) return this.#schedule(waitMs);
+    this.#adapt();
+    this.probe.begin();
+    this.#join();
+  }
+
+  /** Records a packet on the direct link from a node. Starts a probe if that link was believed to be down. */
+  recordDirectPacket(from: NodeId): void {
+    if (!this.#isProbing || this.probe.isLinkUp(from, this.#options.id)) return;
+    if (this.#now < Math.max(this.#startMs + this.#settlingMs, this.#nextRecheckMs)) return;
+    this.#nextRecheckMs = this.#now + recheckEveryMs;
+    this.begin();
+  }
+
+  receive(from: NodeId, message: SurveyWord): void {
+    if (message.number > this.probe.number) this.#adapt();
+    const result = this.probe.merge(from, message);
+    if (result === 'nothing') return;
+    if (result === 'old') return this.#handleLaggingNode(from);
+    if (result === 'joined') this.#join();
+    this.#measureRoundTrip();
+    this.#options.onUpdate();
+    this.#lastUpdateMs = this.#now;
+    this.#sendAfter(this.#lingerMs);
+  }
+
+  /** Handles a message from an earlier probe by replying once, so that its sender can join the current probe. */
+  #handleLaggingNode(node: NodeId): void {
+    if (this.#laggingNodes.has(node)) return;
+    this.#laggingNodes.add(node);
+    // Under congestion all nodes lag, and the current probe's messages are already in transit to them.
+    if (this.#backoff > 1) return;
+    if (this.#cancelSending === null && this.#spentUntilMs <= this.#now) this.#sendTo(node);
+    // The node may have restarted, and the reply may not reach it, so schedule the next probe early.
+    if (this.#intervalMs === intervalMs.first) return;
+    this.#intervalMs = intervalMs.first;
+    this.#schedule(intervalMs.first);
+  }
+
+  stop(): void {
+    this.#cancelSending?.();
+    this.#cancelNext();
+  }
+
+  get #now(): number {
+    return this.#options.clock.now();
+  }
+
+  /** The congestion backoff factor. A single overlap is ignored, because every node restart causes one. */
+  get #backoff(): number {
+    return 2 ** Math.max(0, this.#overlaps - 1);
+  }
+
+  /** How long this node collects updates before it sends the next batch. */
+  get #lingerMs(): number {
+    const { initialFraction, maxFraction, minMs, maxMs } = linger;
+    const share = Math.min(
+      initialFraction * this.#backoff * 2 ** Math.max(0, this.#batchesSent - 1),
+      maxFraction,
+    );
+    return Math.max(minMs, Math.min(share * (this.#now - this.#startMs), maxMs));
+  }
+
+  /** How long a probe needs to converge. */
+  get #settlingMs(): number {
+    const { meanMs } = this.#roundTrip;
+    return meanMs === null
+      ? initialSettlingMs
+      : Math.min(Math.max(minSettlingMs, 3 * meanMs), maxPauseMs);
+  }
+
+  /**
+   * Ends a probe. Backs off the pause if it overlapped an earlier probe, and the interval if its result is unchanged.
+   */
+  #adapt(): void {
+    this.#options.onEnd();
+    const { links, isComplete } = this.probe;
+    const isUnchanged = links === this.#previousLinks && !isComplete;
+    this.#previousLinks = links;
+    const change = this.#laggingNodes.size > 0 ? 1 : -1;
+    this.#overlaps = Math.max(0, Math.min(this.#overlaps + change, maxOverlaps));
+    this.#laggingNodes.clear();
+    this.#intervalMs = isUnchanged
+      ? Math.min(2 * this.#intervalMs, intervalMs.max)
+      : intervalMs.first;
+  }
+
+  #join(): void {
+    const { id, nodes } = this.#options;
+    this.#isProbing = true;
+    this.#startMs = this.#now;
+    this.#roundTrip.isMeasured = false;
+    this.#batchesSent = 0;
+    this.#lastUpdateMs = this.#now;
+    // Stagger the timers, so that one node starts the next probe and the others join it.
+    this.#schedule(this.#intervalMs * (1 + nodes.indexOf(id) / (4 * nodes.length)));
+    this.#send();
+  }
+
+  #schedule(waitMs: number): void {
+    const { clock, hasSuspects: hasDoubts } = this.#options;
+    this.#cancelNext();
+    this.#cancelNext = clock.after(waitMs, () => {
+      if (!this.probe.isComplete || hasDoubts()) return this.begin();
+      this.#isProbing = false;
+      this.#overlaps = 0;
+    });
+  }
+
+  #sendAfter(waitMs: number): void {
+    this.#cancelSending ??= this.#options.clock.after(waitMs, () => {
+      this.#cancelSending = null;
+      this.#send();
+    });
+  }
+
+  /** Sends the known links to every node that may lack some of them, as soon as the rate limit allows. */
+  #send(): void {
+    const waitMs = this.#spentUntilMs - this.#now;
+    if (waitMs > 0) return this.#sendAfter(Math.ceil(waitMs));
+    this.#batchesSent++;
+    const { id, nodes } = this.#options;
+    for (const node of nodes) {
+      if (node !== id && !this.probe.isPeerUpToDate(node)) this.#sendTo(node);
+    }
+  }
+
+  #sendTo(node: NodeId): void {
+    const fromMs = Math.max(this.#spentUntilMs, this.#now - budget.burstMs);
+    this.#spentUntilMs = fromMs + 1000 / budget.perSecond;
+    this.#options.send(node, this.probe.message());
+  }
+
+  #measureRoundTrip(): void {
+    const { id, nodes } = this.#options;
+    const roundTrip = this.#roundTrip;
+    // In a ring of one-way links, the confirmation that this node's message arrived comes through other nodes.
+    if (roundTrip.isMeasured || !nodes.some((receiver) => this.probe.isLinkUp(id, receiver)))
+      return;
+    roundTrip.isMeasured = true;
+    const tookMs = this.#now - this.#startMs;
+    roundTrip.meanMs =
+      roundTrip.meanMs === null ? tookMs : roundTrip.meanMs + (tookMs - roundTrip.meanMs) / 4;
+  }
+}

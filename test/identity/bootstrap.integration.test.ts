@@ -1,0 +1,139 @@
+/** How clusters and their members get their identities. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Machine } from '../../src/lab/simulate/identity/site.ts';
+import { admissionStatusOf, byRole, identityOf, Scenario, votersAt, wipe } from './scenario.ts';
+
+const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };
+
+const handshakeOf = ({ process }: Machine): string =>
+  process?.guard.watch('n1', connection).greeting() ?? '';
+
+test('clusters with the same member names get distinct, stable cluster IDs', async () => {
+  const scenario = new Scenario();
+  const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
+  const ids = (): number => new Set([...a, ...b].map(identityOf)).size;
+  const before = identityOf(a[0]);
+  assert.equal(ids(), 2);
+  scenario.stop(...a);
+  await scenario.start(...a);
+  assert.equal(ids(), 2);
+  assert.equal(identityOf(a[0]), before);
+});
+
+test('a majority of the initial members bootstraps a cluster, but a single node does not', async () => {
+  const scenario = new Scenario();
+  const [, n2, n3] = scenario.site();
+  await scenario.start(n3);
+  assert.equal(admissionStatusOf(n3), 'founding');
+  await scenario.start(n2);
+  assert.ok(await scenario.write(n3, 'x'));
+});
+
+test('a late member is admitted only after a majority of the others has recorded its directory ID', async () => {
+  const scenario = new Scenario();
+  const [n1, n2, n3] = scenario.site();
+  await scenario.start(n1, n2);
+  scenario.stop(n2);
+  await scenario.start(n3);
+  // If it were admitted now, n2 could not distinguish it from a wiped member later.
+  assert.equal(admissionStatusOf(n3), 'waiting');
+  assert.equal(await scenario.write(n1, 'x'), false);
+  await scenario.start(n2);
+  scenario.stop(n1);
+  assert.ok(await scenario.write(n3, 'y'));
+});
+
+test('two of five members cannot admit a new data directory, even if one of them is the leader', async () => {
+  const scenario = new Scenario();
+  const [n1, n2, n3, n4] = scenario.five();
+  await scenario.start(n1, n2, n3);
+  // The leader does not step down immediately after it loses its quorum.
+  scenario.stop(byRole([n1, n2, n3])[1]);
+  await scenario.start(n4);
+  assert.equal(admissionStatusOf(n4), 'waiting');
+});
+
+test('initial members that crash at any point during bootstrap still form exactly one cluster', async () => {
+  for (let atMs = 0; atMs < 24; atMs++) {
+    const scenario = new Scenario();
+    const machines = scenario.site();
+    for (const machine of machines) machine.start();
+    await scenario.clock.advance(atMs);
+    scenario.stop(machines[atMs % 2] ?? assert.fail());
+    await scenario.clock.advance(1000);
+    await scenario.start(...machines);
+    assert.deepEqual(
+      machines.map(admissionStatusOf),
+      ['admitted', 'admitted', 'admitted'],
+      `${atMs} ms`,
+    );
+    assert.equal(new Set(machines.map(identityOf)).size, 1);
+  }
+});
+
+test('a peer address that points to another cluster disrupts neither cluster', async () => {
+  const scenario = new Scenario();
+  const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
+  scenario.stop(a[2]);
+  scenario.hosts.redirect(a[2].address, b[2].address);
+  await scenario.clock.advance(6000);
+  assert.ok(await scenario.write(a[0], 'a'));
+  assert.ok(await scenario.write(b[2], 'b'));
+  assert.equal(await scenario.read(a[1]), 'first-a a');
+  assert.equal(await scenario.read(b[2]), 'first-b b');
+});
+
+test('a member of another cluster is rejected with a message that names both cluster IDs', async () => {
+  const scenario = new Scenario();
+  const [[own], [, foreignNode]] = [await scenario.cluster('a'), await scenario.cluster('b')];
+  assert.throws(
+    () => own.process?.guard.watch('n2', connection).hear(handshakeOf(foreignNode)),
+    new RegExp(
+      `n2 belongs to the cluster ${identityOf(foreignNode)}, and n1 to ${identityOf(own)}`,
+    ),
+  );
+});
+
+test('an empty node reports peers of two different clusters that use the same member name', async () => {
+  const scenario = new Scenario();
+  const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
+  const greetings = [a[1], b[1]].map(handshakeOf);
+  scenario.stop(...a);
+  wipe(a[0]);
+  await scenario.start(a[0]);
+  assert.throws(() => {
+    for (const greeting of greetings) a[0].process?.guard.watch('n2', connection).hear(greeting);
+  }, /goes by the name n2: correct the address that connects the clusters \w+ and \w+/);
+});
+
+test('an empty node does not join a cluster from which it has only inbound connections', async () => {
+  const scenario = new Scenario();
+  const [b1, b2, b3] = scenario.site('b');
+  await scenario.start(b1, b2);
+  const [, , a3] = scenario.site('a');
+  a3.mayRejoin = true;
+  scenario.hosts.redirect(b3.address, a3.address);
+  await scenario.start(a3);
+  assert.equal(identityOf(a3), undefined);
+});
+
+test('a wiped sole initial member does not bootstrap a second cluster while its peers dial it', async () => {
+  const scenario = new Scenario();
+  const machines = scenario.site();
+  const [n1, n2, n3] = machines;
+  for (const machine of machines) machine.first = ['n1'];
+  await scenario.start(...machines);
+  await scenario.changeVoters(machines, machines);
+  assert.ok(await scenario.write(n2, 'x'));
+  wipe(n1);
+  // As with kubeadm, it knows no address but its own.
+  n1.addresses = new Map([['n1', n1.address]]);
+  await scenario.clock.advance(3000);
+  await scenario.start(n1);
+  assert.match(admissionStatusOf(n1), /has been a member of the cluster .* directory is empty/);
+  assert.equal(await scenario.write(n1, 'y'), false);
+  assert.equal(await scenario.read(n3), 'x');
+  assert.equal(votersAt(n3), 'n1 n2 n3');
+});

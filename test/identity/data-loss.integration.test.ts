@@ -1,0 +1,198 @@
+/** Members that are wiped, rolled back or cloned. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bindingOf } from '../../src/identity/index.ts';
+import { admissionStatusOf, byRole, identityOf, Scenario, votersAt, wipe } from './scenario.ts';
+
+test('a wiped member that starts first cannot cause the loss of an acknowledged write', async () => {
+  const scenario = new Scenario();
+  const [leader, behind, wiped] = byRole(await scenario.cluster());
+  scenario.stop(behind);
+  assert.ok(await scenario.write(leader, 'precious'));
+  scenario.stop(leader);
+  wipe(wiped);
+  await scenario.start(wiped);
+  await scenario.start(behind);
+  assert.match(admissionStatusOf(wiped), /has been a member of the cluster .* directory is empty/);
+  assert.equal(await scenario.write(behind, 'later'), false);
+  await scenario.start(leader);
+  assert.equal(await scenario.read(behind), 'first-a precious');
+});
+
+test('two wiped members do not bootstrap a new cluster while connected to the third member', async () => {
+  const scenario = new Scenario();
+  const [, n2, n3] = await scenario.cluster();
+  wipe(n2);
+  wipe(n3);
+  await scenario.start(n2, n3);
+  assert.equal(await scenario.write(n2, 'new'), false);
+});
+
+test('two wiped members that have bootstrapped a new cluster reject the third member', async () => {
+  const scenario = new Scenario();
+  const [n1, n2, n3] = await scenario.cluster();
+  scenario.stop(n1);
+  wipe(n2);
+  wipe(n3);
+  await scenario.start(n2, n3);
+  assert.ok(await scenario.write(n2, 'new'));
+  await scenario.start(n1);
+  assert.notEqual(identityOf(n1), identityOf(n2));
+  assert.equal(admissionStatusOf(n1), 'admitted', 'its data is unharmed');
+  assert.equal(await scenario.read(n1), null);
+  assert.equal(await scenario.read(n3), 'new');
+});
+
+test('a leader detects a directory rolled back by one entry, and accepts the current one again', async () => {
+  const scenario = new Scenario();
+  const [leader, , member] = byRole(await scenario.cluster());
+  const copy = member.copyDisk();
+  assert.ok(await scenario.write(member, 'x'));
+  await scenario.clock.advance(20);
+  scenario.stop(member);
+  const original = member.disk;
+  member.disk = copy;
+  await scenario.start(member);
+  assert.match(admissionStatusOf(member), /runs on an older copy of its directory/);
+  scenario.stop(member);
+  member.disk = original;
+  await scenario.start(member);
+  assert.ok(await scenario.write(leader, 'y'));
+  assert.equal(await scenario.read(member), 'first-a x y');
+});
+
+test('a follower still detects a rolled-back peer after its own restart', async () => {
+  const scenario = new Scenario();
+  const [leader, behind, member] = byRole(await scenario.cluster());
+  const copy = member.copyDisk();
+  assert.ok(await scenario.write(leader, 'seen'));
+  await scenario.clock.advance(1000);
+  scenario.stop(behind);
+  assert.ok(await scenario.write(leader, 'precious'));
+  scenario.stop(leader, member);
+  member.disk = copy;
+  await scenario.start(member, behind);
+  assert.equal(await scenario.write(behind, 'later'), false);
+  // The member remembers that it is an old copy, even when no peer runs.
+  scenario.stop(member, behind);
+  await scenario.start(member);
+  assert.match(admissionStatusOf(member), /older copy/);
+  await scenario.start(leader, behind);
+  assert.equal(await scenario.read(behind), 'first-a seen precious');
+});
+
+test('members that continued from rolled-back directories stay isolated from the up-to-date member', async () => {
+  for (const lostWrites of [1, 5]) {
+    const scenario = new Scenario();
+    const machines = await scenario.cluster();
+    scenario.stop(...machines);
+    const [keeper, n2, n3] = machines;
+    const copies = [n2.copyDisk(), n3.copyDisk()] as const;
+    await scenario.start(...machines);
+    for (let at = 0; at < lostWrites; at++) assert.ok(await scenario.write(keeper, 'kept'));
+    await scenario.clock.advance(1000);
+    scenario.stop(...machines);
+    [n2.disk, n3.disk] = copies;
+    await scenario.start(n2, n3);
+    for (let at = 0; at < 3; at++) assert.ok(await scenario.write(n2, 'new'));
+    await scenario.start(keeper);
+    assert.equal(await scenario.read(keeper), null);
+    assert.equal(await scenario.read(n3), 'first-a new new new');
+  }
+});
+
+test('a process on a cloned directory does not disrupt the original member, then or later', async () => {
+  const scenario = new Scenario();
+  const [leader, other, member] = byRole(await scenario.cluster());
+  const clone = scenario.cloneOf(member);
+  clone.mayRejoin = true;
+  scenario.stop(other);
+  await scenario.start(clone);
+  assert.ok(await scenario.write(member, 'x'));
+  await scenario.clock.advance(20_000);
+  assert.equal(await scenario.read(clone), null);
+  assert.equal(bindingOf(leader.process?.guard.cluster ?? null, member.node)?.generation, 0);
+  scenario.stop(clone);
+  assert.ok(await scenario.write(member, 'y'));
+});
+
+test('a restarted member displaces a clone that connected while it was down', async () => {
+  const scenario = new Scenario();
+  const [, other, member] = byRole(await scenario.cluster());
+  scenario.stop(member);
+  await scenario.start(scenario.cloneOf(member));
+  await scenario.start(member);
+  scenario.stop(other);
+  assert.ok(await scenario.write(member, 'x'));
+});
+
+for (const loss of ['wiped', 'rolled back']) {
+  test(`a member that was ${loss} replaces its previous incarnation once a majority is available`, async () => {
+    const scenario = new Scenario();
+    const [leader, other, member] = byRole(await scenario.cluster());
+    const disk = loss === 'wiped' ? member.newDisk() : member.copyDisk();
+    assert.ok(await scenario.write(member, 'x'));
+    await scenario.clock.advance(1000);
+    scenario.stop(member, other);
+    Object.assign(member, { disk, mayRejoin: true });
+    await scenario.start(member);
+    await scenario.clock.advance(20_000);
+    assert.match(admissionStatusOf(member), /empty|older copy/);
+    await scenario.start(other);
+    await scenario.clock.advance(6000);
+    assert.equal(votersAt(member), 'n1 n2 n3');
+    scenario.stop(leader);
+    assert.equal(await scenario.read(member), 'first-a x');
+  });
+}
+
+test("a member's previous incarnation is rejected if it returns after being replaced", async () => {
+  const scenario = new Scenario();
+  const [, , member] = byRole(await scenario.cluster());
+  const former = member.disk;
+  wipe(member);
+  member.mayRejoin = true;
+  await scenario.start(member);
+  await scenario.clock.advance(6000);
+  scenario.stop(member);
+  Object.assign(member, { disk: former, mayRejoin: false });
+  await scenario.start(member);
+  assert.match(admissionStatusOf(member), /another directory has taken the place/);
+});
+
+test('a rejoining initial member does not elect itself using the first configuration in its log', async () => {
+  const scenario = new Scenario();
+  const machines = scenario.site();
+  const [n1, n2] = machines;
+  for (const machine of machines) machine.first = ['n1'];
+  await scenario.start(...machines);
+  await scenario.changeVoters(machines, machines);
+  assert.ok(await scenario.write(n2, 'x'));
+  wipe(n1);
+  n1.mayRejoin = true;
+  n1.start();
+  await scenario.clock.advance(100);
+  const endMs = scenario.clock.now() + 20_000;
+  while (admissionStatusOf(n1) !== 'admitted' && scenario.clock.now() < endMs)
+    await scenario.clock.advance(0.2);
+  assert.equal(admissionStatusOf(n1), 'admitted');
+  scenario.hosts.partition([n1.address]);
+  await scenario.clock.advance(3000);
+  assert.equal(await scenario.write(n1, 'alone'), false);
+  scenario.hosts.partition([]);
+  await scenario.clock.advance(15_000);
+  assert.equal(await scenario.read(n1), 'x');
+});
+
+test('a member that is removed can be added again at once, with an empty directory', async () => {
+  const scenario = new Scenario();
+  const machines = await scenario.cluster();
+  const [leader, other, member] = byRole(machines);
+  wipe(member);
+  await scenario.changeVoters(machines, [leader, other]);
+  member.start();
+  await scenario.changeVoters(machines, machines);
+  scenario.stop(other);
+  assert.equal(await scenario.read(member), 'first-a');
+});

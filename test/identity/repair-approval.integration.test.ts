@@ -1,0 +1,186 @@
+/** The conditions under which a corrupt node's repair request is approved. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  type RepairApproval,
+  RepairRequest,
+  readSurvivingIdentity,
+  type SurvivingIdentity,
+} from '../../src/identity/index.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import type { Machine } from '../../src/lab/simulate/identity/site.ts';
+import { admissionStatusOf, byRole, identityOf, leaderOf, Scenario, wipe } from './scenario.ts';
+
+/** Starts a repair request on a running node. The approval is appended to the returned array. */
+function requestRepair({ process }: Machine): RepairApproval[] {
+  const consents: RepairApproval[] = [];
+  process?.guard.noteFiles('a table is damaged', false);
+  process?.guard.petition((consent) => consents.push(consent));
+  return consents;
+}
+
+const survivingIdentityOf = ({ disk }: Machine): Promise<SurvivingIdentity> =>
+  readSurvivingIdentity(mountDisk(disk));
+
+/** Starts a repair request for a node that cannot run. The approval is undefined while the request is pending. */
+async function requestRepairOffline(
+  scenario: Scenario,
+  machine: Machine,
+  remains: SurvivingIdentity,
+) {
+  let obstacle = '';
+  const petition = new RepairRequest({
+    node: machine.node,
+    name: '',
+    remains,
+    damage: 'the log is damaged',
+    isPetitioning: true,
+    network: scenario.hosts.networkAt(machine.address, machine.addresses),
+    clock: scenario.clock,
+    run: 'run-of-the-petition',
+    onWaiting: (reason) => {
+      obstacle = reason;
+    },
+  });
+  let result = undefined as RepairApproval | null | undefined;
+  void petition.run().then((consent) => {
+    result = consent;
+  });
+  await scenario.clock.advance(40_000);
+  return { consent: result, obstacle };
+}
+
+test("a corrupt follower's repair is not approved while another member is down, and it keeps voting", async () => {
+  const scenario = new Scenario();
+  const [leader, damaged, other] = byRole(await scenario.cluster());
+  scenario.stop(other);
+  const consents = requestRepair(damaged);
+  await scenario.clock.advance(3000);
+  assert.equal(consents.length, 0);
+  assert.match(damaged.process?.guard.obstacle ?? '', new RegExp(`${other.node} does not answer`));
+  assert.equal(leader.process?.guard.damageOf(damaged.node), 'a table is damaged');
+  assert.ok(await scenario.write(leader, 'second'));
+  await scenario.start(other);
+  assert.deepEqual(
+    consents.map(({ cluster }) => cluster.id),
+    [identityOf(leader)],
+  );
+});
+
+test("a repair is not approved until a peer's failed file check is retried successfully", async () => {
+  for (const role of ['leader', 'follower'] as const) {
+    const scenario = new Scenario();
+    const [leader, damaged, follower] = byRole(await scenario.cluster());
+    const { process } = { leader, follower }[role];
+    assert.ok(process);
+    process.checkFiles = () => Promise.reject(new Error('EIO: i/o error, read'));
+    const consents = requestRepair(damaged);
+    await scenario.clock.advance(3000);
+    assert.equal(consents.length, 0, role);
+    process.checkFiles = async () => {};
+    await scenario.clock.advance(3000);
+    assert.equal(consents.length, 1, role);
+  }
+});
+
+test("a removed member's repair request is not approved, so it cannot rejoin by self-healing", async () => {
+  const scenario = new Scenario();
+  const [leader, removed, other] = byRole(await scenario.cluster());
+  scenario.stop(removed);
+  await scenario.changeVoters([leader, other], [leader, other]);
+  const { consent, obstacle } = await requestRepairOffline(
+    scenario,
+    removed,
+    await survivingIdentityOf(removed),
+  );
+  assert.equal(consent, null);
+  assert.match(obstacle, /do not list it as a member/);
+});
+
+test('repairs of two corrupt members are approved in a five-node cluster, but not in a three-node one', async () => {
+  for (const count of [3, 5]) {
+    const scenario = new Scenario();
+    const machines = count === 3 ? scenario.site() : scenario.five();
+    await scenario.start(...machines);
+    const followers = machines.filter((machine) => machine !== leaderOf(machines));
+    const consents = followers.slice(0, 2).map(requestRepair);
+    await scenario.clock.advance(3000);
+    assert.deepEqual(
+      consents.map(({ length }) => length),
+      count === 3 ? [0, 0] : [1, 1],
+    );
+  }
+});
+
+test('a corrupt leader finds an intact voter to transfer leadership to', async () => {
+  const scenario = new Scenario();
+  const [leader, damaged, intact] = byRole(await scenario.cluster());
+  damaged.process?.guard.noteFiles('a table is damaged', false);
+  await scenario.clock.advance(100);
+  assert.equal(leader.process?.guard.successors[0], intact.node);
+});
+
+test('repair of a node that cannot start is approved if its cluster record or directory ID survives', async () => {
+  const scenario = new Scenario();
+  const [leader, damaged] = byRole(await scenario.cluster());
+  scenario.stop(damaged);
+  const { identity, cluster } = await survivingIdentityOf(damaged);
+  for (const remains of [
+    { identity, cluster: null },
+    { identity: null, cluster },
+  ]) {
+    const { consent } = await requestRepairOffline(scenario, damaged, remains);
+    assert.equal(consent?.cluster.id, identityOf(leader));
+  }
+});
+
+test('a new cluster at the same addresses cannot approve a repair, because it lacks the writes', async () => {
+  const scenario = new Scenario();
+  const [damaged, ...others] = await scenario.cluster();
+  scenario.stop(damaged);
+  for (const machine of others) wipe(machine);
+  await scenario.start(...others);
+  assert.ok(await scenario.write(leaderOf(others), 'elsewhere'));
+  const remains = await survivingIdentityOf(damaged);
+  assert.equal((await requestRepairOffline(scenario, damaged, remains)).consent, null);
+  const { consent, obstacle } = await requestRepairOffline(scenario, damaged, {
+    ...remains,
+    cluster: null,
+  });
+  assert.equal(consent, null);
+  assert.match(obstacle, /do not prove that it belongs to the same cluster/);
+});
+
+test('rolled-back members cannot approve the repair of a node that has the last copy of a write', async () => {
+  const scenario = new Scenario();
+  const [damaged, ...others] = byRole(await scenario.cluster());
+  const copies = others.map((machine) => machine.copyDisk());
+  assert.ok(await scenario.write(damaged, 'second'));
+  await scenario.clock.advance(1000);
+  scenario.stop(damaged, ...others);
+  for (const [at, machine] of others.entries()) machine.disk = copies[at] ?? machine.disk;
+  await scenario.start(...others);
+  const { consent } = await requestRepairOffline(
+    scenario,
+    damaged,
+    await survivingIdentityOf(damaged),
+  );
+  assert.equal(consent, null, others.map(admissionStatusOf).join());
+});
+
+test('a repair request times out if only an empty member responds, so the node can retry startup', async () => {
+  const scenario = new Scenario();
+  const [damaged, wiped, down] = await scenario.cluster();
+  scenario.stop(damaged, down);
+  wipe(wiped);
+  wiped.mayRejoin = true;
+  await scenario.start(wiped);
+  const { consent, obstacle } = await requestRepairOffline(
+    scenario,
+    damaged,
+    await survivingIdentityOf(damaged),
+  );
+  assert.equal(consent, null);
+  assert.match(obstacle, new RegExp(`${wiped.node} has no data`));
+});

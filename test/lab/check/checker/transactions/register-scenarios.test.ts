@@ -1,0 +1,189 @@
+/** A scenario for each rw-register anomaly, with the expected findings. */
+
+import { checkRwRegister } from '../../../../../src/lab/check/checker/transactions/check.ts';
+import { registerHistory } from './histories.ts';
+import { type Scenario, testScenarios } from './scenario.ts';
+
+const scenarios: readonly Scenario[] = [
+  {
+    shows: 'accepts sequential transactions',
+    history: ['0-1 r x nil, w x 1', '2-3 r x 1, w x 2, r x 2', '4-5 r x 2'],
+    finds: [],
+  },
+  {
+    shows: 'accepts either order of concurrent writes',
+    history: ['0-9 w x 1', '0-9 w x 2', '10-11 r x 1'],
+    finds: [],
+  },
+  {
+    shows: 'reports a stale read of writes that are ordered by real time',
+    history: ['0-1 w x 1', '2-3 w x 2', '4-5 r x 1'],
+    finds: ['G-single-realtime'],
+    says: [
+      'T1 ─rw→ T2   T1 read 1 of key x, so before T2 wrote 2: a transaction of process 0 (line 1), which wrote 1, ended before T2, which wrote 2, began',
+      'T2 ─rt→ T1   T2 ended before T1 began',
+    ],
+  },
+  {
+    shows: 'allows a stale read under serializability',
+    history: ['0-1 w x 1', '2-3 w x 2', '4-5 r x 1'],
+    models: ['serializable'],
+    finds: [],
+  },
+  {
+    shows: 'reports an empty read after a completed write',
+    history: ['0-1 w x 1', '2-3 r x nil'],
+    finds: ['G-single-realtime'],
+  },
+  {
+    shows: 'reports reads that alternate between two concurrent writes',
+    history: ['0-9 w x 1', '0-9 w x 2', '10-11 r x 1', '12-13 r x 2', '14-15 r x 1'],
+    finds: ['cyclic-versions-realtime'],
+    says: [
+      '1 → 2   T1, which read 1, ended before T2, which read 2, began',
+      '2 → 1   T3, which wrote 2, ended before T1, which read 1, began',
+    ],
+  },
+  {
+    shows: 'reports internal if a transaction misses its own write',
+    history: ['0-1 w x 1', '2-3 w x 2, r x 1'],
+    finds: ['internal'],
+    says: ['T1 read 1 of key x, but its own earlier operations imply 2.'],
+  },
+  {
+    shows: 'reports future-read if a transaction sees its own later write',
+    history: ['0-1 r x 1, w x 1'],
+    finds: ['future-read'],
+  },
+  {
+    shows: 'reports garbage-read for a value that was never written',
+    history: ['0-1 r x 7'],
+    finds: ['garbage-read'],
+  },
+  {
+    shows: 'reports G1a if a failed write is read',
+    history: ['0-1 fail: w x 1', '2-3 r x 1'],
+    finds: ['G1a'],
+  },
+  {
+    shows: 'requires an observed indeterminate transaction to be atomic',
+    history: ['0-9 info: w x 1, w y 1', '1-2 r x 1, r y nil'],
+    finds: ['G-single'],
+  },
+  {
+    shows: 'allows an unobserved indeterminate transaction to have no effect',
+    history: ['0-1 info: w x 1', '2-3 r x nil'],
+    finds: [],
+  },
+  {
+    shows: 'reports G1b if an intermediate value is read',
+    history: ['0-9 w x 1, w x 2', '1-2 r x 1'],
+    finds: ['G1b'],
+  },
+  {
+    shows: 'reports lost-update if two transactions update the same version',
+    history: ['0-1 w x 1', '2-9 r x 1, w x 2', '2-9 r x 1, w x 3'],
+    finds: ['lost-update', 'G2-item'],
+  },
+  {
+    shows: 'reports cyclic-versions if two versions are each derived from the other',
+    history: ['0-9 r x 2, w x 1', '0-9 r x 1, w x 2'],
+    finds: ['cyclic-versions', 'G1c'],
+    says: ['1 → 2   T1 read 1 and then wrote 2', '2 → 1   T2 read 2 and then wrote 1'],
+  },
+  {
+    shows: 'reports G1c if two transactions read from each other',
+    history: ['0-9 w x 1, r y 1', '0-9 w y 1, r x 1'],
+    finds: ['G1c'],
+    says: [
+      'T1 ─wr→ T2   T1 wrote 1 to key x, which T2 read',
+      'T2 ─wr→ T1   T2 wrote 1 to key y, which T1 read',
+    ],
+  },
+  {
+    shows: "reports G1c if two transactions write one key and then read each other's value",
+    history: ['0-9 w x 1, r x 2', '0-9 w x 2, r x 1'],
+    models: ['read-committed'],
+    finds: ['internal', 'G1c'],
+  },
+  {
+    shows: 'reports a non-repeatable read of two different values',
+    history: ['0-9 w x 1', '0-9 w x 2', '0-9 r x 1, r x 2'],
+    models: ['repeatable-read'],
+    finds: ['internal', 'G-single'],
+    is: 'invalid',
+  },
+  {
+    shows: 'reports a non-repeatable read whose first result is empty',
+    history: ['0-9 w x 1', '0-9 r x nil, r x 1'],
+    models: ['consistent-view'],
+    finds: ['internal', 'G-single'],
+  },
+  {
+    shows: 'allows a non-repeatable read under read committed',
+    history: ['0-9 w x 1', '0-9 w x 2', '0-9 r x 1, r x 2'],
+    models: ['read-committed'],
+    finds: ['internal'],
+    is: 'valid',
+  },
+  {
+    shows: 'rejects two unread writes if both of their orders create a cycle',
+    history: ['0-9 r x nil, w y 1, w z 1', '0-9 r y nil, w x 1, w z 2'],
+    models: ['snapshot-isolation'],
+    finds: ['G-single', 'G2-item'],
+  },
+  {
+    shows: 'detects a stale read from real-time order alone',
+    history: ['0-1 w x 1', '2-3 w x 2', '4-5 r x 1'],
+    models: ['strong-snapshot-isolation'],
+    finds: ['G-single-realtime'],
+  },
+  {
+    shows: 'reports G-single if only part of a transaction is visible',
+    history: ['0-9 w x 1, w y 1', '1-8 r x 1, r y nil'],
+    finds: ['G-single'],
+    says: [
+      'T1 ─rw→ T2   T1 read nothing of key y, so before T2 wrote 1: every key is initially empty',
+      'T2 ─wr→ T1   T2 wrote 1 to key x, which T1 read',
+    ],
+  },
+  {
+    shows: 'reports a version cycle inferred from read-from dependencies',
+    history: ['0-9 w 5 2, r 6 1', '0-9 r 6 2, r 5 2', '0-9 w 6 2, w 5 1', '0-9 r 5 1, w 6 1'],
+    says: [
+      '2 → 1   T2 read from T1, which wrote 2, and itself wrote 1',
+      '1 → 2   T4 read from T3, which read 1, and itself read 2',
+    ],
+    finds: ['cyclic-versions-serial'],
+  },
+  {
+    shows: 'reports G2-item for write skew',
+    history: ['0-9 r x nil, w y 1', '0-9 r y nil, w x 1'],
+    finds: ['G2-item'],
+  },
+  {
+    shows: 'allows write skew under snapshot isolation',
+    history: ['0-9 r x nil, w y 1', '0-9 r y nil, w x 1'],
+    models: ['snapshot-isolation'],
+    finds: ['G2-item'],
+    is: 'valid',
+  },
+  {
+    shows: 'orders a third write after both versions of a read-modify-write',
+    history: [
+      '0-9 r x nil, w x 1',
+      '0-9 w x 2',
+      '0-9 r x 2',
+      '0-9 r x 1, w y 1',
+      '0-9 r x 2, r y nil',
+    ],
+    finds: ['G2-item'],
+    says: [
+      'T1 ─rw→ T2   T1 read 1 of key x, so before T2 wrote 2: a transaction of process 0 (line 1) read the previous version and wrote 1, with no write in between',
+    ],
+  },
+];
+
+testScenarios('checkRwRegister', scenarios, (history, models) =>
+  checkRwRegister(registerHistory(...history), models),
+);

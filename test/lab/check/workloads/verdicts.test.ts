@@ -1,0 +1,222 @@
+/** Verdicts of the workloads, with reasons that name the error and its place. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findWorkload } from '../../../../src/lab/check/workloads/index.ts';
+import type {
+  ClientOperation,
+  Completion,
+  WorkloadResult,
+} from '../../../../src/lab/check/workloads/workload-definition.ts';
+import { History } from '../../../../src/lab/ground/history/history.ts';
+import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
+import { ExactNumber, type Json } from '../../../../src/machine/json.ts';
+
+/** Two nodes, three clients: processes 0 and 2 ask n0, process 1 asks n1. */
+class HistoryBuilder {
+  readonly #history = new History();
+  #ms = 0;
+
+  /** Records an invocation and its successful completion. */
+  ok(process: number, f: string, asked: Json, value?: Json, final?: true): this {
+    const completion: Completion = value === undefined ? { type: 'ok' } : { type: 'ok', value };
+    return this.ends(
+      process,
+      { f, key: null, value: asked, ...(final ? { final } : {}) },
+      completion,
+    );
+  }
+
+  final(process: number, value: Json): this {
+    return this.ok(process, 'read', null, value, true);
+  }
+
+  ends(process: number, operation: ClientOperation, completion: Completion): this {
+    this.#history.invoke(this.#ms++, process, operation);
+    this.#history.complete(this.#ms++, process, operation, completion);
+    return this;
+  }
+
+  fault(): this {
+    this.#history.fault(this.#ms++, { f: 'stop-partition' });
+    return this;
+  }
+
+  silenced(node: string): this {
+    this.#history.fault(this.#ms++, { f: 'silenced', node, why: 'a late answer' });
+    return this;
+  }
+
+  judge(name: string, consistencyModels: readonly string[] = []): WorkloadResult {
+    const workload = findWorkload(name) ?? assert.fail(name);
+    const context = { nodes: ['n0', 'n1'], concurrency: 3, strict: false, consistencyModels };
+    return judgeHistory(workload, this.#history.events, context);
+  }
+}
+
+const timedOut: Completion = { type: 'info', error: 'net-timeout' };
+const read: ClientOperation = { f: 'read', key: null, value: null };
+
+test('the echo workload reports a changed value with its client and node', () => {
+  const builder = new HistoryBuilder().ok(0, 'echo', 'Please echo 1', 'Please echo 1');
+  assert.equal(builder.judge('echo').verdict, 'valid');
+  const { verdict, reasons } = builder
+    .ok(1, 'echo', 'Please echo 2', 'please echo 2')
+    .judge('echo');
+  assert.equal(verdict, 'invalid');
+  assert.deepEqual(reasons, [
+    'Mismatch: "Please echo 2" came back to process 1 at n1 (lines 3–4) as "please echo 2".',
+  ]);
+});
+
+test('the unique-ids workload compares IDs as JSON values', () => {
+  const builder = new HistoryBuilder()
+    .ok(0, 'generate', null, [1, 2])
+    .ok(1, 'generate', null, '[1,2]');
+  assert.equal(builder.judge('unique-ids').verdict, 'valid');
+  const { verdict, reasons } = builder.ok(2, 'generate', null, [1, 2]).judge('unique-ids');
+  assert.equal(verdict, 'invalid');
+  assert.deepEqual(reasons, [
+    'Not unique: [1,2] was given to process 0 at n0 (lines 1–2), process 2 at n0 (lines 5–6).',
+  ]);
+});
+
+test('the g-set workload reports a lost element with its writer and the nodes that have and lack it', () => {
+  const builder = new HistoryBuilder()
+    .ok(1, 'add', 7)
+    .fault()
+    .final(0, [])
+    .final(1, [7])
+    .final(2, []);
+  const { verdict, reasons, figures } = builder.judge('g-set');
+  assert.equal(verdict, 'invalid');
+  assert.deepEqual(reasons, [
+    'Lost: element 7, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n0; it is in those of n1.',
+  ]);
+  assert.equal(figures['lost'], 1);
+  assert.equal(figures['final reads answered'], 3);
+});
+
+test('the broadcast workload uses the set checker, but calls elements messages', () => {
+  const builder = new HistoryBuilder()
+    .ok(1, 'broadcast', 7)
+    .final(0, [7, 8, 7])
+    .final(1, [7])
+    .final(2, [7]);
+  assert.deepEqual(builder.judge('broadcast').reasons, [
+    'Unexpected: message 8 in the read of process 0 at n0 (lines 3–4): it was never added.',
+    'Duplicated: message 7 appears 2 times in the read of process 0 at n0 (lines 3–4).',
+  ]);
+});
+
+test('workloads compare and print integers independently of their JSON notation', () => {
+  const written = new HistoryBuilder()
+    .ok(1, 'add', 10)
+    .final(0, [new ExactNumber('10.0')])
+    .final(1, []);
+  const { verdict, reasons } = written.final(2, [10]).judge('g-set');
+  assert.equal(verdict, 'invalid');
+  assert.deepEqual(reasons, [
+    'Lost: element 10, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n1; it is in those of n0.',
+  ]);
+});
+
+test('a node whose output was ignored needs no successful final read', () => {
+  const builder = new HistoryBuilder().ok(1, 'add', 7).silenced('n1').final(0, [7]);
+  const { verdict } = builder.ends(1, { ...read, final: true }, timedOut).judge('g-set');
+  assert.equal(verdict, 'valid');
+});
+
+test('a node whose final reads all failed is named, and the verdict is unknown', () => {
+  const builder = new HistoryBuilder().ok(1, 'add', 7).final(0, [7]);
+  const failed: Completion = { type: 'fail', error: 'net-timeout' };
+  const { verdict, reasons } = builder.ends(1, { ...read, final: true }, failed).judge('g-set');
+  assert.equal(verdict, 'unknown');
+  assert.deepEqual(reasons, ['No final read was answered by n1: losses there cannot be detected.']);
+});
+
+test('without a final read the verdict is unknown, unless the model is linearizable', () => {
+  for (const [name, value, seen] of [
+    ['g-set', 7, [7]],
+    ['g-counter', 7, 7],
+  ] as const) {
+    const builder = new HistoryBuilder().ok(1, 'add', value).ok(0, 'read', null, seen);
+    assert.equal(builder.judge(name).verdict, 'unknown', name);
+    assert.match(builder.judge(name).reasons[0] ?? '', /^No final read succeeded/);
+    assert.equal(builder.judge(name, ['linearizable']).verdict, 'valid', name);
+  }
+});
+
+test('set and counter workloads allow stale reads unless the model is linearizable', () => {
+  for (const [name, before, after] of [
+    ['g-set', [], [7]],
+    ['pn-counter', 0, 7],
+  ] as const) {
+    const builder = new HistoryBuilder().ok(1, 'add', 7).ok(0, 'read', null, before);
+    builder.final(0, after).final(1, after).final(2, after);
+    assert.equal(builder.judge(name).verdict, 'valid', name);
+    const { verdict, reasons } = builder.judge(name, ['linearizable']);
+    assert.equal(verdict, 'invalid', name);
+    assert.match(reasons[0] ?? '', /^Not linearizable: .*process 0 at n0 \(lines 3–4\)/);
+  }
+});
+
+test('results under stricter models are reported without changing the verdict', () => {
+  const held = 'if held to linearizable';
+  const builder = new HistoryBuilder().ok(0, 'add', 7);
+  const fresh = builder.final(0, [7]).final(1, [7]).judge('g-set');
+  assert.deepEqual([fresh.verdict, fresh.figures[held]], ['valid', 'valid']);
+  const late = new HistoryBuilder()
+    .ok(0, 'add', 7)
+    .ok(1, 'read', null, [])
+    .final(0, [7])
+    .final(1, [7]);
+  const { verdict, reasons, figures } = late.judge('g-set');
+  assert.deepEqual([verdict, reasons], ['valid', []]);
+  assert.match(String(figures[held]), /^invalid: Not linearizable: element 7 was acknowledged to/);
+  assert.equal(held in late.judge('g-set', ['linearizable']).figures, false);
+  assert.equal(
+    held in new HistoryBuilder().ok(0, 'add', 7).final(0, []).judge('g-set').figures,
+    false,
+  );
+});
+
+test('counter workloads report a wrong sum with the acknowledged sum and the possible values', () => {
+  const builder = new HistoryBuilder()
+    .ok(0, 'add', 4)
+    .ends(1, { f: 'add', key: null, value: 3 }, timedOut);
+  assert.equal(
+    new HistoryBuilder().ok(0, 'add', 4).final(0, 4).judge('g-counter').verdict,
+    'valid',
+  );
+  const { verdict, reasons } = builder.final(0, 7).final(4, 5).final(2, 7).judge('g-counter');
+  assert.equal(verdict, 'invalid');
+  assert.deepEqual(reasons, [
+    'Wrong sum: 5 in the final read of process 4 at n1 (lines 7–8). Acknowledged adds sum to 4; a final read must be 4, or 7, since it is unknown whether 1 add happened.',
+  ]);
+});
+
+test('final reads that disagree on an indeterminate add are reported, but are not invalid', () => {
+  const builder = new HistoryBuilder()
+    .ends(1, { f: 'add', key: null, value: 3 }, timedOut)
+    .ok(0, 'add', 1);
+  const { verdict, reasons } = builder.final(0, 4).final(4, 1).final(2, 4).judge('pn-counter');
+  assert.equal(verdict, 'unknown');
+  assert.deepEqual(reasons, [
+    'Disagreement: final reads differ (4 by n0; 1 by n1). Only adds whose outcome is unknown can explain that.',
+  ]);
+});
+
+test('workloads describe the first few anomalies, and only count the rest', () => {
+  const builder = new HistoryBuilder();
+  for (let element = 0; element < 12; element++) builder.ok(0, 'add', element);
+  const { reasons } = builder.final(0, []).final(1, []).final(2, []).judge('g-set');
+  assert.equal(reasons.length, 6);
+  assert.equal(reasons[5], 'and 7 more elements lost');
+});
+
+test('workloads accept an empty history', () => {
+  for (const name of ['lin-kv', 'echo', 'unique-ids', 'g-set', 'broadcast', 'pn-counter']) {
+    assert.deepEqual(new HistoryBuilder().judge(name).reasons, [], name);
+  }
+});

@@ -1,0 +1,48 @@
+/** Each identity fault is really injected during bootstrap, and the store survives it. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { isRefusal } from '../../../../src/lab/run/store/exits.ts';
+import { ExpectedWrites } from '../../../../src/lab/run/store/expected-writes.ts';
+import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
+import { Nemesis } from '../../../../src/lab/run/store/nemesis.ts';
+import { resolvesInTime } from '../../../../src/lab/run/store/sleep.ts';
+import { realClock as clock } from '../../../../src/replica/index.ts';
+
+for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
+  test(`a cluster bootstraps despite the "${fault}" fault`, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-founding-'));
+    mkdirSync(join(directory, 'data'));
+    const names = ['n1', 'n2', 'n3'];
+    const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
+    const ledger = new ExpectedWrites(members, 'own');
+    const options = { clock, names, faults: [fault], nemesisIntervalSeconds: 1, seed: 2 };
+    const nemesis = new Nemesis({ ...options, print: () => {} }, members, ledger);
+    t.after(async () => {
+      nemesis.stop();
+      await members.close();
+    });
+
+    const recovery = nemesis.bootstrap().then(() => nemesis.untilHealthy());
+    assert.ok(await resolvesInTime(clock, recovery), `see the logs in ${directory}`);
+
+    assert.deepEqual(
+      nemesis.injected.map(({ kind }) => kind),
+      [fault],
+    );
+    const faults = [...(await ledger.check()), ...(await nemesis.check()), ...members.faults];
+    assert.deepEqual(faults, [], `see the logs in ${directory}`);
+    await members.close();
+    rmSync(directory, { recursive: true });
+  });
+}
+
+test('only a fatal log line with a known cause counts as a rejection by the cluster', () => {
+  const refuses = (level: string, reason: string) => isRefusal(JSON.stringify({ level, reason }));
+  assert.ok(refuses('fatal', 'n1 runs on an older copy of its directory: it has acknowledged'));
+  assert.ok(!refuses('warn', 'n1 runs on an older copy of its directory: it has acknowledged'));
+  assert.ok(!refuses('fatal', 'a committed entry is overwritten'));
+});

@@ -1,0 +1,149 @@
+/** Clusters of more than seven nodes route around broken links without link probes. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RelayNetwork } from './relay-network.ts';
+
+/** The number of packets for one request to each other node, plus the responses. */
+const round = (network: RelayNetwork): number => 2 * (network.nodes.length - 1);
+
+/** Sends ten requests to each other node, and returns the number of responses from each. */
+async function answers(network: RelayNetwork): Promise<number[]> {
+  await network.clock.advance(10);
+  network.forget();
+  await network.ask(0, 100);
+  return network.nodes.slice(1).map((_, position) => network.answersOf(position + 1));
+}
+
+const all = (network: RelayNetwork): number[] => network.nodes.slice(1).map(() => 10);
+
+test('in a large cluster, a broken link adds one hop to its own messages and no other traffic', async () => {
+  for (const size of [8, 25]) {
+    const network = new RelayNetwork(size);
+    await network.ask(0, 200);
+    network.separate(0, 3);
+    await network.ask(0, 1200);
+    assert.equal(network.surveyPackets, 0);
+    assert.deepEqual(await answers(network), all(network));
+    // Each end may have checked the direct link once.
+    assert.ok(network.packets <= 10 * (round(network) + 2) + 2, `${network.packets} packets`);
+    assert.deepEqual(
+      network.lost.filter(({ at }) => at === 'n0').map(({ peer }) => peer),
+      ['n3'],
+    );
+  }
+});
+
+test('relay nodes are tried in turn until one reaches the peer', async () => {
+  const network = new RelayNetwork(9);
+  await network.ask(0, 200);
+  for (const other of [0, 1, 2, 4, 5, 7, 8]) network.separate(3, other);
+  await network.ask(0, 2000);
+  assert.deepEqual(await answers(network), all(network));
+});
+
+test('a node without direct links to a majority still finds relay routes', async () => {
+  const network = new RelayNetwork(9);
+  await network.ask(0, 200);
+  for (let other = 2; other < 9; other++) network.separate(0, other);
+  await network.ask(0, 2000);
+  assert.deepEqual(await answers(network), all(network));
+});
+
+test('in a large cluster, a one-way link failure loses few responses', async () => {
+  for (const link of ['n0>n3', 'n3>n0']) {
+    const network = new RelayNetwork(9);
+    await network.ask(0, 200);
+    network.cut.add(link);
+    await network.ask(0, 4000);
+    network.forget();
+    await network.ask(0, 8000);
+    assert.ok(network.answersOf(3) > 0.9 * 800, `${link}: ${network.answersOf(3)} answers`);
+  }
+});
+
+test('in a large cluster, both endpoints return to a direct link that has recovered', async () => {
+  const network = new RelayNetwork(9);
+  network.delayMs = 4;
+  network.separate(0, 3);
+  await network.ask(0, 10_000);
+  network.cut.clear();
+  await network.ask(0, 4200);
+  await answers(network);
+  assert.equal(network.packets, 10 * round(network));
+});
+
+test('in a large cluster, a crashed node is reported unreachable until it responds again', async () => {
+  const network = new RelayNetwork(9);
+  const reaches = (): unknown => network.transports.get(network.node(0))?.reaches(network.node(3));
+  await network.ask(0, 200);
+  network.down.add(network.node(3));
+  await network.ask(0, 1000);
+  assert.equal(reaches(), false);
+  await answers(network);
+  assert.ok(
+    network.packets <= 10 * round(network) + 1,
+    'it costs no more than a node that answers',
+  );
+  network.down.clear();
+  await network.ask(0, 20);
+  assert.equal(reaches(), true);
+});
+
+test('slow responses cause no retransmissions, and soon stop triggering relaying', async () => {
+  const network = new RelayNetwork(9);
+  await network.ask(0, 500);
+  network.delayMs = 150;
+  await network.ask(0, 3000);
+  network.forget();
+  await network.ask(0, 1000);
+  assert.equal(network.packets, 100 * round(network));
+  assert.deepEqual(network.lost, []);
+});
+
+test('a broken direct link is tested with duplicate messages, but never with forwarded commands', async () => {
+  const network = new RelayNetwork(9);
+  network.separate(0, 3);
+  await network.ask(0, 1000);
+  network.cut.clear();
+  await network.clock.advance(5000);
+  const ends = { from: network.node(0), to: network.node(3), text: '' };
+  for (const [kind, packets] of [
+    ['forwardRequest', 2],
+    ['snapshotRequest', 2],
+    ['commitHint', 3],
+  ] as const) {
+    network.forget();
+    network.send({ kind, ...ends });
+    await network.clock.advance(5);
+    assert.deepEqual([network.packets, network.delivered.length], [packets, 1], kind);
+  }
+});
+
+test('a large cluster joins link probes started by an older version, but starts none', async () => {
+  const network = new RelayNetwork(9);
+  const word = { number: 1, heard: { n8: [] } };
+  network.separate(0, 3);
+  network.transports.get(network.node(0))?.receive(network.node(8), { kind: 'survey', word });
+  await network.clock.advance(100);
+  assert.ok(network.surveyPackets > 0);
+  assert.deepEqual(await answers(network), all(network), 'its paths are used');
+  await network.ask(0, 5000);
+  assert.equal(network.surveyPackets, 0);
+});
+
+test('a cluster that shrinks to seven nodes clears suspicions and relay routes with a link probe', async () => {
+  const network = new RelayNetwork(8);
+  network.separate(0, 3);
+  network.down.add(network.node(2));
+  await network.ask(0, 1000);
+  network.cut.clear();
+  network.down.clear();
+  for (const transport of network.transports.values()) transport.remove(network.node(7));
+  await network.clock.advance(100);
+  assert.equal(network.transports.get(network.node(0))?.reaches(network.node(2)), true);
+  network.forget();
+  network.send({ kind: 'appendRequest', from: network.node(0), to: network.node(3), text: '' });
+  await network.clock.advance(5);
+  assert.equal(network.packets, 2);
+});

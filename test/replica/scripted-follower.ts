@@ -1,0 +1,125 @@
+/** A replica without real peers. It follows a leader whose messages the test chooses. */
+
+import assert from 'node:assert/strict';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import type { SessionCommand, SessionResult } from '../../src/machine/session-command.ts';
+import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
+import {
+  type ForwardQuestion,
+  type ForwardRequest,
+  type Operation,
+  type Outcome,
+  Replica,
+} from '../../src/replica/index.ts';
+import { Sum, SumMemoryStore, type SumReplica, watch, withSessions } from './replica-cluster.ts';
+
+type Forwarded = ForwardRequest<SessionCommand<number>>;
+
+const self = asNodeId('n2');
+const leader = asNodeId('n1');
+
+export class ScriptedFollower {
+  readonly clock: VirtualClock;
+  /** All requests that the replica has forwarded. */
+  readonly forwarded: Forwarded[] = [];
+  /** The status polls that it sent instead of retransmitting. */
+  readonly questions: ForwardQuestion[] = [];
+  /** Requests that satisfy this are rejected at once. */
+  refuse: (request: Forwarded) => boolean = () => false;
+  #replica: SumReplica | null = null;
+
+  private constructor(clock: VirtualClock) {
+    this.clock = clock;
+  }
+
+  /** Starts an incarnation of the node, which receives messages from the leader from now on. */
+  static async start(
+    seed: number,
+    clock: VirtualClock = new VirtualClock(),
+    commandBytes = 8,
+  ): Promise<ScriptedFollower> {
+    const follower = new ScriptedFollower(clock);
+    const replica = await Replica.start<number, 'sum', number>({
+      id: self,
+      membership: membershipOf(['n1', 'n2', 'n3'].map(asNodeId)),
+      seed,
+      machine: withSessions(new Sum()),
+      sizeOf: () => commandBytes,
+      store: new SumMemoryStore(),
+      transport: {
+        send(message) {
+          if (message.kind === 'forwardRequest') follower.#take(message);
+          if (message.kind === 'forwardQuestion') follower.questions.push(message);
+        },
+      },
+      clock,
+    });
+    const round = { term: asTerm(1), commitIndex: asLogIndex(0), round: 1, electionTicks: 30 };
+    const beat = (): void =>
+      replica.receive({ kind: 'heartbeatRequest', from: leader, to: self, ...round });
+    beat();
+    clock.every(100, beat);
+    follower.#begin(replica);
+    await clock.advance(1);
+    return follower;
+  }
+
+  #begin(replica: SumReplica): void {
+    this.#replica = replica;
+  }
+
+  #take(request: Forwarded): void {
+    this.forwarded.push(request);
+    if (!this.refuse(request)) return;
+    this.clock.after(0, () => this.#end(request, { kind: 'refused', reason: 'notLeader' }));
+  }
+
+  /** Responds to the replica's openSession request with this session ID. */
+  async open(session: number): Promise<void> {
+    await this.answer(this.forwarded[0], { kind: 'opened', session });
+  }
+
+  /** Submits an operation, and returns a getter for its outcome. */
+  async submit(
+    operation: Operation<number, 'sum'>,
+    timeoutMs: number,
+    limitMs: number = timeoutMs,
+  ): Promise<() => Outcome<number> | undefined> {
+    const outcome = watch(this.#replica?.submit(operation, timeoutMs, undefined, limitMs));
+    await this.clock.advance(1);
+    return outcome;
+  }
+
+  /** Responds to a forwarded request as if the leader had applied it. */
+  async answer(request: Forwarded | undefined, result: SessionResult<number>): Promise<void> {
+    await this.end(request, { kind: 'done', result, index: asLogIndex(2) });
+  }
+
+  async end(
+    request: Forwarded | ForwardQuestion | undefined,
+    outcome: Outcome<SessionResult<number>>,
+  ): Promise<void> {
+    assert.ok(request !== undefined, 'it was forwarded');
+    this.#end(request, outcome);
+    await this.clock.advance(1);
+  }
+
+  #end(
+    { id, attempt }: Forwarded | ForwardQuestion,
+    outcome: Outcome<SessionResult<number>>,
+  ): void {
+    const envelope = { kind: 'forwardResponse', from: leader, to: self } as const;
+    this.#replica?.receive({ ...envelope, id, attempt, outcome });
+  }
+
+  /** Advances time while reporting a slow transfer on the link to the leader. */
+  async trickle(ms: number): Promise<void> {
+    const stop = this.clock.every(50, () => this.#replica?.notePeerAlive(leader));
+    await this.clock.advance(ms);
+    stop();
+  }
+
+  stop(): void {
+    this.#replica?.stop();
+  }
+}

@@ -1,0 +1,372 @@
+/**
+ * State left over from an earlier incarnation, session or leader must not affect the next one: commands in progress,
+ * late replies, timers, and copies of the state machine.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import type { SessionResult } from '../../src/machine/session-command.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
+import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
+import { Applier } from '../../src/replica/applier.ts';
+import {
+  type ForwardRequest,
+  type ForwardResponse,
+  type Outcome,
+  Replica,
+} from '../../src/replica/index.ts';
+import {
+  add,
+  followersOf,
+  isolate,
+  leaderAndFollower,
+  leaderOf,
+  type Member,
+  type ReplicaCluster,
+  resultOf,
+  Sum,
+  SumMemoryStore,
+  type SumMessage,
+  start,
+  submit,
+  watch,
+  withLeader,
+  withSessions,
+} from './replica-cluster.ts';
+import { ScriptedFollower } from './scripted-follower.ts';
+
+type Forwarded = Extract<SumMessage, { kind: 'forwardRequest' }>['command'];
+
+/** Forwards commands to the leader on behalf of any incarnation of another node. */
+class FakeForwarder {
+  readonly #world: ReplicaCluster;
+  readonly #leader: Member;
+  readonly #from: string;
+  #attempt = 1;
+
+  constructor(world: ReplicaCluster, leader: Member, from: string) {
+    this.#world = world;
+    this.#leader = leader;
+    this.#from = from;
+  }
+
+  /** Forwards a command, and returns a getter for its outcome. */
+  forward(
+    command: Forwarded,
+    timeoutMs = 10_000,
+  ): () => Outcome<SessionResult<number>> | undefined {
+    const [from, to] = [asNodeId(this.#from), asNodeId(this.#leader.id)];
+    const attempt = this.#attempt++;
+    const request: ForwardRequest<Forwarded> = {
+      kind: 'forwardRequest',
+      from,
+      to,
+      id: 1,
+      attempt,
+      command,
+      timeoutMs,
+    };
+    this.#leader.replica.receive(request);
+    const isAnswer = (message: SumMessage): message is ForwardResponse<SessionResult<number>> =>
+      message.kind === 'forwardResponse' && message.to === from && message.attempt === attempt;
+    return () => this.#world.sent.find(isAnswer)?.outcome;
+  }
+
+  async open(life: number): Promise<number> {
+    const outcome = this.forward({ kind: 'openSession', owner: { node: this.#from, life } });
+    await this.#world.clock.advance(20);
+    const ended = outcome();
+    assert.ok(ended?.kind === 'done' && ended.result.kind === 'opened');
+    return ended.result.session;
+  }
+}
+
+test('a leader does not merge commands with equal sequence numbers from different sessions', async () => {
+  const world = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(world);
+  const node = new FakeForwarder(world, leader, follower.id);
+  const sessions = [await node.open(101), await node.open(102)];
+  // The first command is still pending at the leader when the second arrives.
+  world.lose = ({ kind }) => kind === 'appendRequest';
+  const outcomes = sessions.map((session, position) => {
+    const place = { session, sequence: 1, firstOpen: 1 };
+    return node.forward({ kind: 'command', ...place, command: position === 0 ? 5 : 70 });
+  });
+  world.lose = () => false;
+  await world.clock.advance(1000);
+  const results = outcomes.map((outcome) => {
+    const ended = outcome();
+    return ended?.kind === 'done' && ended.result.kind === 'applied' ? ended.result.result : null;
+  });
+  assert.deepEqual(results, [5, 75]);
+  assert.equal(leader.machine.total, 75);
+});
+
+test('a leader that times out or stops reports a pending forwarded command as unknown', async () => {
+  for (const isStopped of [false, true]) {
+    const world = await withLeader(3);
+    const { leader, follower } = leaderAndFollower(world);
+    const node = new FakeForwarder(world, leader, follower.id);
+    const session = await node.open(101);
+    // The followers receive the command, but their acknowledgements are lost.
+    world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
+    const place = { session, sequence: 1, firstOpen: 1 };
+    const outcome = node.forward({ kind: 'command', ...place, command: 5 }, 100);
+    await world.clock.advance(50);
+    if (isStopped) leader.replica.stop();
+    await world.clock.advance(100);
+    assert.equal(outcome()?.kind, 'unknown');
+    world.lose = () => false;
+    await world.clock.advance(1500);
+    assert.equal(follower.machine.total, 5, 'it has happened after all');
+  }
+});
+
+test('concurrent openSession commands from two incarnations of a node open separate sessions', async () => {
+  const world = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(world);
+  const node = new FakeForwarder(world, leader, follower.id);
+  world.lose = ({ kind }) => kind === 'appendRequest';
+  const outcomes = [201, 202].map((life) =>
+    node.forward({ kind: 'openSession', owner: { node: follower.id, life } }),
+  );
+  world.lose = () => false;
+  await world.clock.advance(1000);
+  const [first, second] = outcomes.map((outcome) => {
+    const ended = outcome();
+    assert.ok(ended?.kind === 'done' && ended.result.kind === 'opened');
+    return ended.result.session;
+  });
+  assert.notEqual(first, second);
+});
+
+test('a late sessionExpired for an old session does not close the new session', async () => {
+  const follower = await ScriptedFollower.start(1);
+  await follower.open(7);
+  await follower.submit(add(1), 60_000);
+  await follower.submit(add(2), 60_000);
+  const [, first, second] = follower.forwarded;
+  await follower.answer(first, { kind: 'sessionExpired' });
+  await follower.clock.advance(20);
+  const openings = () => follower.forwarded.filter(({ command }) => command.kind === 'openSession');
+  assert.equal(openings().length, 2);
+  await follower.answer(openings()[1], { kind: 'opened', session: 8 });
+  await follower.answer(second, { kind: 'sessionExpired' });
+  await follower.clock.advance(20);
+  assert.equal(openings().length, 2, 'the session that is open is used');
+  const places = follower.forwarded.flatMap(({ command }) =>
+    command.kind === 'command' ? [`${command.session}/${command.sequence}`] : [],
+  );
+  assert.deepEqual(places, ['7/1', '7/2', '8/3', '8/4'], 'and no number comes twice');
+  follower.stop();
+});
+
+test('a node has at most one openSession request pending', async () => {
+  const world = await start(3);
+  world.lose = ({ kind }) => kind === 'forwardRequest';
+  await world.clock.advance(1500);
+  const { leader, follower } = leaderAndFollower(world);
+  for (let time = 0; time < 3; time++) {
+    follower.replica.notePeerLost(asNodeId(leader.id));
+    await world.clock.advance(50);
+  }
+  const openings = world.sent.filter(
+    ({ kind, from }) => kind === 'forwardRequest' && from === follower.id,
+  );
+  assert.ok(openings.length > 3, 'it is asked for again');
+  assert.equal(new Set(openings.map((opening) => 'id' in opening && opening.id)).size, 1);
+});
+
+test('a possibly applied command keeps its expired session and sequence number on retries', async () => {
+  const follower = await ScriptedFollower.start(1);
+  await follower.open(7);
+  await follower.submit(add(1), 60_000);
+  await follower.submit(add(2), 60_000);
+  const [, first, second] = follower.forwarded;
+  // The second command had no effect. The first remains unanswered.
+  await follower.answer(second, { kind: 'sessionExpired' });
+  await follower.clock.advance(20);
+  const opening = follower.forwarded.findLast(({ command }) => command.kind === 'openSession');
+  await follower.answer(opening, { kind: 'opened', session: 8 });
+  await follower.clock.advance(2000);
+  const placesOf = (request: typeof first) =>
+    follower.forwarded.flatMap(({ id, command }) =>
+      id === request?.id && command.kind === 'command'
+        ? [`${command.session}/${command.sequence}, from ${command.firstOpen}`]
+        : [],
+    );
+  assert.ok(placesOf(first).length > 2, 'it is tried again');
+  assert.deepEqual([...new Set(placesOf(first))], ['7/1, from 1']);
+  assert.deepEqual([...new Set(placesOf(second))], ['7/2, from 1', '8/3, from 1']);
+  follower.stop();
+});
+
+test('a re-elected leader does not append its pending command twice', async () => {
+  const proposed: unknown[] = [];
+  const world = await withLeader(3, {
+    observer: () => ({
+      onStep: (input) => void (input.kind === 'propose' && proposed.push(input.command)),
+    }),
+  });
+  const { leader } = leaderAndFollower(world);
+  proposed.length = 0;
+  world.lose = () => true;
+  const outcome = watch(leader.replica.submit(add(5), 9000));
+  await world.clock.advance(800);
+  assert.equal(leader.replica.leader, null, 'it has lost its quorum');
+  // Nobody else can be elected.
+  world.lose = ({ kind, from }) => kind === 'preVoteRequest' && from !== leader.id;
+  await world.clock.advance(2000);
+  assert.equal(resultOf(outcome()), 5);
+  assert.equal(proposed.length, 1);
+});
+
+test('a re-elected leader retries a command that another leader overwrote', async () => {
+  const world = await withLeader(3);
+  const { leader } = leaderAndFollower(world);
+  isolate(world, leader);
+  // The first commands time out and are not retried, so the log never reaches its former length.
+  for (let i = 0; i < 5; i++) void leader.replica.submit(add(100), 500);
+  const outcome = watch(leader.replica.submit(add(5), 60_000));
+  await world.clock.advance(2000);
+  const next = leaderOf(world);
+  world.lose = ({ kind }) => kind === 'forwardRequest';
+  await world.clock.advance(100);
+  void next?.replica.transferLeadership(asNodeId(leader.id));
+  await world.clock.advance(1000);
+  assert.equal(leaderOf(world), leader);
+  assert.equal(resultOf(outcome()), 5);
+});
+
+test('a node keeps forwarding commands to the leader after losing its connection to a follower', async () => {
+  const world = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(world);
+  const [other] = followersOf(world).filter((member) => member !== follower);
+  assert.ok(other !== undefined);
+  world.sent.length = 0;
+  follower.replica.notePeerLost(asNodeId(other.id));
+  assert.equal(resultOf(await submit(world, follower, add(5), 50)), 5);
+  const forwarded = world.sent.filter(({ kind }) => kind === 'forwardRequest');
+  assert.deepEqual(
+    forwarded.map(({ to }) => to),
+    [leader.id],
+  );
+});
+
+test('messages lost with a connection are retransmitted immediately after reconnecting', async () => {
+  const world = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(world);
+  world.lose = ({ to }) => to === follower.id;
+  await submit(world, leader, add(5), 20);
+  world.lose = () => false;
+  leader.replica.notePeerLost(asNodeId(follower.id));
+  await world.clock.advance(5);
+  assert.equal(follower.replica.status().lastIndex, leader.replica.status().lastIndex);
+
+  world.lose = ({ kind }) => kind === 'forwardRequest';
+  const outcome = watch(follower.replica.submit(add(5), 900));
+  await world.clock.advance(5);
+  world.lose = () => false;
+  follower.replica.notePeerLost(asNodeId(leader.id));
+  await world.clock.advance(10);
+  assert.equal(resultOf(outcome()), 10);
+});
+
+test('the rejection of a membership change is not attributed to a client request', async () => {
+  const world = await start(3);
+  // There is a leader, whose first entries are not committed yet.
+  world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
+  while (leaderOf(world) === undefined) await world.clock.advance(1);
+  await world.clock.advance(10);
+  const leader = leaderOf(world);
+  assert.ok(leader !== undefined);
+  const change = leader.replica.changeMembership([asNodeId(leader.id)]);
+  await world.clock.advance(5);
+  world.lose = () => false;
+  const ended = await change;
+  assert.ok(ended.kind === 'refused' && ended.refusal.kind === 'termNotCommitted');
+  assert.equal(resultOf(await submit(world, leader, add(5), 500)), 5);
+});
+
+test('a stopped replica sends nothing when its pending writes complete', async () => {
+  const written: (() => void)[] = [];
+  let isSlow = false;
+  const store = (): SumMemoryStore => {
+    const memory = new SumMemoryStore();
+    const write = memory.write.bind(memory);
+    memory.write = (effect, done) =>
+      write(effect, (failure) => {
+        if (isSlow) written.push(() => done(failure));
+        else done(failure);
+      });
+    return memory;
+  };
+  const world = await withLeader(3, { store });
+  const { leader, follower } = leaderAndFollower(world);
+  isSlow = true;
+  void leader.replica.submit(add(5), 900);
+  await world.clock.advance(20);
+  follower.replica.stop();
+  world.sent.length = 0;
+  assert.ok(written.length > 1);
+  for (const done of written) done();
+  assert.deepEqual(
+    world.sent.filter(({ from }) => from === follower.id),
+    [],
+  );
+});
+
+test('the first election timeout is shortened in a new cluster, but not after a restart', async () => {
+  const headStarts: number[] = [];
+  const store = new SumMemoryStore();
+  for (const seed of [1, 2]) {
+    const clock = new VirtualClock();
+    const replica = await Replica.start<number, 'sum', number>({
+      id: asNodeId('n1'),
+      membership: membershipOf([asNodeId('n1')]),
+      seed,
+      machine: withSessions(new Sum()),
+      sizeOf: () => 8,
+      store,
+      clock,
+      transport: { send: () => {} },
+      observer: { onLoaded: (_core, { headStartTicks }) => void headStarts.push(headStartTicks) },
+    });
+    await clock.advance(1000);
+    replica.stop();
+  }
+  assert.ok(headStarts[0] !== undefined && headStarts[0] > 0);
+  assert.equal(headStarts[1], 0);
+});
+
+test('work pending when a replica stops changes neither its state machine nor its store', async () => {
+  const clock = new VirtualClock();
+  const store = new MemoryStore<never>();
+  const membership = { index: asLogIndex(0), membership: membershipOf([asNodeId('n1')]) };
+  const metaAt = (index: number) => ({ index: asLogIndex(index), term: asTerm(1), membership });
+  store.saveSnapshot(metaAt(3), new TextEncoder().encode('7'), () => {});
+  const saved: number[] = [];
+  const reads: (() => void)[] = [];
+  const slow = {
+    ...store,
+    load: () => store.load(),
+    write: store.write.bind(store),
+    compact: store.compact.bind(store),
+    saveSnapshot: ({ index }: { readonly index: number }) => void saved.push(index),
+    readSnapshot: (...args: Parameters<typeof store.readSnapshot>) =>
+      void reads.push(() => store.readSnapshot(...args)),
+  };
+  const machine = new Sum();
+  const applier = new Applier<never, never, never>(
+    { machine: machine as never, store: slow, clock },
+    (error) => assert.fail(String(error)),
+  );
+  applier.takeSnapshot(metaAt(1), () => {});
+  applier.restore(metaAt(3), () => assert.fail('nobody is there to be told'));
+  applier.stop();
+  for (const read of reads) read();
+  await clock.advance(100);
+  assert.equal(machine.total, 0);
+  assert.deepEqual(saved, []);
+});

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { AppendRequest, RaftView } from '../../src/raft/index.ts';
+import { trimAppend } from '../../src/replica/trim-append.ts';
+
+/** The part of 8 new entries that a follower with 10 entries accepts, if `room` entries fit. */
+function taken(room: number, { prevIndex = 10, verifiedIndex = 10 } = {}): number | string {
+  const append = { kind: 'appendRequest', prevIndex, entries: Array(8).fill({}) };
+  const core = { verifiedIndex, log: { baseIndex: 4, entries: Array(6).fill({}) } };
+  const part = trimAppend(
+    append as unknown as AppendRequest<string>,
+    ({ entries }) => entries.length <= room,
+    core as unknown as RaftView,
+  );
+  return part.kind === 'appendRequest' ? part.entries.length : part.kind;
+}
+
+test('a follower low on space accepts the entries that fit, or only the commit index', () => {
+  assert.deepEqual(
+    [8, 7, 3, 1, 0].map((room) => taken(room)),
+    [8, 4, 2, 1, 'commitHint'],
+  );
+});
+
+test('a follower with no free space still learns which of its entries it may apply', () => {
+  assert.equal(taken(0, { verifiedIndex: 4 }), 0);
+  assert.equal(taken(0, { verifiedIndex: 4, prevIndex: 11 }), 'commitHint');
+});

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { EngineFault } from '../../src/lsm/index.ts';
+import { FileMonitor, type MonitoredNode } from '../../src/startup/file-monitor.ts';
+import { quotaError } from '../common/quota-error.ts';
+
+const fault = new EngineFault('damaged', '1.table', 'its checksum is wrong');
+
+/** A follower that has healed too often, and whose scrub finds all files intact. */
+async function startMonitor() {
+  const clock = new VirtualClock();
+  const never = (): never => assert.fail();
+  const watch = new FileMonitor({
+    clock,
+    files: { mayHeal: async () => false, deleteAllExcept: async () => false },
+    isSupported: true,
+    mayRejoin: true,
+    diskOf: never,
+    onApproval: never,
+    onRepaired: never,
+    onFailure: never,
+  });
+  watch.begin({
+    guard: { isRunning: true, standing: { kind: 'admitted' }, successors: [], noteFiles() {} },
+    replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
+    checks: [],
+    onLook() {},
+  } as unknown as MonitoredNode);
+  await clock.advance(100);
+  return { clock, watch };
+}
+
+test('a node at its self-healing limit never announces that it will heal again', async () => {
+  const { watch } = await startMonitor();
+  watch.noteDamage(fault);
+  assert.equal(watch.damaged?.prospect, 'tooOften');
+});
+
+test('a replica that halts on corruption which has since cleared restarts from its files', async () => {
+  const { clock, watch } = await startMonitor();
+  assert.equal(watch.stepAfter(fault).kind, 'stop');
+  watch.noteDamage(fault);
+  assert.equal(watch.stepAfter(fault).kind, 'petition');
+  await clock.advance(60_000);
+  assert.equal(watch.damaged, null);
+  assert.equal(watch.stepAfter(fault).kind, 'start');
+  assert.equal(watch.stepAfter(new Error('the machine threw')).kind, 'stop');
+  assert.equal(watch.stepAfter(quotaError('fsync')).kind, 'awaitSpace');
+});

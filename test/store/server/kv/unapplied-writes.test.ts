@@ -1,0 +1,166 @@
+/** A member's behaviour when it has acknowledged a write, but not yet applied it locally. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { realClock } from '../../../../src/replica/index.ts';
+import type { StreamCall, UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import { unlimited } from '../../../../src/rpc/memory-shares.ts';
+import { userAddRequest, userGrantRoleRequest } from '../../../../src/store/api/auth.ts';
+import { putRequest } from '../../../../src/store/api/kv.ts';
+import {
+  watchCreateRequest,
+  watchRequest,
+  watchResponse,
+} from '../../../../src/store/api/watch.ts';
+import { type Identity, root } from '../../../../src/store/mvcc/access.ts';
+import { withAuthentication } from '../../../../src/store/server/auth/authentication.ts';
+import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
+import { accessChanges } from '../../../../src/store/server/machine/access-changes.ts';
+import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { Member } from '../../../../src/store/server/member/member.ts';
+import { watchService } from '../../../../src/store/server/watches/watch-service.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
+import { createHub, notifyHub, turn } from '../watching-client.ts';
+
+const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
+
+/** A member that applies its leader's entries and serves reads only when `catchUp` is called. */
+class LateMember {
+  readonly machine: StoreMachine = new StoreMachine(keyspaceInMemory, null, (event) =>
+    notifyHub(this.hub, this.machine, event),
+  );
+  readonly hub = createHub(this.machine);
+  readonly #leader = new StoreMachine(keyspaceInMemory);
+  readonly #commands: Uint8Array[] = [];
+  readonly #queries: (() => void)[] = [];
+  #index = 0;
+  #appliedIndex = 0;
+  readonly member: Member;
+  /** Ends the wait of the last read. */
+  timeOut = (): void => {};
+
+  constructor() {
+    const replica = {
+      leader: 'b',
+      status: () => ({ currentTerm: 1, appliedIndex: this.#appliedIndex }),
+      patienceMs: () => 0,
+      machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
+      slowUntilMs: 0,
+      submit: ({ command, query }: { command?: Uint8Array; query: (own: StoreMachine) => void }) =>
+        new Promise((resolve) => {
+          if (command === undefined) {
+            this.#queries.push(() => resolve({ kind: 'done', result: query(this.machine) }));
+            this.timeOut = () => resolve({ kind: 'unknown', reason: 'timeout' });
+            return;
+          }
+          this.#commands.push(command);
+          resolve({ kind: 'done', index: ++this.#index, result: this.#leader.apply(command) });
+        }),
+    } as unknown as Member['replica'];
+    this.member = new Member({ node: 'a', cluster: 'x', replica, machine: this.machine });
+  }
+
+  async put(value: string): Promise<void> {
+    const put = putRequest.encode({ key: 'k', value });
+    await new Promise<unknown>((done) => this.member.command(commandKinds.put, put, call, done));
+  }
+
+  async changeAccess(method: string, request?: Uint8Array, by?: Identity): Promise<void> {
+    const change = Buffer.of(accessChanges[method]?.kind ?? 0, ...(request ?? []));
+    const from = { ...call, identity: by };
+    await new Promise<unknown>((done) =>
+      this.member.command(commandKinds.access, change, from, done),
+    );
+  }
+
+  catchUp(): void {
+    for (const command of this.#commands.splice(0)) this.machine.apply(command);
+    this.#appliedIndex = this.#index;
+    for (const query of this.#queries.splice(0)) query();
+  }
+}
+
+test('a serializable read waits until acknowledged writes are applied, unless the leader is lost', async () => {
+  const late = new LateMember();
+  const { member } = late;
+  await late.put('1');
+  const reads: string[] = [];
+  member.queryOwn(() => reads.push('first'), 1000);
+  assert.equal(reads.length, 0);
+  late.catchUp();
+  assert.deepEqual(reads, ['first']);
+  await late.put('2');
+  member.queryOwn(() => reads.push('second'), 1000);
+  member.follow(null, 1);
+  assert.deepEqual(reads, ['first', 'second']);
+  late.catchUp();
+  assert.deepEqual(reads, ['first', 'second'], 'each is answered once');
+});
+
+test('a serializable read fails if an acknowledged write is not applied in time', async () => {
+  const late = new LateMember();
+  await late.put('1');
+  const ends: string[] = [];
+  late.member.queryOwn(
+    () => ends.push('read'),
+    1000,
+    ({ message }) => ends.push(message),
+  );
+  late.timeOut();
+  await turn();
+  late.catchUp();
+  assert.deepEqual(ends, ['etcdserver: request timed out']);
+});
+
+test('a new watch starts after acknowledged writes, and progress responses include later acknowledged ones', async () => {
+  const late = new LateMember();
+  const { hub } = late;
+  const clock = { ...realClock, every: () => () => {} };
+  const options = { hub, clock, maxFragmentBytes: 1e6, progressIntervalMs: 1000 };
+  const [method] = Object.values(watchService(late.member, options));
+  assert.equal(method?.kind, 'stream');
+  const seen: string[] = [];
+  const stream = {
+    metadata: () => undefined,
+    account: unlimited,
+    accept() {},
+    send(...parts: Uint8Array[]) {
+      const { header, events } = watchResponse.decode(Buffer.concat(parts));
+      seen.push([header?.revision, ...events.map(({ kv }) => kv?.value)].join(' '));
+    },
+  };
+  await late.put('earlier');
+  const createRequest = watchCreateRequest.create({ key: 'k' });
+  const receiver = method.handle(stream as unknown as StreamCall);
+  receiver.onMessage(Buffer.from(watchRequest.encode({ createRequest })));
+  late.catchUp();
+  await turn();
+  await late.put('later');
+  receiver.onMessage(Buffer.from(watchRequest.encode({ progressRequest: {} })));
+  late.catchUp();
+  await turn();
+  assert.deepEqual(seen, ['2', '3 later', '3']);
+});
+
+test('calls need no authentication as soon as `auth disable` is acknowledged', async () => {
+  const late = new LateMember();
+  await late.changeAccess('UserAdd', userAddRequest.encode({ name: root }));
+  await late.changeAccess('UserGrantRole', userGrantRoleRequest.encode({ user: root, role: root }));
+  await late.changeAccess('AuthEnable');
+  late.catchUp();
+  await late.changeAccess('AuthDisable', undefined, { user: root, since: null });
+  let answered = 0;
+  const method = withAuthentication(
+    { '/Range': { kind: 'unary', handle: () => answered++ } },
+    {
+      member: late.member,
+      tokens: new Tokens(realClock, 1000),
+      signedTokens: null,
+    },
+  ).get('/Range');
+  assert.equal(method?.kind, 'unary');
+  method.handle(Buffer.of(), { ...call, metadata: () => undefined } as unknown as UnaryCall);
+  late.catchUp();
+  assert.equal(answered, 1);
+});

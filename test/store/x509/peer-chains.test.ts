@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { test } from 'node:test';
+import type { TLSSocket } from 'node:tls';
+import {
+  type Chain,
+  certificatesIn,
+  type VerifyFailure,
+  verify,
+} from '../../../src/store/x509/index.ts';
+import { PeerChains } from '../../../src/store/x509/peer-chains.ts';
+import { der, type Issued, issueCa, leaf } from './issuing.ts';
+
+const root = issueCa(null);
+const between = issueCa(root);
+const verifyOptions = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
+const check = (chain: Chain): VerifyFailure | null =>
+  verify(chain, { ...verifyOptions, nowMs: Date.now() }).fault;
+
+/** Sockets of a Node.js that leaks intermediate certificates, or of one that does not. */
+function fakeSockets(isLeaking: boolean) {
+  const chains = new PeerChains(100_000);
+  const counts = { lost: 0 };
+  const linked = ([first, ...rest]: readonly Issued[]): object | undefined =>
+    first &&
+    Object.defineProperty(new X509Certificate(first.cert), 'issuerCertificate', {
+      value: linked(rest),
+    });
+  /** @param path the number of certificates that OpenSSL can link */
+  const call = (all: readonly Issued[], path = all.length): string | null => {
+    let kept = all;
+    const socket = {
+      getPeerCertificate: () => linked(kept.slice(0, path)) ?? {},
+      getPeerX509Certificate() {
+        const chain = linked(kept);
+        if (isLeaking) counts.lost += kept.slice(1).length;
+        if (isLeaking) kept = kept.slice(0, 1);
+        return chain;
+      },
+    };
+    return chains.faultOf(socket as unknown as TLSSocket, check)?.text ?? null;
+  };
+  return { call, counts };
+}
+
+test('clients cannot make Node.js leak unbounded memory through certificate chains', () => {
+  const { call, counts } = fakeSockets(true);
+  const stranger = issueCa(null);
+  const unusual = (): Issued[] => [leaf(between), stranger, between];
+  const [usual, early, late] = [leaf(between), unusual(), unusual()];
+  assert.equal(call(early, 1), null);
+  for (let round = 0; round < 30; round++) assert.equal(call([usual, between]), null);
+  for (let round = 0; round < 30; round++) assert.equal(call(late, 1), null);
+  assert.ok(counts.lost < 10, 'callers that are accepted stop losing memory');
+  for (let round = 0; round < 30; round++) {
+    assert.match(String(call([leaf(stranger), stranger])), /is not trusted/);
+  }
+  assert.ok(counts.lost < 25, 'and so do others');
+  assert.equal(call([leaf(between), between]), null);
+  for (const known of [early, late]) assert.equal(call(known, 1), null);
+  assert.match(String(call(unusual(), 1)), /not trusted.*restart/);
+  assert.equal(call([]), 'is missing');
+});
+
+test('the whole peer certificate chain is always read on a Node.js version that does not leak', () => {
+  const { call } = fakeSockets(false);
+  for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
+});
+
+test("a certificate that embeds another's PEM in an extension cannot impersonate it", () => {
+  const { call } = fakeSockets(true);
+  const extensions = [{ id: '1.2.3.4', value: der(0x04, `\n${leaf(root).cert}`) }];
+  const forged = leaf(null, { extensions });
+  // Repeat, because the way in which chains are read depends on how much memory has leaked.
+  for (let round = 0; round < 30; round++) {
+    assert.notEqual(call([forged]), null);
+    call([leaf(between), between]);
+  }
+});

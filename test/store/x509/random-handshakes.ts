@@ -1,0 +1,181 @@
+/** Generates random files for both sides of a handshake: chains, host names, and hand-edited PEM. */
+
+import type { Rng } from '../../../src/lab/simulate/store/rng.ts';
+import {
+  address,
+  type CertificateSpec,
+  commonName,
+  critical,
+  type Extension,
+  has,
+  host,
+  type Issued,
+  issue,
+  issueCa,
+  leaf,
+  revoke,
+  sequence,
+} from './issuing.ts';
+
+/** The contents of one side's files. */
+export interface Files {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string;
+  readonly crl?: Buffer;
+}
+
+export interface Handshake {
+  readonly server: Files;
+  readonly client: Files;
+  /** The host that the client connects to. */
+  readonly host: string;
+}
+
+const ipv4 = [10, 0, 0, 1];
+const mapped = [...Array<number>(10).fill(0), 255, 255, ...ipv4];
+const ipv6 = [0xfd, ...Array<number>(14).fill(0), 1];
+
+const range = (bytes: readonly number[], fixed: number): Buffer =>
+  address(
+    ...bytes.map((byte, at) => (at < fixed ? byte : 0)),
+    ...bytes.map((_, at) => (at < fixed ? 255 : 0)),
+  );
+
+const hosts = [
+  'db.team.example',
+  'DB.Team.example',
+  'db.payroll.example',
+  'team.example',
+  'db_1.team.example',
+  'db',
+];
+const patterns = [
+  '*.team.example',
+  'd*.team.example',
+  '*.example',
+  '*',
+  'db.team.example.',
+  '10.0.0.1',
+];
+
+/** Each host, with alternative names that match it or seem to. */
+const targets: readonly (readonly [host: string, ...names: Buffer[]])[] = [
+  ...hosts.map(
+    (name) =>
+      [name, host(name), host(name.toLowerCase()), host(name.replace(/^\w+/, '*'))] as const,
+  ),
+  ['db.team.example.', host('db.team.example'), host('db.team.example.'), host('*.team.example')],
+  [
+    'a.db.team.example',
+    host('*.db.team.example'),
+    host('*.team.example'),
+    host('*.*.team.example'),
+  ],
+  ['10.0.0.1', address(...ipv4), address(...mapped), host('10.0.0.1')],
+  ['::ffff:10.0.0.1', address(...ipv4), address(...mapped)],
+  ['FD00:0::1', address(...ipv6)],
+];
+
+const constraints = [
+  ...['team.example', '.team.example', 'TEAM.example', 'example', 'db.payroll.example'].map(host),
+  ...[range(ipv4, 1), range(mapped, 13), range(ipv6, 1), range(ipv6, 0)],
+];
+
+const lines = (change: (all: string[]) => string[]) => (block: string) =>
+  `${change(block.trimEnd().split('\n')).join('\n')}\n`;
+
+/** Typical edits of a PEM block. Some of them disable the block. */
+const edits: readonly ((block: string) => string)[] = [
+  (block) => `# ${block}`,
+  (block) => `#${block}`,
+  (block) => ` ${block}`,
+  (block) => block.slice(1),
+  (block) => block.replace('-----END', '# -----END'),
+  (block) => block.replace('BEGIN', 'begin'),
+  (block) => block.replace('END ', 'END OLD '),
+  (block) => block.replace('-----\n', '----- # old\n'),
+  (block) => block.replace(/\n$/, ' # old\n'),
+  (block) => block.trimEnd(),
+  (block) => block.replaceAll('\n', '\r\n'),
+  (block) => block.replaceAll('\n', '\r'),
+  (block) => block.replaceAll('\n', '\\n'),
+  (block) => block.replaceAll('\n', ' '),
+  (block) => block.replaceAll('\n', ' \t\n'),
+  (block) => block.replaceAll('\n', '\n\n'),
+  (block) => block.replace('\n', '\nComment: old\n'),
+  (block) => `Bag Attributes\n    friendlyName: ENCRYPTED\n${block}`,
+  (block) =>
+    `# Keep the lines -----BEGIN CERTIFICATE----- and -----END CERTIFICATE-----.\n${block}`,
+  (block) => `<!--\n${block}-->\n`,
+  (block) => `${block.slice(0, 100)}\n${block}`,
+  lines((all) => all.map((line) => `# ${line}`)),
+  lines((all) => all.map((line) => `  ${line}`)),
+  lines((all) => all.map((line, at) => (at === 1 ? `#${line}` : line))),
+  lines((all) => all.map((line) => (line.startsWith('-') ? line : `\t${line}`))),
+  lines((all) => [...all.slice(0, 1), all.slice(1, -1).join(''), ...all.slice(-1)]),
+  lines((all) => all.slice(1)),
+  lines((all) => all.slice(0, -1)),
+];
+
+const plainRoot = issueCa(null);
+const plain = leaf(plainRoot);
+const unrelatedCa = issueCa(null);
+
+function randomSpec(rng: Rng, extensions: readonly Extension[]): CertificateSpec {
+  const odd = [
+    has.purposes('server'),
+    has.purposes('client'),
+    has.purposes('any'),
+    has.usage('sign', 'encipher'),
+    has.nsCertType(0x20),
+    has.issuerKeyId('other'),
+    critical(has.unknown()),
+  ];
+  return {
+    extensions: [...extensions, ...(rng.chance(0.15) ? [rng.pick(odd)] : [])],
+    ...(rng.chance(0.02) && { days: [-9, -1] }),
+  };
+}
+
+function randomCa(rng: Rng, issuer: Issued | null): Issued {
+  const some = rng.some(1 + rng.below(2), () => rng.pick(constraints));
+  const limits = [has.constraints(some), has.constraints([], some), has.authority(rng.below(2))];
+  const order = randomSpec(rng, rng.chance(0.35) ? [rng.pick(limits)] : []);
+  return issueCa(issuer, { ...order, hash: rng.chance(0.03) ? 'sha1' : 'sha256' });
+}
+
+/** @param drawn the side with a random chain and files. The other side verifies it, and has a plain certificate */
+export function randomHandshake(rng: Rng, drawn: 'server' | 'client'): Handshake {
+  const fileOf = (blocks: readonly string[]): string =>
+    blocks.map((block) => (rng.chance(0.12) ? rng.pick(edits)(block) : block)).join('');
+  const certsOf = (all: readonly Issued[]): string[] => all.map(({ cert }) => cert);
+  const maybe = <Item>(probability: number, item: Item): Item[] =>
+    rng.chance(probability) ? [item] : [];
+
+  const root = randomCa(rng, null);
+  const between: Issued[] = [];
+  for (let left = rng.below(3); left > 0; left--)
+    between.unshift(randomCa(rng, between[0] ?? root));
+  const [called, ...fitting] = rng.pick(targets);
+  const names = [
+    ...maybe(0.85, rng.pick(fitting)),
+    ...maybe(0.3, host(rng.pick([...hosts, ...patterns]))),
+  ];
+  const own = issue(between[0] ?? root, {
+    ...randomSpec(rng, names.length > 0 ? [has.names(...names)] : []),
+    subject: sequence(commonName(called)),
+  });
+  const further = [...between, ...maybe(0.2, root), ...maybe(0.1, unrelatedCa)];
+  if (rng.chance(0.2)) further.reverse();
+  const trusted = rng.chance(0.8) ? root : rng.pick([own, ...between]);
+  const isOneFile = rng.chance(0.2);
+  const cert = fileOf([...certsOf([own, ...further]), ...(isOneFile ? [own.key] : [])]);
+  const judged = { cert, key: isOneFile ? cert : fileOf([own.key]), ca: plainRoot.cert };
+  const ca = fileOf(certsOf([...maybe(0.5, unrelatedCa), trusted, ...maybe(0.5, plainRoot)]));
+  const judging = { cert: plain.cert, key: plain.key, ca };
+  if (drawn === 'server') return { server: judged, client: judging, host: called };
+  // etcd applies a CRL only to inbound connections.
+  const crl = revoke(root, [plain, ...maybe(0.15, rng.pick([own, ...between]))]);
+  return { server: { ...judging, crl }, client: judged, host: '127.0.0.1' };
+}

@@ -1,0 +1,249 @@
+/** Restarted nodes, connections to oneself, and false claims of unknown peers. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { maxUnidentifiedConnections } from '../../src/transport/tcp/options.ts';
+import { TcpNetwork } from '../../src/transport/tcp-network.ts';
+import {
+  eventLoopClock,
+  freeAddresses,
+  openTestNode,
+  RawClient,
+  sleep,
+  type TestNode,
+  until,
+} from './tcp-helpers.ts';
+
+async function open(t: TestContext, ...given: Parameters<typeof openTestNode>): Promise<TestNode> {
+  const station = await openTestNode(...given);
+  t.after(() => station.links.close());
+  return station;
+}
+
+test('TcpNetwork rejects an in-memory node that restarts under the same name', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses);
+  const b = await openTestNode('b', addresses, { isDurable: false });
+  await until('it is connected', () => b.events.includes('connected a'));
+  await b.links.close();
+  const again = await open(t, 'b', addresses, { isDurable: false });
+  await until('it is told', () =>
+    again.events.some((line) => /refused by a: b has restarted, and has lost its term/.test(line)),
+  );
+  again.send('a', 'a vote');
+  assert.deepEqual(a.received, []);
+});
+
+test('an in-memory node may reconnect after a broken connection if it has not restarted', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses);
+  for (const round of [1, 2]) {
+    const caller = new RawClient(addresses['a'] ?? '');
+    t.after(() => caller.socket.destroy());
+    caller.hello({ isDurable: false, life: 'one' });
+    await until(`it is welcome, ${round}`, () => caller.frames[0]?.kind === 'welcome');
+  }
+  assert.ok(!a.events.some((line) => line.startsWith('turned away')));
+});
+
+test('an earlier incarnation of a peer cannot displace a later one, even after several restarts', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  await open(t, 'a', addresses);
+  for (const life of ['first', 'second', 'third']) {
+    const caller = new RawClient(addresses['a'] ?? '');
+    t.after(() => caller.socket.destroy());
+    caller.hello({ life });
+    await until(`the ${life} is welcome`, () => caller.frames[0]?.kind === 'welcome');
+  }
+  for (const life of ['first', 'second']) {
+    const caller = new RawClient(addresses['a'] ?? '');
+    t.after(() => caller.socket.destroy());
+    caller.hello({ life });
+    await until(`the ${life} is turned away`, () => caller.refusal !== null);
+  }
+});
+
+test('a displaced peer process can reconnect once the process that replaced it has gone', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  await open(t, 'a', addresses);
+  const call = async (life: string): Promise<RawClient> => {
+    const caller = new RawClient(addresses['a'] ?? '');
+    t.after(() => caller.socket.destroy());
+    caller.hello({ life });
+    await until(`the ${life} has its answer`, () => caller.frames.length > 0);
+    return caller;
+  };
+  await call('member');
+  const clone = await call('clone');
+  clone.socket.end();
+  await until('the clone has gone', () => clone.isClosed);
+  assert.equal((await call('member')).refusal, null);
+});
+
+test('names claimed by an unknown peer are truncated and reported on a single line', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses);
+  for (const field of ['cluster', 'to', 'from', 'version']) {
+    const stranger = new RawClient(addresses['a'] ?? '');
+    stranger.hello({ [field]: `x\n${'y'.repeat(50_000)}` });
+    await until(`${field}: it is turned away`, () => stranger.isClosed);
+  }
+  const lines = a.events.filter((line) => line.startsWith('turned away'));
+  assert.equal(lines.length, 4);
+  assert.ok(lines.every((line) => line.length < 1200 && !line.includes('\n')));
+});
+
+test('a node does not dial itself when its own address is added', async (t) => {
+  const { a: atA = '', b: atB = '' } = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', { b: atB }, { listen: atA });
+  a.network.addNode('a', atA);
+  assert.deepEqual(a.links.peers, ['b']);
+  assert.ok(!a.events.includes('added a'));
+});
+
+test('a node listens at all of its addresses', async (t) => {
+  const { a: atA = '', also = '', b: atB = '' } = await freeAddresses('a', 'also', 'b');
+  const a = await open(t, 'a', { a: atA, b: atB }, { listen: `${atA},${also}` });
+  const b = await open(t, 'b', { a: also, b: atB });
+  await until('b has reached the second one', () => b.events.includes('connected a'));
+  b.send('a', 'hello');
+  await until('the message is there', () => a.received.includes('b: hello'));
+  await assert.rejects(
+    openTestNode('c', { c: atA }, { listen: `127.0.0.1:0,${also}` }),
+    /cannot listen at .*EADDRINUSE/,
+  );
+});
+
+test('TcpNetwork rejects a maxMessageBytes of 0, NaN or more than the frame limit', () => {
+  for (const maxMessageBytes of [0, Number.NaN, 2 ** 32]) {
+    const limits = { maxMessageBytes, maxWaitingBytes: 2 ** 40 };
+    assert.throws(() => new TcpNetwork({ addresses: {}, ...limits }), /maxMessageBytes must be/);
+  }
+});
+
+test('a process that was suspended does not treat its peers as timed out', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  let pauseMs = 0;
+  const clock = { ...eventLoopClock, now: () => eventLoopClock.now() + pauseMs };
+  const a = await open(t, 'a', addresses, { clock });
+  const b = await open(t, 'b', addresses);
+  await until('both are connected', () =>
+    [a.events.includes('connected b'), b.events.includes('connected a')].every(Boolean),
+  );
+  for (const { events: told } of [a, b]) told.length = 0;
+  // Overdue timers fire once, before any received data is read.
+  pauseMs = 60_000;
+  await sleep(3000);
+  assert.deepEqual([a.events, b.events], [[], []]);
+});
+
+test('messages sent before the first connection to a peer are reported as possibly lost', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const [a] = await Promise.all(
+    [open(t, 'a', addresses), open(t, 'b', addresses)].map(sendBeforeConnect),
+  );
+  await until('it is told', () => a?.events.includes('perhaps lost to b') === true);
+});
+
+test('a closed peer connection is reported as possible message loss, even if nothing was sent since', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses);
+  const b = await openTestNode('b', addresses);
+  await until('connected', () => a.events.includes('connected b'));
+  a.events.length = 0;
+  await b.links.close();
+  await open(t, 'b', addresses);
+  await until('connected again', () => a.events.includes('connected b'));
+  assert.ok(a.events.includes('perhaps lost to b'));
+});
+
+test('a link that has reconnected many times is not closed as unresponsive', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses);
+  for (let life = 0; life < 8; life++) {
+    a.events.length = 0;
+    const b = await openTestNode('b', addresses);
+    await until('connected', () => a.events.includes('connected b'));
+    await b.links.close();
+    await until('it has ended', () => a.events.some((line) => line.startsWith('disconnected b')));
+  }
+  a.events.length = 0;
+  await open(t, 'b', addresses);
+  await until('connected again', () => a.events.includes('connected b'));
+  a.events.length = 0;
+  // Wait for several intervals in which only pings and pongs are sent.
+  await sleep(3000);
+  assert.deepEqual(a.events, []);
+});
+
+test('message loss is reported once, and not each time the send buffer drains', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const [a, b] = await Promise.all(
+    [open(t, 'a', addresses), open(t, 'b', addresses)].map(sendBeforeConnect),
+  );
+  const losses = (): number => a?.events.filter((line) => line === 'perhaps lost to b').length ?? 0;
+  await until('it is told', () => losses() > 0);
+  for (const round of [1, 2, 3]) {
+    a?.send('b', `${round}`.repeat(1_000_000));
+    await until(`message ${round} has arrived`, () => b?.received.length === round);
+  }
+  assert.equal(losses(), 1);
+});
+
+async function sendBeforeConnect(opening: Promise<TestNode>): Promise<TestNode> {
+  const station = await opening;
+  for (const peer of station.links.peers) station.send(peer, 'too early');
+  return station;
+}
+
+test('the reconnect backoff is reset after a successful connection', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const waits: number[] = [];
+  const clock = {
+    ...eventLoopClock,
+    after(ms: number, action: () => void) {
+      waits.push(ms);
+      return eventLoopClock.after(ms, action);
+    },
+  };
+  const a = await open(t, 'a', addresses, { clock });
+  await until('it waits longer', () => waits.some((ms) => ms >= 800 && ms <= 2000));
+  const b = await openTestNode('b', addresses);
+  await until('connected', () => a.events.includes('connected b'));
+  waits.length = 0;
+  await b.links.close();
+  await until('it is noticed', () => waits.length > 0);
+  assert.ok(Math.min(...waits) <= 50, `${waits}`);
+});
+
+test('reconnecting peers do not use up the limit on unidentified connections', async (t) => {
+  const addresses = await freeAddresses('a', 'b', 'c');
+  const a = await open(t, 'a', addresses);
+  for (let count = 0; count < 2 * maxUnidentifiedConnections; count++) {
+    const caller = new RawClient(addresses['a'] ?? '');
+    t.after(() => caller.socket.destroy());
+    caller.hello({ life: 'one' });
+    await until('it is welcome', () => caller.frames[0]?.kind === 'welcome' || caller.isClosed);
+  }
+  assert.deepEqual(
+    a.events.filter((line) => line.startsWith('turned away')),
+    [],
+  );
+});
+
+test('an inbound connection is closed when its peer goes silent', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  await open(t, 'a', addresses);
+  const caller = new RawClient(addresses['a'] ?? '');
+  caller.hello();
+  await until('it is welcome', () => caller.frames[0]?.kind === 'welcome');
+  await until('its connection is closed', () => caller.isClosed);
+});
+
+test('a closed node does not dial peers that are added later', async () => {
+  const { a: atA = '', c: atC = '' } = await freeAddresses('a', 'c');
+  const a = await openTestNode('a', { a: atA });
+  await a.links.close();
+  a.network.addNode('c', atC);
+  assert.deepEqual([a.events, a.links.peers], [[], []]);
+});

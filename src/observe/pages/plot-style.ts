@@ -4,8 +4,7 @@ export const plotStyle = `
   gap: .8rem; margin-top: .6rem; }
 .plot { background: var(--panel); border-radius: .5rem; padding: .55rem .7rem .3rem; min-width: 0;
   display: flex; flex-direction: column; }
-.plot svg { display: block; width: 100%; margin-top: auto; }
-.plot svg text { fill: var(--soft); font: 11px/1 system-ui, sans-serif; }
+.plot canvas { display: block; width: 100%; margin-top: auto; }
 .plot h3 { margin: 0; font-size: .9rem; font-weight: 500; color: var(--soft); }
 .plot p { margin: 0; display: flex; flex-wrap: wrap; gap: 0 .9rem; align-items: baseline;
   font-size: .85rem; color: var(--soft); min-height: 1.7rem; }

@@ -12,6 +12,7 @@ import { renderLivePage } from '../../../src/observe/pages/live.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
+import { hasCurve } from '../../support/browser/plots.ts';
 import { deepTest } from '../../support/tiers.ts';
 import '../../lab/run/bench/patient-client.ts';
 import { hangMs, longTimeoutFlags } from '../../support/process.ts';
@@ -198,8 +199,7 @@ test('the plots have their history when the page opens', { skip, timeout }, asyn
   const [history, status] = [await recent(), await statusOf('n0')];
   const page = await browser.open(await serveLive(t, { status: () => status }, history));
   await page.until(`${text('h1')} === 'n0'`);
-  const line = `document.querySelector('[data-plot=Memory] path').getAttribute('d')`;
-  assert.match(await page.evaluate(line), /L.*L/);
+  assert.equal(await page.evaluate(hasCurve('Memory')), true);
   await page.close();
 });
 
@@ -275,7 +275,7 @@ test('another server at the address of a node is not taken for a node', {
   await page.until(`/has not answered yet/.test(${text('#silence')})`);
   says = await statusOf('n1');
   await page.until(`${text('h1')} === 'n1'`);
-  await page.until(`${text('.plot')}?.includes('−1 min')`); // since its first answer
+  await page.until(`document.querySelector('.plot canvas')?.ariaLabel.endsWith('the last 1 min')`); // since its first answer
   says = { members: 'none' };
   await page.until(`/No answer since/.test(${text('#silence')})`);
   assert.deepEqual(page.errors, []);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Chromium, type Page, withoutChromium } from '../../../support/browser/chromium.ts';
+import { hasCurve } from '../../../support/browser/plots.ts';
 import { Members, post } from '../members.ts';
 
 const options = { skip: withoutChromium };
@@ -102,8 +103,7 @@ test(
     await page.close();
     // Nothing is written while this page is open.
     const later = await open(port);
-    const line = `document.querySelector('[data-plot*=write] path')?.getAttribute('d')`;
-    await later.until(line);
+    await later.until(hasCurve('write'));
     await later.close();
   },
 );

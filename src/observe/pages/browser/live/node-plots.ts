@@ -11,7 +11,7 @@ export const nodePlots: readonly PlotOf[] = [
       rate(
         name,
         'kv_requests_total',
-        `var(--${colour})`,
+        colour,
         ({ op = '', code = '' }) => outcomeOfAnswer(op, code) === outcome,
       ),
     ),
@@ -22,7 +22,7 @@ export const nodePlots: readonly PlotOf[] = [
     unit: 'perSecond',
     lines: [
       rate('made', 'raft_proposals_total'),
-      rate('failed', 'raft_proposals_failed_total', 'var(--down)'),
+      rate('failed', 'raft_proposals_failed_total', 'down'),
     ],
   },
   latency('Until an entry is committed', 'raft_commit_duration_seconds'),

@@ -94,7 +94,7 @@ export class Brush {
   time(): void {
     const { context } = this;
     const { fromMs, toMs } = this.#view;
-    const most = Math.max(2, Math.floor(this.plotWidth / 90));
+    const most = Math.max(3, Math.floor(this.plotWidth / 90));
     const step = roundUp(Math.max(1e-6, (toMs - fromMs) / most));
     const digits = Math.max(0, -Math.floor(Math.log10(step / 1000) + 1e-9));
     const y = top + this.plotHeight;

@@ -14,7 +14,7 @@ const plots: readonly PlotOf[] = [
     lines: [
       rate('reads', 'reads'),
       rate('writes', 'writes', second),
-      rate('failed', 'failures', 'var(--down)'),
+      rate('failed', 'failures', 'down'),
     ],
   },
   latency('Until a read is answered', 'readSeconds'),

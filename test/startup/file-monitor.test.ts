@@ -25,7 +25,7 @@ async function startMonitor() {
     guard: { isRunning: true, standing: { kind: 'admitted' }, successors: [], noteFiles() {} },
     replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
     checks: [],
-    onLook() {},
+    onPoll() {},
   } as unknown as MonitoredNode);
   await clock.advance(100);
   return { clock, watch };

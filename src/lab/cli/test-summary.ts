@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { print } from '../../cli/print.ts';
 import { lessons } from '../../observe/pages/cluster/story.ts';
-import type { AnswersAlone, AvailabilityBound } from '../ground/history/availability-bound.ts';
+import type { AnswersAlone } from '../ground/history/availability-bound.ts';
 import { type BenchOptions, type BenchResult, verdictLine } from '../run/bench/bench-options.ts';
 import { percent, whyAnsweredAnyway } from '../show/pages/report/words.ts';
 import type { InvariantResult } from '../show/runs/traced-cluster.ts';
@@ -38,11 +38,8 @@ export function printResult(
   for (const warning of result.warnings) print(`WARNING: ${warning}`);
   for (const reason of result.reasons) print(reason);
   for (const line of describeEnds(result)) print(line);
-  for (const line of describeBound(
-    result.bound,
-    workload.answersAlone?.(consistencyModels) ?? false,
-  ))
-    print(line);
+  const answersAlone = workload.answersAlone?.(consistencyModels) ?? false;
+  for (const line of describeBound(result, answersAlone)) print(line);
   for (const line of figuresLines(result.figures)) print(line);
   if (latencyMs !== null) {
     const { median, p99, max } = latencyMs;
@@ -89,14 +86,19 @@ function describeEnds({ statistics, bound }: BenchResult): string[] {
   ];
 }
 
-function describeBound(bound: AvailabilityBound, answersAlone: AnswersAlone): string[] {
+function describeBound(
+  { bound, forwardsAsClient }: BenchResult,
+  answersAlone: AnswersAlone,
+): string[] {
   const { attainable, attained, attainedShare, unattainable } = bound;
   if (attainable === 0) return ['under these faults no operation could have been answered'];
   const lines = [
     `${percent(attainedShare)} answered of what could be answered: ${attained} of ${attainable}`,
   ];
   if (unattainable.answered > 0) {
-    lines.push(`${unattainable.answered} answered ${whyAnsweredAnyway(answersAlone)}`);
+    lines.push(
+      `${unattainable.answered} answered ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}`,
+    );
   }
   return lines;
 }

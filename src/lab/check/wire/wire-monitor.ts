@@ -115,6 +115,9 @@ export class WireMonitor {
   #report({ mistake, evidence }: Pick<Breach, 'mistake' | 'evidence'>): void {
     const [node] = this.nodesWithLostState;
     if (node !== undefined) this.#endChecks(`${node} may have lost its state in a restart`);
+    // One message can fail several checks of the same rule.
+    const last = this.violations.at(-1);
+    if (last?.atMs === this.#nowMs && last.mistake.rule === mistake.rule) return;
     if (this.end === null) this.violations.push({ atMs: this.#nowMs, mistake, evidence });
   }
 

@@ -74,6 +74,8 @@ export interface BenchResult {
   readonly failover: string | null;
   /** Null unless the nodes use the course's wire format. It does not affect the verdict. */
   readonly invariants: InvariantResult | null;
+  /** Whether the nodes forward requests with the client as the sender, which bypasses partitions. */
+  readonly forwardsAsClient: boolean;
   readonly directory: string;
 }
 

@@ -429,6 +429,7 @@ class Bench {
       bound,
       failover,
       invariants,
+      forwardsAsClient: traced?.forwardsAsClient ?? false,
       directory,
     };
   }

@@ -35,6 +35,7 @@ export function reportInput(
     bound: run.bound,
     findings: Object.entries(run.figures).map(([name, value]) => [name, showText(value)]),
     answersAlone: run.answersAlone,
+    forwardsAsClient: run.traced?.forwardsAsClient,
     operations: operationsOf(run),
     faults: run.faults,
     lanes,

@@ -26,6 +26,9 @@ export interface InvariantResult {
 
 export class TracedCluster {
   readonly requests: ManualRequests = new ManualRequests();
+  /** Whether a node forwarded a request with the client as its `src`. As in Maelstrom, no partition drops that. */
+  forwardsAsClient = false;
+  readonly #nodesByClient = new Map<string, string>();
   readonly #nodes: readonly string[];
   readonly #monitor: WireMonitor;
   readonly #traffic: LinkTraffic;
@@ -46,6 +49,7 @@ export class TracedCluster {
     const atMs = Math.max(0, Math.round(event.timeMs));
     const { nodes } = this.#monitor;
     this.requests.note(event);
+    this.#noteForwarding(event);
     if (event.kind === 'send' && nodes.has(event.from) && nodes.has(event.to)) {
       const { id, from, to, body } = event;
       this.#inFlight.set(id, {
@@ -125,6 +129,13 @@ export class TracedCluster {
         ),
       }),
     );
+  }
+
+  #noteForwarding(event: TraceEvent): void {
+    if (event.kind === 'invoke') this.#nodesByClient.set(event.client, event.node);
+    if (event.kind !== 'send') return;
+    const ownNode = this.#nodesByClient.get(event.from);
+    this.forwardsAsClient ||= ownNode !== undefined && ownNode !== event.to;
   }
 
   #noteArrival(atMs: number, id: number, isDelivered: boolean): void {

@@ -64,7 +64,13 @@ export function figuresTable({ figures, operations }: ReportInput): string {
 }
 
 /** The explanations of the figures. */
-export function remarks({ figures, bound, operations, answersAlone }: ReportInput): string {
+export function remarks({
+  figures,
+  bound,
+  operations,
+  answersAlone,
+  forwardsAsClient = false,
+}: ReportInput): string {
   const { messages, faults } = figures;
   const sentences = ['Latency is that of operations that ended ok.'];
   if (answersOfNo(operations) > 0) {
@@ -85,12 +91,13 @@ export function remarks({ figures, bound, operations, answersAlone }: ReportInpu
       `Started again: ${restarts}; until <code>init</code> was answered: median ${formatMs(restartMs.median)}, longest ${formatMs(restartMs.max)}.`,
     );
   }
-  return `<p>${sentences.join(' ')}</p>${bound === null ? '' : boundText(bound, answersAlone)}`;
+  return `<p>${sentences.join(' ')}</p>${bound === null ? '' : boundText(bound, answersAlone, forwardsAsClient)}`;
 }
 
 function boundText(
   { attainable, attained, unattainable, uncertain }: Bound,
   answersAlone: ReportInput['answersAlone'],
+  forwardsAsClient: boolean,
 ): string {
   const could =
     attainable === 0
@@ -105,7 +112,7 @@ function boundText(
   const wrong =
     unattainable.answered === 0
       ? ''
-      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} answered nevertheless</strong>, ${whyAnsweredAnyway(answersAlone)}.`;
+      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} answered nevertheless</strong>, ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}.`;
   const way =
     answersAlone === true
       ? 'was running'

@@ -52,6 +52,8 @@ export interface ReportInput {
   readonly findings: readonly (readonly [name: string, value: string])[];
   /** Whether the workload's guarantees allow a node to answer without asking others. */
   readonly answersAlone: boolean | 'sometimes';
+  /** Whether the nodes forward requests with the client as the sender, which bypasses partitions. */
+  readonly forwardsAsClient?: boolean | undefined;
   /** In the order of their invocations. */
   readonly operations: readonly ReportOperation[];
   /** In the order in which they began. */

@@ -34,8 +34,13 @@ export function niceCeiling(value: number): number {
 }
 
 /** Explains requests that succeeded although the injected faults left no way to serve them. */
-export function whyAnsweredAnyway(answersAlone: boolean | 'sometimes'): string {
-  return answersAlone === false
-    ? 'without a quorum. The usual bug is a leader that serves reads from its local state, which is safe only under a lease'
-    : 'although their node was not running, which indicates a bug in the test harness';
+export function whyAnsweredAnyway(
+  answersAlone: boolean | 'sometimes',
+  forwardsAsClient: boolean,
+): string {
+  if (answersAlone !== false)
+    return 'although their node was not running, which indicates a bug in the test harness';
+  return forwardsAsClient
+    ? 'although their node had no quorum. That can be correct: these nodes forward requests with the client as src, which bypasses partitions. If a read was stale, the usual bug is a leader that serves reads from its local state'
+    : 'without a quorum. The usual bug is a leader that serves reads from its local state, which is safe only under a lease';
 }

@@ -51,7 +51,7 @@ const experiments: { readonly [title: string]: readonly Step[] } = {
       label: 'Heal',
       actions: () => [{ kind: 'heal' }],
       explanation:
-        'The new leader replaces the old leader’s uncommitted entries (underlined in red). None of them may have been acknowledged.',
+        'The new leader replaces the old leader’s uncommitted entries (underlined in red). That is safe only if no client got an ok for them.',
     },
   ],
   'Try to get a stale read': [

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { describeFailover } from '../../../../src/lab/run/bench/failover.ts';
 import { repositoryFile } from '../../../support/process.ts';
-import { bench, linKv, resultsOf, sound } from './benching.ts';
+import { bench, linKv, nodeProgram, resultsOf, sound } from './benching.ts';
 
 const failover =
   /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;
@@ -30,9 +30,17 @@ test('make run shows a failover that the logs of the nodes confirm', async () =>
   assert.match(read(`node-logs/${second}.log`), new RegExp(`: leader in term ${secondTerm}\\b`));
 });
 
+test('--isolate-leader infers the leader of a course solution, and the report shows its roles', async () => {
+  const flags = '--node-count 3 --time-limit 5 --isolate-leader'.split(' ');
+  const ended = await bench(repositoryFile('bin/short-raft'), flags, [], sound(failover));
+  assert.match(ended.stdout, failover);
+  assert.match(ended.stdout, /invariants: held/);
+  assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);
+});
+
 test('--isolate-leader claims no failover for a program that reports no roles', async () => {
   const flags = '--node-count 3 --time-limit 3 --isolate-leader'.split(' ');
-  const { stdout } = await bench(repositoryFile('bin/short-raft'), flags, [], () => true);
+  const { stdout } = await bench(nodeProgram('central'), flags, [], () => true);
   assert.match(stdout, /^no failover observed: .* trace of roles/m);
   assert.doesNotMatch(stdout, /partition \(leader\)/);
 });

@@ -1,22 +1,19 @@
 /**
- * Runs each mistake of stages 1 to 11 under the bench with partitions, and counts how many the bench
- * finds. The unchanged short Raft is the control. `make course-comparison` runs this.
+ * Runs each mistake of stages 1 to 11 under the test harness with partitions, and counts how many it
+ * exposes. The unchanged short Raft is the control. `make course-comparison` runs this.
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildSync } from 'esbuild';
 import { exitStatus } from '../../../../src/cli/exit-status.ts';
 import { integerFlag } from '../../../../src/cli/flags.ts';
 import { inParallel } from '../../../search/museum/parallel.ts';
-import { repositoryFile } from '../../../support/process.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
+import { buildShortRaft } from './executable.ts';
 import { mistakes as allMistakes } from './mistakes/index.ts';
 import type { ClassicMistake } from './mistakes/mistake.ts';
-import { type Replacement, shortRaftSource } from './short-raft.ts';
 
 type Variant = Pick<ClassicMistake, 'name' | 'replacements'>;
 
@@ -31,25 +28,16 @@ const { values } = parseArgs({
 
 const flags = `-w lin-kv --node-count 5 --time-limit ${values.seconds} --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 5 --seed 1`;
 
-/** Gives a real process the `emit` that short-raft.ts gives to a program in the test's process. */
-const withEmit: Replacement = [
-  'new Raft(wire)',
-  'new Raft({ ...wire, emit: (message) => console.log(JSON.stringify(message)) })',
-];
-
-/** The bench's verdict, as a name of `exitStatus`. */
-async function bench({ replacements }: Variant): Promise<string> {
+/** The verdict, as a name of `exitStatus`, and whether an invariant was violated. */
+async function runHarness({ replacements }: Variant): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'course-comparison-'));
   const outfile = join(directory, 'node.mjs');
   try {
-    const contents = `#!/usr/bin/env node\n${shortRaftSource([...replacements, withEmit])}`;
-    const stdin = { contents, loader: 'ts', resolveDir: repositoryFile('course') } as const;
-    buildSync({ stdin, outfile, bundle: true, format: 'esm', platform: 'node', logLevel: 'error' });
-    chmodSync(outfile, 0o755);
+    buildShortRaft(outfile, replacements);
     const args = ['test', '--bin', outfile, '--store', directory, ...flags.split(' ')];
-    const child = spawn(repositoryFile('bin/raftwright'), args, { stdio: 'ignore' });
-    const [status] = await once(child, 'exit');
-    return Object.entries(exitStatus).find(([, it]) => it === status)?.[0] ?? 'killed';
+    const { status, stdout } = await run(repositoryFile('bin/raftwright'), args);
+    const verdict = Object.entries(exitStatus).find(([, it]) => it === status)?.[0] ?? 'killed';
+    return stdout.includes('Violation of') ? `${verdict}, with a violation` : verdict;
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
@@ -62,14 +50,13 @@ const control: Variant = { name: 'the short Raft, unchanged', replacements: [] }
 const verdicts = new Map<Variant, string>();
 console.log(`raftwright test ${flags}`);
 await inParallel([control, ...mistakes], integerFlag('jobs', values.jobs, 1, 64), async (it) => {
-  const verdict = await bench(it);
+  const verdict = await runHarness(it);
   verdicts.set(it, verdict);
-  console.log(`${verdict.padEnd(8)} ${it.name}`);
+  console.log(`${verdict.padEnd(26)} ${it.name}`);
 });
-const count = (verdict: string): number =>
-  mistakes.filter((it) => verdicts.get(it) === verdict).length;
-console.log(
-  `Of ${mistakes.length} mistakes, the bench finds ${count('invalid')} invalid, ${count('crashed')} crash, ` +
-    `${count('unknown')} stay undecided, and ${count('valid')} pass as valid.`,
-);
+const outcomes = mistakes.map((it) => verdicts.get(it));
+console.log(`Of ${mistakes.length} mistakes:`);
+for (const outcome of new Set(outcomes.toSorted())) {
+  console.log(`  ${outcomes.filter((it) => it === outcome).length} ${outcome}`);
+}
 process.exitCode = verdicts.get(control) === 'valid' ? 0 : 1;

@@ -1,0 +1,180 @@
+/** `raftwright test --play` with real processes and a real browser. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync, truncateSync } from 'node:fs';
+import { request } from 'node:http';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
+import type { PlayState } from '../../../../src/lab/show/pages/play/protocol.ts';
+import { Chromium, type Page, withoutChromium as skip } from '../../../support/browser/chromium.ts';
+import { Child, repositoryFile, run } from '../../../support/process.ts';
+import { buildShortRaft } from '../../teach/course/executable.ts';
+import { linKv, nodeProgram, resultsOf, store } from './benching.ts';
+
+const raftwright = repositoryFile('bin/raftwright');
+const shortRaft = repositoryFile('bin/short-raft');
+
+async function play(t: TestContext, bin: string, ...flags: string[]) {
+  const child = new Child(raftwright, [
+    'test',
+    '--play',
+    '--node-count',
+    '3',
+    '--store',
+    store,
+    '--bin',
+    bin,
+    ...flags,
+  ]);
+  t.after(() => {
+    child.process.kill('SIGINT');
+    return child.ended;
+  });
+  await child.until(({ stdout }) => stdout.includes('Ctrl-C'));
+  return { child, url: /http:\S+/.exec(child.stdout)?.[0] ?? '' };
+}
+
+function open(t: TestContext, url: string): Promise<Page> {
+  const browser = Chromium.launch();
+  t.after(() => browser.close());
+  return browser.open(url);
+}
+
+const find = (selector: string): string => `document.querySelector(${JSON.stringify(selector)})`;
+const untilText = (page: Page, selector: string, pattern: RegExp) =>
+  page.until(`${pattern}.test(${find(selector)}.textContent)`);
+
+/** Activates a control by keyboard, as soon as it exists. */
+async function press(page: Page, selector: string): Promise<void> {
+  await page.until(`(${find(selector)}?.focus(), document.activeElement === ${find(selector)})`);
+  await page.send('Input.dispatchKeyEvent', { type: 'keyDown', key: 'Enter', text: '\r' });
+}
+
+/** Resolves with the status and the body of the response. */
+async function post(url: string, body: unknown, headers = {}): Promise<string> {
+  const options = { method: 'POST', headers: { 'Content-Type': 'application/json', ...headers } };
+  const [response] = await once(
+    request(`${url}actions`, options).end(JSON.stringify(body)),
+    'response',
+  );
+  return `${response.statusCode} ${await text(response)}`;
+}
+
+const stateAt = async (url: string) => (await (await fetch(`${url}state`)).json()) as PlayState;
+
+for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution': shortRaft })) {
+  test(`the first play experiment deposes the leader of ${name}, and shows its entries being replaced`, {
+    skip,
+  }, async (t) => {
+    const { child, url } = await play(t, bin);
+    const page = await open(t, url);
+    // On a slow machine, the leader may change just before it is isolated. The experiment is then repeated.
+    const isReplaced = `/uncommitted entr.* replaced/.test(${find('#story')}.textContent)`;
+    while (!(await page.evaluate(isReplaced))) {
+      await press(page, '#steps .next');
+      await new Promise((resolve) => setTimeout(resolve, 1500));
+    }
+    await untilText(page, '#requests', /write\(1000, \d+\).*index \d+, term \d+: lost/);
+    await page.click('#stop');
+    const ended = await child.ended;
+    assert.equal(ended.status, 0, ended.stdout);
+    assert.doesNotMatch(ended.stdout, /Violation/);
+    await untilText(page, '#alerts', /run has ended/);
+    const report = readFileSync(join(resultsOf(ended), 'report.html'), 'utf8');
+    assert.match(report, /\(manual\)/);
+    assert.match(report, /You sent write\(1000, 101\)/);
+  });
+}
+
+test('an invariant violation appears on the play page, and after Ctrl-C in the summary and the report', {
+  skip,
+}, async (t) => {
+  const bin = join(store, 'broken.mjs');
+  // No node grants a vote, and each candidate wins anyway.
+  buildShortRaft(bin, [
+    [' || !(isLater || isAsLong)', ' || true'],
+    ['this.isMajority(this.votes.size)', 'true'],
+  ]);
+  const { child, url } = await play(t, bin, '--rate', '0');
+  await untilText(await open(t, url), '#alerts', /Violation of election-safety/);
+  child.process.kill('SIGINT');
+  const ended = await child.ended;
+  assert.notEqual(ended.status, 1, 'no client saw the violation');
+  assert.match(ended.stdout, /Violation of election-safety.*AppendEntries.*guide\.html#/s);
+  assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /id="violations"/);
+});
+
+test('the play controls work by keyboard, and values stay text', { skip }, async (t) => {
+  const { child, url } = await play(t, shortRaft, '--rate', '0');
+  const page = await open(t, url);
+  await untilText(page, '#persistence', /A kill loses/);
+  for (const action of ['Isolate', 'Reconnect', 'Pause', 'Resume', 'Kill', 'Restart']) {
+    await press(page, `[aria-label="${action} n2"]`);
+  }
+  await untilText(page, '#story', /n2 restarted/);
+  await press(page, '#link');
+  await untilText(page, '#story', /n0 ↔ n1/);
+  await press(page, '#heal');
+  await page.evaluate(`${find('#latency')}.focus()`);
+  await page.send('Input.dispatchKeyEvent', {
+    type: 'keyDown',
+    key: 'ArrowRight',
+    windowsVirtualKeyCode: 39,
+  });
+  await untilText(page, '#story', /latency to 25 ms/);
+  await page.evaluate(`${find('#value')}.value = '<img src=x>'`);
+  await press(page, '#value');
+  await untilText(page, '#requests', /<img src=x>/);
+  assert.deepEqual(page.errors, []);
+  await press(page, '#stop');
+  const history = readFileSync(join(resultsOf(await child.ended), 'history.jsonl'), 'utf8');
+  assert.equal(
+    Array.from(history.matchAll(/"f":"(.*?)"/g), ([, f]) => f).join(' '),
+    'start-partition stop-partition pause resume kill start restarted start-partition stop-partition write write',
+  );
+});
+
+test('the play server rejects foreign origins, invalid actions and excess, and performs none of them', async (t) => {
+  const { url } = await play(t, nodeProgram('central'));
+  const kill = { kind: 'kill', node: 'n0' };
+  assert.match(url, /^http:\/\/127\.0\.0\.1:/);
+  for (const headers of [
+    { Host: 'localhost.example' },
+    { Origin: 'http://127.0.0.1:1' },
+    { Origin: 'null' },
+  ]) {
+    assert.match(await post(url, [kill], headers), /^403 /);
+  }
+  assert.match(await post(url, [kill], { 'Content-Type': 'text/plain' }), /^415 /);
+  assert.match(await post(url, Array(200).fill(kill)), /^413 /);
+  assert.match(await post(url, kill), /^400 .* array/);
+  assert.match(await post(url, [kill, { ...kill, node: 'n9' }]), /^400 node must be one of/);
+  assert.match(await post(url, [{ kind: 'latency', ms: 1e9 }]), /^400 ms must be/);
+  assert.match(
+    await post(url, Array(21).fill({ kind: 'read', node: 'n0', key: 1 })),
+    /^400 at most 20/,
+  );
+  for (let batch = 0; batch < 10; batch++)
+    assert.equal(await post(url, Array(200).fill({ kind: 'heal' })), '200 ');
+  assert.match(await post(url, [kill]), /^400 .* limited to 2000 actions/);
+  const { faults, requests, note } = await stateAt(url);
+  assert.deepEqual([faults, requests], [[], []]);
+  assert.match(note ?? '', /wire\.md/);
+  assert.equal(await post(url, [{ kind: 'stop' }]), '200 ');
+});
+
+test('a play run stops with a report when its files reach the size limit', async (t) => {
+  const { child } = await play(t, nodeProgram('central'));
+  truncateSync(join(store, 'latest/node-logs/n0.log'), 128 * 2 ** 20);
+  assert.match((await child.ended).stdout, /limit of 128 MiB.*report: /s);
+});
+
+test('--play rejects other workloads and automatic faults', async () => {
+  for (const flag of ['--workload=echo', '--nemesis=kill', '--isolate-leader', '--test-count=2']) {
+    const { status, stderr } = await run(raftwright, ['test', '--play', '--bin', linKv, flag]);
+    assert.equal(status, 254);
+    assert.match(stderr, /--play (supports only|cannot be combined)/);
+  }
+});

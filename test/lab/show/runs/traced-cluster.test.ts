@@ -1,0 +1,185 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TracedCluster } from '../../../../src/lab/show/runs/traced-cluster.ts';
+import type { Body } from '../../../../src/maelstrom/message.ts';
+import { termAt } from '../../../../src/observe/pages/cluster/moment.ts';
+import { integrationTest, isDeep } from '../../../support/tiers.ts';
+import { snapshotVariants, withPreVote, withSnapshots } from '../../teach/course/extras.ts';
+import { type Replacement, shortRaft } from '../../teach/course/short-raft.ts';
+import { variants } from '../../teach/course/variants.ts';
+import { nodes, VirtualRun } from './virtual-run.ts';
+
+const texts = (sentences: readonly { text: string }[] = []): string =>
+  sentences.map(({ text }) => text).join('\n');
+const latestStates = ({ traced }: VirtualRun) =>
+  traced.history.states.map((states) => states.at(-1));
+
+function deliver(traced: TracedCluster, from: string, to: string, body: Body, timeMs = 1): void {
+  traced.note({ timeMs, kind: 'send', id: 1, from, to, body });
+  traced.note({ timeMs, kind: 'receive', id: 1 });
+}
+
+const heartbeat = (leaderId: string, term: number): Body => ({
+  type: 'AppendEntries',
+  term,
+  leaderId,
+  prevLogIndex: 0,
+  prevLogTerm: 0,
+  entries: [],
+  leaderCommit: 0,
+});
+
+test('the inferred terms and logs equal the persisted ones while a leader is deposed and its log is repaired', async () => {
+  const run = new VirtualRun(shortRaft(), 1);
+  const assertMatchesDisks = (): void => {
+    for (const [position, state] of latestStates(run).entries()) {
+      const { currentTerm, log } = run.disks.get(nodes[position] ?? '') as {
+        currentTerm: number;
+        log: { term: number }[];
+      };
+      assert.ok(state);
+      assert.equal(state.term, currentTerm);
+      assert.deepEqual(
+        Array.from({ length: state.lastIndex }, (_, at) => termAt(state, at + 1)),
+        log.map(({ term }) => term),
+      );
+    }
+  };
+  // The last writes have been replicated 190 ms after they were sent.
+  await run.advance(2190);
+  run.minority = nodes.filter((_, position) => latestStates(run)[position]?.role === 'leader');
+  await run.advance(2000);
+  assert.equal(latestStates(run).filter((state) => state?.role === 'leader').length, 2);
+  assertMatchesDisks();
+
+  const [deposed] = run.minority;
+  run.minority = [];
+  await run.advance(2000);
+  assertMatchesDisks();
+  assert.match(
+    texts(run.traced.history.story),
+    new RegExp(`uncommitted entries of ${deposed} were replaced`),
+  );
+  assert.deepEqual(run.traced.invariants, { violations: [], warnings: [] });
+});
+
+test('the role and log of a restarted node are unknown until it sends a message', async () => {
+  const run = new VirtualRun(shortRaft(), 1);
+  await run.advance(1500);
+  run.kill('n1');
+  await run.advance(0);
+  const [state] = latestStates(run);
+  assert.deepEqual([state?.role, state?.isLogUnknown], ['unknown', true]);
+});
+
+test('a Raft that loses its state in restarts gets a warning, and no invariant violation', async () => {
+  const run = new VirtualRun(shortRaft(), 1);
+  await run.advance(1500);
+  for (const node of nodes) run.kill(node);
+  run.disks.clear();
+  await run.advance(1500);
+  assert.deepEqual(run.traced.invariants?.violations, []);
+  assert.match(
+    String(run.traced.invariants?.warnings),
+    /without persistent state.*not checked after/,
+  );
+});
+
+test('two leaders in one term are reported once, with the messages of both', () => {
+  const traced = new TracedCluster(nodes);
+  for (const [timeMs, leader] of ['n1', 'n2', 'n2'].entries()) {
+    deliver(traced, leader, 'n3', heartbeat(leader, 1), timeMs);
+  }
+  const reports = traced.invariants?.violations.filter(({ text }) =>
+    text.includes('both n1 and n2'),
+  );
+  assert.equal(reports?.length, 1);
+  assert.match(String(reports[0]?.evidence), /n1 → n3 .*n2 → n3 /);
+});
+
+test('nodes with another protocol get links and a hint, but no roles or invariant checks', () => {
+  const traced = new TracedCluster(['n1', 'n2']);
+  deliver(traced, 'n1', 'n2', { type: 'append_entries', term: 1 });
+  traced.advance(1000);
+  assert.equal(traced.invariants, null);
+  assert.deepEqual(traced.history.states, [[], []]);
+  assert.deepEqual(traced.history.links[0]?.marks, ['.>', '..']);
+  assert.match(traced.history.note ?? '', /wire\.md/);
+});
+
+test('a malformed AppendEntries ends the invariant checks with a warning', () => {
+  const traced = new TracedCluster(nodes);
+  deliver(traced, 'n1', 'n2', heartbeat('n1', 1));
+  deliver(traced, 'n1', 'n2', { ...heartbeat('n1', 1), entries: null });
+  assert.match(String(traced.invariants?.warnings), /n1 sent an invalid message .*entries/);
+});
+
+test('a request that a node forwards with the client as its sender is detected', () => {
+  const traced = new TracedCluster(nodes);
+  traced.note({
+    timeMs: 0,
+    kind: 'invoke',
+    operation: 1,
+    client: 'c1',
+    node: 'n1',
+    f: 'read',
+    key: 0,
+    value: null,
+  });
+  deliver(traced, 'c1', 'n1', { type: 'read', key: 0 });
+  assert.equal(traced.forwardsAsClient, false);
+  deliver(traced, 'c1', 'n2', { type: 'read', key: 0 });
+  assert.equal(traced.forwardsAsClient, true);
+});
+
+const ignoresLogsInVotes: Replacement = [' || !(isLater || isAsLong)', ''];
+const bugs: { readonly [rule: string]: Replacement } = {
+  'election-safety': ['count > (this.wire.peers.length + 1) / 2', 'count >= 2'],
+  'log-matching': ['this.log.push(entry);', 'this.log.push({ ...entry, command: null });'],
+  'committed-on-a-majority': ['set(peer, result.matchIndex)', 'set(peer, this.log.length)'],
+  'leader-completeness': ignoresLogsInVotes,
+  'state-machine-safety': ignoresLogsInVotes,
+};
+
+for (const [rule, bug] of Object.entries(bugs)) {
+  integrationTest(
+    `a violation of ${rule} is reported from the messages of a broken Raft`,
+    async () => {
+      for (let seed = 1; seed <= 30; seed++) {
+        const run = new VirtualRun(shortRaft([bug]), seed);
+        // A node may throw after it has lost committed entries.
+        await run.partitionRandomly().catch((error) => assert.match(String(error), /keep-running/));
+        if (texts(run.traced.invariants?.violations).includes(rule)) return;
+      }
+      assert.fail('no run reported it');
+    },
+  );
+}
+
+const correctDesigns = [
+  ...Object.entries({ ...variants, 'pre-vote': withPreVote }),
+  ...Object.entries(snapshotVariants).map(
+    ([name, it]) => [name, [...withSnapshots, ...it]] as const,
+  ),
+];
+
+for (const [position, [name, replacements]] of correctDesigns.entries()) {
+  integrationTest(
+    `partitions and restarts cause no invariant report for a correct Raft: ${name}`,
+    async () => {
+      for (let round = 0; round < (isDeep ? 6 : 2); round++) {
+        const losesState = round % 2 === 1;
+        const run = new VirtualRun(shortRaft(replacements), 100 * position + round);
+        const ended = run.partitionRandomly((node) => {
+          run.kill(node);
+          if (losesState) run.disks.delete(node);
+        });
+        // Without its persistent state, even a correct Raft may throw.
+        await ended.catch((error) => assert.ok(losesState, error));
+        assert.deepEqual(run.traced.invariants?.violations, [], `round ${round}`);
+        if (!losesState)
+          assert.doesNotMatch(String(run.traced.invariants?.warnings), /not checked/);
+      }
+    },
+  );
+}

@@ -1,0 +1,115 @@
+/** Runs a course solution in virtual time, and passes the events that the test harness would trace to a `TracedCluster`. */
+
+import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
+import { TracedCluster } from '../../../../src/lab/show/runs/traced-cluster.ts';
+import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
+import type { Happening } from '../../../../src/observe/trace/format.ts';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+
+export const nodes: readonly string[] = ['n1', 'n2', 'n3', 'n4', 'n5'];
+const tickMs = 10;
+
+interface RunningNode {
+  readonly process: NodeProcess;
+  readonly startedMs: number;
+}
+
+export class VirtualRun {
+  readonly traced: TracedCluster = new TracedCluster(nodes);
+  /** The state that each node has persisted. */
+  readonly disks: Map<string, object> = new Map();
+  /** The nodes on one side of the partition. */
+  minority: readonly string[] = [];
+  readonly #program: Program;
+  readonly #random: Random;
+  readonly #running = new Map<string, RunningNode>();
+  #inFlight: { id: number; dueMs: number; message: Message }[] = [];
+  #nextId = 1;
+  #nowMs = 0;
+
+  constructor(program: Program, seed: number) {
+    this.#program = program;
+    this.#random = createRandom(seed);
+  }
+
+  /** Starts the nodes that are down, and runs the cluster. Every node gets a write each 200 ms. */
+  async advance(ms: number): Promise<void> {
+    for (const node of nodes) if (!this.#running.has(node)) await this.#start(node);
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+      this.#nowMs += tickMs;
+      await this.#deliverDue();
+      for (const [dest, { startedMs }] of this.#running) {
+        await this.#deliver({
+          src: 'clock',
+          dest,
+          body: { type: 'tick', now: this.#nowMs - startedMs },
+        });
+        if (this.#nowMs % 200 !== 0) continue;
+        this.#send({
+          src: 'c1',
+          dest,
+          body: { type: 'write', msg_id: this.#nextId, key: 0, value: this.#nextId },
+        });
+      }
+    }
+  }
+
+  /** Runs for ten seconds, with another partition in each. `between` gets a random node. */
+  async partitionRandomly(between: (node: string) => void = () => {}): Promise<void> {
+    for (let second = 0; second < 10; second++) {
+      this.minority = nodes.filter(() => nextInteger(this.#random, 0, 3) === 0);
+      await this.advance(1000);
+      between(nodes[nextInteger(this.#random, 0, nodes.length)] ?? '');
+    }
+  }
+
+  kill(node: string): void {
+    this.#running.delete(node);
+    this.#trace({ kind: 'fault', fault: 'kill', phase: 'begin', nodes: [node], text: node });
+  }
+
+  async #start(node: string): Promise<void> {
+    this.#running.set(node, { process: this.#program.start(), startedMs: this.#nowMs });
+    const body = { type: 'init', msg_id: 1, node_id: node, node_ids: nodes };
+    const virtual = {
+      virtual_time: true,
+      seed: nextInteger(this.#random, 0, 2 ** 30),
+      saved: { ...this.disks.get(node) },
+    };
+    this.#trace({ kind: 'send', id: this.#nextId++, from: 'c0', to: node, body });
+    await this.#deliver({ src: 'c0', dest: node, body: { ...body, ...virtual } });
+  }
+
+  async #deliverDue(): Promise<void> {
+    const due = this.#inFlight.filter(({ dueMs }) => dueMs <= this.#nowMs);
+    this.#inFlight = this.#inFlight.filter(({ dueMs }) => dueMs > this.#nowMs);
+    for (const { id, message } of due) {
+      const { src, dest } = message;
+      const isCut =
+        nodes.includes(src) && this.minority.includes(src) !== this.minority.includes(dest);
+      this.#trace({ kind: isCut ? 'lose' : 'receive', id });
+      if (!isCut) await this.#deliver(message);
+    }
+  }
+
+  async #deliver(input: Message): Promise<void> {
+    const outputs = (await this.#running.get(input.dest)?.process.deliver([input])) ?? [];
+    for (const message of outputs.flat()) {
+      const { src, dest, body } = message;
+      if (dest === 'disk')
+        this.disks.set(src, Object.assign({}, this.disks.get(src), body['state']));
+      else this.#send(message);
+    }
+  }
+
+  /** Random delays reorder the messages. */
+  #send(message: Message): void {
+    const id = this.#nextId++;
+    this.#trace({ kind: 'send', id, from: message.src, to: message.dest, body: message.body });
+    this.#inFlight.push({ id, dueMs: this.#nowMs + nextInteger(this.#random, 0, 60), message });
+  }
+
+  #trace(event: Happening): void {
+    this.traced.note({ timeMs: this.#nowMs, ...event });
+  }
+}

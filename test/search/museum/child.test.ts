@@ -1,4 +1,4 @@
-/** Which ends of a net's process count as a catch. */
+/** Tests which terminations of a detector's process count as detecting a bug. */
 
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
@@ -8,16 +8,16 @@ import { runNode } from './child.ts';
 const run = (script: string, processorSeconds: number) =>
   runNode({ directory: tmpdir() }, ['-e', script], { processorSeconds });
 
-test('a program that uses up its processor time never ends', async () => {
-  assert.equal((await run('for (;;);', 1)).end, 'it never ends');
+test('runNode reports a process that exceeds its CPU time limit as timed out', async () => {
+  assert.equal((await run('for (;;);', 1)).end, 'timed out');
 });
 
-test('a program that aborts has ended by its defect', async () => {
-  assert.equal((await run('process.abort()', 60)).end, 'ended by SIGABRT');
+test('runNode reports the signal of a process that aborts', async () => {
+  assert.equal((await run('process.abort()', 60)).end, 'killed by SIGABRT');
 });
 
 for (const signal of ['SIGKILL', 'SIGTERM']) {
-  test(`a program that gets ${signal} from outside has caught nothing`, async () => {
+  test(`runNode rejects when the process is killed by an external ${signal}`, async () => {
     await assert.rejects(run(`process.kill(process.pid, '${signal}')`, 60), new RegExp(signal));
   });
 }

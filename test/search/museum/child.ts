@@ -7,28 +7,28 @@ export interface Ended {
   readonly isSuccess: boolean;
   readonly stdout: string;
   readonly stderr: string;
-  /** Why it has not ended by itself with an exit status, or null. */
+  /** Why the process terminated abnormally, or null if it exited with a status. */
   readonly end: string | null;
 }
 
 export interface ChildOptions {
   readonly env?: { readonly [name: string]: string };
   /**
-   * How much processor time it may take, by far more than it needs: what takes longer never ends.
-   * Other load on the machine does not count.
+   * The CPU time limit. Set it far above the expected time, because exceeding it counts as an infinite loop. Unlike
+   * wall-clock time, it does not depend on other load on the machine.
    */
   readonly processorSeconds: number;
 }
 
-/** A program in which a defect has made something grow without end must not take the machine. */
+/** Limits the heap, so that a bug with unbounded growth cannot exhaust the machine's memory. */
 const heapMiB = 1024;
 
-/** A program counts as hung if it still runs this long after its limit of processor time, in milliseconds. */
+/** The wall-clock time beyond its CPU time limit after which a process counts as hung. */
 const patienceMs = 30 * 60_000;
 
 const running = new Set<ChildProcess>();
 
-/** Ends the child when this process ends, because the child may run for ever. */
+/** Kills the child when this process exits, because the child may never terminate. */
 function endWithThisProcess(child: ChildProcess): void {
   running.add(child);
   child.once('close', () => running.delete(child));
@@ -37,13 +37,13 @@ process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** Runs a file of the build with Node.js. Rejects if another program kills it, because that shows no defect. */
+/** Runs a file of the build with Node.js. Rejects if another program kills it, which is not evidence of a bug. */
 export function runNode(
   { directory }: Build,
   args: readonly string[],
   { env = {}, processorSeconds }: ChildOptions,
 ): Promise<Ended> {
-  // What runs this is perhaps a test itself; what it runs is not a part of that.
+  // This process may itself be a test. The child must not report to its test runner.
   const { NODE_TEST_CONTEXT: _context, ...inherited } = process.env;
   const options = {
     cwd: directory,
@@ -54,12 +54,13 @@ export function runNode(
   } as const;
   // At a soft limit the kernel sends SIGXCPU, which would write a core file.
   const limited = `ulimit -c 0; ulimit -S -t ${processorSeconds}; exec "$0" "$@"`;
-  // Node.js 20 sometimes waits for ever for its own threads when a process is done.
+  // Node.js 20 sometimes hangs at exit while it waits for its own threads.
   const flags = [`--max-old-space-size=${heapMiB}`, '--single-threaded'];
   const all = ['-c', limited, process.execPath, ...flags, ...args];
   return new Promise((resolve, reject) => {
     const child = execFile('/bin/sh', all, options, (error, stdout, stderr) => {
-      if (isKilledFromOutside(error)) reject(new Error(`${error?.signal} ended ${args.join(' ')}`));
+      if (isKilledFromOutside(error))
+        reject(new Error(`${error?.signal} killed ${args.join(' ')}`));
       else resolve({ isSuccess: error === null, stdout, stderr, end: endOf(error) });
     });
     endWithThisProcess(child);
@@ -72,6 +73,6 @@ function isKilledFromOutside(error: ExecFileException | null): boolean {
 
 function endOf(error: ExecFileException | null): string | null {
   const signal = error?.signal ?? null;
-  if (signal === 'SIGKILL' || signal === 'SIGXCPU') return 'it never ends';
-  return signal === null ? null : `ended by ${signal}`;
+  if (signal === 'SIGKILL' || signal === 'SIGXCPU') return 'timed out';
+  return signal === null ? null : `killed by ${signal}`;
 }

@@ -1,42 +1,41 @@
-/** An exhibit: a defect of some Raft implementation, as a change of one place in this source. */
+/** A seeded bug: a known bug of Raft implementations, expressed as one text replacement in this source. */
 
 export interface Exhibit {
-  /** Its place in the list; what was added here begins after the fifty of the list. */
+  /** The bug's ID. Numbers 1 to 50 are the well-known bugs. */
   readonly number: number;
   /** What the code does wrong. */
   readonly title: string;
-  /** What comes of it. */
+  /** The cause or consequence of the bug. */
   readonly note: string;
-  /** The address of a public report of such a defect in another implementation. */
+  /** The URL of a public report of such a bug in another implementation. */
   readonly seen?: string;
-  /** The file below `src`. */
+  /** The file to change, relative to `src`. */
   readonly file: string;
-  /** The text to be replaced, as it stands in the file, where it stands once. */
+  /** The text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
   /**
-   * What is known to catch it at once, by the name of the net: the scenario that shows the rule,
-   * the story as "file: name", the seed of a world, within how many seeds a simulation does, or the
-   * small world. `make deep` tries these.
+   * The fastest known way to detect the bug, by detector name: a scenario path, a test as "file: name", the name of a
+   * crash test, a number of simulation seeds, or an exploration model. `make deep` runs these.
    */
   readonly caughtBy: { readonly [net: string]: string };
 }
 
-/** The change cannot be made, because the code has moved on. */
+/** The seeded bug cannot be applied, because the source has changed. */
 export class MovedExhibit extends Error {}
 
 /**
- * The file's text with the defect in it.
+ * Returns the file's text with the bug applied.
  *
- * @throws MovedExhibit when the text to be replaced is not there exactly once.
+ * @throws StaleBugError when the text to replace does not occur exactly once.
  */
 export function mutate(exhibit: Exhibit, text: string): string {
   const { number, title, file, find, replace } = exhibit;
   const count = text.split(find).length - 1;
   if (count !== 1) {
     throw new MovedExhibit(
-      `exhibit ${number} (${title}): its text stands ${count} times in src/${file}, not once. ` +
-        `Bring the exhibit after the code:\n${find}`,
+      `seeded bug ${number} (${title}): its text occurs ${count} times in src/${file}, expected once. ` +
+        `Update "find" to match the source:\n${find}`,
     );
   }
   return text.replace(find, () => replace);

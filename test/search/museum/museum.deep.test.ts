@@ -1,6 +1,6 @@
 /**
- * Every exhibit is caught by the test that is recorded for it. `make museum` tries all nets on
- * all exhibits instead, which takes longer.
+ * Checks that every seeded bug is detected by the tests in its `caughtBy`. `make museum` instead runs all detectors on
+ * all bugs, which takes longer.
  */
 
 import assert from 'node:assert/strict';
@@ -18,7 +18,7 @@ before(async () => {
 });
 after(() => workshop?.close());
 
-/** The nets that are said to catch an exhibit and do not. */
+/** Returns the detectors in `caughtBy` that miss the bug. */
 async function letsThrough(exhibit: Exhibit): Promise<string[]> {
   assert.ok(workshop !== null);
   return workshop.withBuild(exhibit, async (build) => {
@@ -33,7 +33,7 @@ async function letsThrough(exhibit: Exhibit): Promise<string[]> {
   });
 }
 
-test('every exhibit is caught', async () => {
+test('every seeded bug is detected by the tests that it names', async () => {
   const survivors: string[] = [];
   await inParallel(exhibits, Math.min(2, availableParallelism()), async (exhibit) => {
     const idle = await letsThrough(exhibit);
@@ -43,7 +43,7 @@ test('every exhibit is caught', async () => {
   assert.deepEqual(survivors, []);
 });
 
-test('no net catches what is no defect', async () => {
+test('no detector reports a bug when only a comment is changed', async () => {
   assert.ok(workshop !== null);
   await workshop.withBuild(control, async (build) => {
     for (const net of nets) {

@@ -1,4 +1,4 @@
-/** The museum's exhibits fit the source, and its page is up to date. */
+/** Checks that the seeded bugs apply to the source, and that the generated README is up to date. */
 
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
@@ -10,13 +10,13 @@ import { nets } from './nets/index.ts';
 import { renderPage } from './page.ts';
 import { isCaught, readRecord } from './record.ts';
 
-test('each exhibit fits the source', () => {
+test('every seeded bug applies to the current source', () => {
   for (const exhibit of exhibits) {
     mutate(exhibit, readFileSync(repositoryFile(`src/${exhibit.file}`), 'utf8'));
   }
 });
 
-test('each of the fifty is on show, and no two have one number', () => {
+test('seeded bugs have unique numbers, and include all 50 well-known bugs', () => {
   const numbers = exhibits.map(({ number }) => number);
   assert.equal(new Set(numbers).size, numbers.length);
   const listed = numbers.filter((number) => number <= listedCount);
@@ -27,28 +27,28 @@ test('each of the fifty is on show, and no two have one number', () => {
   assert.equal(listed.length, listedCount);
 });
 
-test('each exhibit says what catches it', () => {
+test('every seeded bug names at least one detector, and only detectors and scenarios that exist', () => {
   const names = nets.map(({ name }) => name);
   for (const { number, caughtBy } of exhibits) {
     const claims = Object.entries(caughtBy);
-    assert.ok(claims.length > 0, `exhibit ${number}`);
-    for (const [net] of claims) assert.ok(names.includes(net), `exhibit ${number}: ${net}`);
+    assert.ok(claims.length > 0, `seeded bug ${number}`);
+    for (const [net] of claims) assert.ok(names.includes(net), `seeded bug ${number}: ${net}`);
     const { rules } = caughtBy;
     if (rules === undefined) continue;
     assert.ok(existsSync(repositoryFile(`test/scenarios/${rules}.txt`)), rules);
   }
 });
 
-test('an exhibit whose text has moved says so', () => {
+test('mutate throws unless the text to replace occurs exactly once', () => {
   const [exhibit] = exhibits;
   assert.ok(exhibit !== undefined);
   assert.throws(() => mutate(exhibit, 'something else'), MovedExhibit);
   const twice = `${exhibit.find}\n${exhibit.find}`;
-  assert.throws(() => mutate(exhibit, twice), /stands 2 times/);
+  assert.throws(() => mutate(exhibit, twice), /occurs 2 times/);
   assert.equal(mutate(exhibit, `a ${exhibit.find} b`), `a ${exhibit.replace} b`);
 });
 
-test('test/search/museum/README.md is what the exhibits and the record say, and nothing is at large', () => {
+test('the README of the mutation tests is up to date, and record.json has no undetected bug', () => {
   const record = readRecord();
   const page = readFileSync(repositoryFile('test/search/museum/README.md'), 'utf8');
   const wanted = renderPage(exhibits, nets, record);

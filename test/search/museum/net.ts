@@ -1,40 +1,40 @@
-/** A net: a way to look for defects in a build of the project. */
+/** A detector: one kind of test, run on a build of the project to find a seeded bug. */
 
 import type { Exhibit } from './exhibit.ts';
 
-/** Compiled sources and tests, with or without a defect, laid out like the repository. */
+/** Compiled sources and tests, with or without a seeded bug, laid out like the repository. */
 export interface Build {
   readonly directory: string;
 }
 
-/** How far a net goes. */
+/** How much a detector searches. */
 export interface Task {
-  /** How many seeds a net that draws by chance tries. */
+  /** How many seeds a randomized detector tries. */
   readonly seeds: number;
-  /** What is known to catch this defect, as the exhibit names it, or null. */
+  /** The bug's `caughtBy` entry for this detector, or null. */
   readonly known: string | null;
-  /** Whether only that is tried. */
+  /** Whether to run only `known`. */
   readonly isQuick: boolean;
 }
 
 export interface Catch {
-  /** What has caught the defect, in the words of the net. */
+  /** The test or check that detected the bug. */
   readonly by: string;
-  /** How many seeds were needed, the last included; for nets that draw by chance. */
+  /** For randomized detectors: how many seeds ran, including the failing one. */
   readonly seeds?: number;
 }
 
-/** Whether a file is the file store's alone, which most nets never open. */
+/** Whether a file belongs to the file store, which most detectors do not use. */
 export function isOfFileStore(file: string): boolean {
   return file.startsWith('persistence/') && file !== 'persistence/memory.ts';
 }
 
-/** Whether a file is the networked store's alone. */
+/** Whether a file belongs to the etcd-compatible store. */
 export function isOfServer(file: string): boolean {
   return file.startsWith('store/');
 }
 
-/** Whether a file only runs where nodes connect and are known by their directories. */
+/** Whether a file belongs to the peer transport or the identity checks. */
 export function isOfIdentity(file: string): boolean {
   return /^(identity|transport)\//.test(file);
 }
@@ -45,17 +45,17 @@ export function isOfCore(file: string): boolean {
 
 export interface Net {
   readonly name: string;
-  /** What it does, for the page. */
+  /** A description for the README. */
   readonly what: string;
-  /** Whether it draws by chance, so that the number of seeds says how sharp it is. */
+  /** Whether the detector is randomized, so that the number of seeds needed measures its sensitivity. */
   readonly isRandom: boolean;
-  /** Whether it runs this file below `src` at all; otherwise it does not look. Default: any. */
+  /** Whether the detector executes this file of `src`. It skips bugs in other files. Default: all files. */
   readonly reaches?: (file: string) => boolean;
-  /** Looks for a defect in the build; null when it finds none. */
+  /** Searches the build for a bug. Resolves to null if it finds none. */
   run(build: Build, task: Task): Promise<Catch | null>;
 }
 
-/** Whether a net runs what an exhibit has changed. */
+/** Whether a detector executes the file that a seeded bug changes. */
 export function reaches(net: Net, { file }: Pick<Exhibit, 'file'>): boolean {
   return net.reaches?.(file) ?? true;
 }

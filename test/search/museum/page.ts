@@ -1,4 +1,4 @@
-/** The page test/search/museum/README.md. */
+/** Generates test/search/museum/README.md. */
 
 import type { Exhibit } from './exhibit.ts';
 import { listedCount } from './exhibits/index.ts';
@@ -7,14 +7,14 @@ import { type Finding, type Findings, isCaught, seedsOf } from './record.ts';
 
 const seedBudgets = [200, 1_000, 20_000];
 
-const head = `# The bug museum
+const head = `# Mutation tests
 
 <!-- Written by \`make museum\` from test/search/museum. Do not edit. -->
 
-Each exhibit is a defect that a Raft implementation had, or could easily have. It changes one place of
-this project's source (\`exhibits\`), and some test must catch it. So the museum shows how good the tests
-are. \`make deep\` tries the test that is known to catch each defect, and \`make museum\` tries every kind of
-test, called a *net*, on every defect.
+Each *seeded bug* is a bug that a Raft implementation had, or could easily have. It changes one place in
+this project's source, and some test must detect it, so the results measure how good the tests are.
+\`make deep\` runs the tests that are known to detect each bug. \`make museum\` runs every kind of test,
+called a *detector*, on every bug. The runner selects bugs with \`--exhibits\` and detectors with \`--nets\`.
 `;
 
 export function renderPage(
@@ -27,21 +27,21 @@ export function renderPage(
   const table = (some: readonly Exhibit[]): string => {
     const looking = nets.filter((net) => some.some((exhibit) => reaches(net, exhibit)));
     return [
-      `| | exhibit | ${looking.map(({ name }) => name).join(' | ')} |`,
+      `| | seeded bug | ${looking.map(({ name }) => name).join(' | ')} |`,
       `|---|---|${looking.map(() => '---|').join('')}`,
       ...some.map((exhibit) => row(exhibit, looking, findings[exhibit.number] ?? {})),
     ].join('\n');
   };
   return [
     head,
-    `The nets:\n\n${nets.map(({ name, what }) => `- *${name}*: ${what}`).join('\n')}\n`,
+    `The detectors:\n\n${nets.map(({ name, what }) => `- *${name}*: ${what}`).join('\n')}\n`,
     `${summary(listed, nets, findings)}\n`,
-    `## The fifty\n\n${table(listed)}\n`,
-    `## Further exhibits\n\n${table(further.filter(({ file }) => isOfCore(file)))}\n`,
+    `## Well-known bugs\n\n${table(listed)}\n`,
+    `## Other bugs in the core\n\n${table(further.filter(({ file }) => isOfCore(file)))}\n`,
     `## The file store\n\n${table(further.filter(({ file }) => isOfFileStore(file)))}\n`,
     `## The networked store\n\n${table(further.filter(({ file }) => isOfServer(file)))}\n`,
     `## Identity\n\n${table(further.filter(({ file }) => isOfIdentity(file)))}\n`,
-    `## What goes wrong\n\n${exhibits.map(account).join('\n')}\n`,
+    `## Causes and consequences\n\n${exhibits.map(account).join('\n')}\n`,
   ].join('\n');
 }
 
@@ -66,7 +66,7 @@ function summary(listed: readonly Exhibit[], nets: readonly Net[], findings: Fin
     .filter(({ isRandom }) => !isRandom)
     .map(({ name }) => `*${name}* catches ${count((found) => isCaught(found[name]))}`);
   return (
-    `Of ${listedCount} well-known defects ${listed.length} are on show, and ${caught} of these ` +
+    `Of ${listedCount} well-known bugs, ${listed.length} are seeded, and ${caught} of these ` +
     `are caught: ${each.join(', ')}; ${names.join(', ')}: ${byChance.join(', ')}.`
   );
 }
@@ -84,7 +84,9 @@ function row(
 function cell(net: string, finding: Finding | undefined): string {
   if (finding === undefined) return 'not run';
   if (!isCaught(finding)) {
-    return finding.missedIn === null ? '–' : `not in ${finding.missedIn.toLocaleString('en')}`;
+    return finding.missedIn === null
+      ? '–'
+      : `missed in ${finding.missedIn.toLocaleString('en')} seeds`;
   }
   if (net === 'rules' && finding.by.includes('/')) {
     return `[${finding.by}](../../scenarios/${finding.by}.txt)`;
@@ -92,13 +94,13 @@ function cell(net: string, finding: Finding | undefined): string {
   return finding.by;
 }
 
-/** What goes wrong, where in the source, and where it was seen. */
+/** Renders a bug as a list item with its file, its note and its public report. */
 function account({ number, title, note, seen, file }: Exhibit): string {
   const text = `- ${number}, ${title} (\`${file}\`): ${note}`;
   return seen === undefined ? text : `${text} Seen: [${shortened(seen)}](${seen})`;
 }
 
-/** "https://github.com/logcabin/logcabin/issues/44" is logcabin/logcabin 44. */
+/** Shortens "https://github.com/logcabin/logcabin/issues/44" to "logcabin/logcabin 44". */
 function shortened(address: string): string {
   const [, repository, number] = /github\.com\/([^/]+\/[^/]+)\/\w+\/(\d+)/.exec(address) ?? [];
   return repository === undefined ? new URL(address).hostname : `${repository} ${number}`;

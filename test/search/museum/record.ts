@@ -5,10 +5,10 @@ import { repositoryFile } from '../../support/process.ts';
 import { control } from './exhibits/index.ts';
 import type { Catch } from './net.ts';
 
-/** What a net made of an exhibit: what caught it, or in how many seeds nothing did. */
+/** The result of one detector on one bug: the detection, or the number of seeds that missed it. */
 export type Finding = Catch | { readonly missedIn: number | null };
 
-/** By the number of the exhibit, then by the name of the net. */
+/** Findings by bug number, then by detector name. */
 export interface Findings {
   readonly [number: string]: { readonly [net: string]: Finding };
 }
@@ -27,7 +27,7 @@ export function writeRecord(findings: Findings): void {
   writeFileSync(file, `${JSON.stringify(findings, null, 2)}\n`);
 }
 
-/** The findings so far with one more; a shorter run does not say more than a longer one. */
+/** Adds a finding. A miss does not replace the result of a run with more seeds. */
 export function withFinding(
   findings: Findings,
   { number }: { readonly number: number },
@@ -42,7 +42,7 @@ export function withFinding(
   return { ...findings, [number]: { ...findings[number], [net]: finding } };
 }
 
-/** How many seeds a finding is about. */
+/** The number of seeds that ran for a finding. */
 export function seedsOf(finding: Finding | undefined): number {
   if (finding === undefined) return 0;
   return ('by' in finding ? finding.seeds : finding.missedIn) ?? 0;

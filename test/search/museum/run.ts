@@ -1,12 +1,12 @@
 /**
- * Tries nets on exhibits, and reports which net caught which exhibit, after how many seeds:
+ * Runs detectors on seeded bugs, and reports which detector found which bug, after how many seeds:
  *
  *     node dist/test/search/museum/run.js [--nets rules,stories] [--exhibits 3,36] [--seeds N] [--jobs N]
  *       [--quick] [--write]
  *
- * First, every net must find nothing in the unchanged source. With --quick, only the nets that are
- * known to catch an exhibit are tried, as in `make deep`, which is enough for an entry on the page.
- * The results are printed. With --write they are also stored in record.json and in
+ * --nets selects detectors, and --exhibits selects bugs. First, every detector must pass on the source without a bug.
+ * With --quick, only the tests in each bug's `caughtBy` run, as in `make deep`, which is enough for an entry in the
+ * README. The results are printed. With --write they are also stored in record.json and in
  * test/search/museum/README.md.
  */
 
@@ -39,7 +39,7 @@ const numbers = values.exhibits?.split(',').map(Number);
 const chosenNets = nets.filter(({ name }) => netNames?.includes(name) ?? true);
 const chosen = exhibits.filter(({ number }) => numbers?.includes(number) ?? true);
 
-/** Null when it need not look. */
+/** Runs one detector on one bug. Resolves to null if the detector is skipped. */
 async function look(net: Net, exhibit: Exhibit): Promise<Finding | null> {
   if (exhibit !== control && !reaches(net, exhibit)) return null;
   const known = exhibit.caughtBy[net.name] ?? null;
@@ -83,7 +83,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 const workshop = await Workshop.open([control, ...chosen]);
 try {
   await lookForAll(control);
-  if (!isSound) throw new Error('a net catches what is no defect; it has to be mended first');
+  if (!isSound) throw new Error('a detector fails without a seeded bug; fix that failure first');
   await inParallel(chosen, Number(values.jobs), lookForAll);
 } finally {
   workshop.close();
@@ -92,6 +92,6 @@ try {
 const isAtLarge = ({ number }: Exhibit): boolean =>
   !nets.some(({ name }) => isCaught(findings[number]?.[name]));
 for (const { number, title } of exhibits.filter(isAtLarge)) {
-  process.stdout.write(`at large: ${number} ${title}\n`);
+  process.stdout.write(`undetected: ${number} ${title}\n`);
   process.exitCode = 1;
 }

@@ -1,4 +1,4 @@
-/** Builds all exhibits at once; each changed file is compiled next to the original. */
+/** Compiles all seeded bugs in one compiler run. Each mutated file is placed next to its original. */
 
 import { execFile } from 'node:child_process';
 import {
@@ -19,12 +19,12 @@ import type { Build } from './net.ts';
 
 const run = promisify(execFile);
 
-/** `raft/reads.ts` with exhibit 3 in it is compiled as `raft/reads.exhibit-3.ts`. */
+/** `raft/reads.ts` with bug 3 is compiled as `raft/reads.mutant-3.ts`. */
 function nameOf({ file, number }: Exhibit, ending: string): string {
-  return file.replace(/\.ts$/, `.exhibit-${number}${ending}`);
+  return file.replace(/\.ts$/, `.mutant-${number}${ending}`);
 }
 
-/** A defect may leave an import without a use; otherwise it has to be sound TypeScript. */
+/** A mutated file may have unused imports and variables, but must otherwise type-check. */
 const configuration = {
   extends: './repository.json',
   compilerOptions: {
@@ -41,7 +41,7 @@ const configuration = {
 export class Workshop {
   readonly #directory: string;
   #builds = 0;
-  /** Without a defect, and not in use. */
+  /** Unmodified builds that are free for reuse. */
   readonly #idle: Build[] = [];
 
   private constructor(directory: string) {
@@ -49,10 +49,10 @@ export class Workshop {
   }
 
   /**
-   * Compiles the project and the exhibits.
+   * Compiles the project and the seeded bugs.
    *
-   * @throws MovedExhibit when an exhibit does not fit the source any more.
-   * @throws Error with what the compiler says, when one does not compile.
+   * @throws StaleBugError when a bug no longer applies to the source.
+   * @throws Error with the compiler's output when a mutated file does not compile.
    */
   static async open(exhibits: readonly Exhibit[]): Promise<Workshop> {
     const directory = mkdtempSync(join(tmpdir(), 'museum-'));
@@ -83,13 +83,13 @@ export class Workshop {
     const compiler = repositoryFile('node_modules/typescript/bin/tsc');
     const args = [compiler, '--project', this.#directory, '--pretty', 'false'];
     await run(process.execPath, args, { cwd: this.#directory }).catch(({ stdout }) => {
-      throw new Error(`an exhibit is not sound TypeScript:\n${stdout}`);
+      throw new Error(`a seeded bug does not compile:\n${stdout}`);
     });
   }
 
-  /** Lends a build with this defect, or without any. */
+  /** Calls `use` with a build that contains the given bug, or no bug if it is null. */
   async withBuild<T>(exhibit: Exhibit | null, use: (build: Build) => Promise<T>): Promise<T> {
-    // To copy all files for each exhibit takes longer than to catch it.
+    // Builds are reused, because copying all files takes longer than detecting a bug.
     const build = this.#idle.pop() ?? this.#makeBuild();
     const place = (name: string, file: string): void =>
       cpSync(join(this.#directory, 'dist/src', name), join(build.directory, 'dist/src', file));
@@ -107,9 +107,9 @@ export class Workshop {
     const directory = join(this.#directory, `build-${++this.#builds}`);
     cpSync(join(this.#directory, 'dist'), join(directory, 'dist'), {
       recursive: true,
-      filter: (path) => !path.includes('.exhibit-'),
+      filter: (path) => !path.includes('.mutant-'),
     });
-    // The scripts of pages are compiled in another way.
+    // Browser scripts have a separate build step, so they are copied from the repository.
     const scripts = ['lab/show', 'observe'].map((folder) => `dist/src/${folder}/pages/browser`);
     for (const name of ['package.json', 'bin', ...scripts]) {
       cpSync(repositoryFile(name), join(directory, name), { recursive: true });

@@ -1,4 +1,4 @@
-/** What is on disk, and what is said before it is. */
+/** Bugs in persisting state, and in responding before it is durable. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -42,19 +42,17 @@ export const durability: readonly Exhibit[] = [
   },
   {
     number: 33,
-    title: 'entries durable before their term',
-    note:
-      'After a crash between the two writes, the log has entries of a term that the node ' +
-      'does not know.',
+    title: 'entries are persisted before their term',
+    note: 'After a crash between the two writes, the log has entries of a term above the stored current term.',
     file: 'raft/durability.ts',
-    find: 'const isHardStateNew = !isHardState(state, durability.handedHardState);',
+    find: 'const isHardStateNew = !matchesHardState(state, durability.handedHardState);',
     replace: `const isHardStateNew =
-    last <= durability.submittedIndex && !isHardState(state, durability.handedHardState);`,
+    last <= durability.submittedIndex && !matchesHardState(state, durability.handedHardState);`,
     caughtBy: { rules: 'durability/order-of-a-write' },
   },
   {
     number: 34,
-    title: 'an ack after a failed fsync',
+    title: 'entries are acknowledged after a failed fsync',
     note: 'The node halts, but it has already acknowledged data that is not durable.',
     seen: 'https://github.com/rostamlabs/rostam/issues/94',
     file: 'replica/effects.ts',
@@ -71,13 +69,13 @@ export const durability: readonly Exhibit[] = [
         return this.#owner.step({ kind: 'storageFailed', reason: messageOf(failure) });
 `,
     caughtBy: {
-      stories: 'replica/replica.test: nothing is acknowledged after a failed write',
+      stories: 'replica/replica.test: a replica acknowledges nothing after a failed write',
       simulation: '50',
     },
   },
   {
     number: 35,
-    title: 'an ack for entries that are in memory but not yet durable',
+    title: 'entries are acknowledged before they are durable',
     note: 'The leader counts the entries as replicated, and a crash loses them. (Paper, Figure 2)',
     seen: 'https://github.com/deventlab/d-engine/pull/447',
     file: 'raft/follower.ts',
@@ -87,12 +85,12 @@ export const durability: readonly Exhibit[] = [
   },
   {
     number: 36,
-    title: "an async write's completion is believed after the entries were replaced (ABA)",
+    title: 'a completed write marks entries as durable although they were replaced meanwhile (ABA)',
     note: 'The entries that the write made durable are no longer at these indices.',
     seen: 'https://github.com/cockroachdb/cockroach/issues/124440',
     file: 'raft/durability.ts',
     find: `  for (const write of durability.inFlight) {
-    write.lastIndex = earlier(write.lastIndex, index);
+    write.lastIndex = minIndex(write.lastIndex, index);
   }
 `,
     replace: '',
@@ -117,6 +115,6 @@ export const durability: readonly Exhibit[] = [
       this.entries[at === -1 ? this.entries.length : at] = entry;
     }
 `,
-    caughtBy: { stories: 'persistence/memory.test: truncated entries do not come back' },
+    caughtBy: { stories: 'persistence/memory.test: MemoryStore does not load truncated entries' },
   },
 ];

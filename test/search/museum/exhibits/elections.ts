@@ -1,4 +1,4 @@
-/** Terms, votes, pre-votes, and the leader's own standing. */
+/** Bugs in terms, votes, pre-votes and leadership. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -43,7 +43,7 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 31,
-    title: 'up-to-date compares the index only',
+    title: 'the up-to-date check compares only the last index',
     note: 'A long log of old terms wins over a log that has a committed entry. (Paper 5.4.1)',
     seen: 'https://github.com/sile/noraft/pull/22',
     file: 'raft/log.ts',
@@ -53,7 +53,8 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 32,
-    title: 'up-to-date needs both larger',
+    title:
+      'the up-to-date check requires both the last term and the last index to be at least as high',
     note: 'Neither a longer log nor one with a later last term can win. (Paper 5.4.1)',
     seen: 'https://github.com/hashicorp/raft/issues/94',
     file: 'raft/log.ts',
@@ -63,7 +64,7 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 39,
-    title: 'a refused pre-vote does not carry its term',
+    title: "a pre-vote rejection does not carry the voter's term",
     note: 'When one node has a later term but a shorter log than another, neither ever wins.',
     seen: 'https://github.com/etcd-io/etcd/issues/8243',
     file: 'raft/elections.ts',
@@ -77,7 +78,7 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 40,
-    title: "a follower refuses its own leader's pre-vote forever",
+    title: 'a follower always rejects the pre-vote of its former leader',
     note:
       'The leader of the term cannot be elected again, although possibly no other node can ' +
       'be.',
@@ -92,13 +93,13 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 41,
-    title: 'the leader without a quorum keeps heartbeating',
+    title: 'a leader that has lost its quorum keeps sending heartbeats',
     note: 'Its followers elect no other leader, and its clients wait. (Dissertation 6.2)',
     seen: 'https://github.com/databendlabs/openraft/pull/2083',
     file: 'raft/leadership.ts',
     find: `  if (!hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
-    // Followers that still hear this node learn from its pre-vote that it has stepped down.
+    // Start a pre-vote at the next tick. Followers that still receive from this node then learn that it stepped down.
     expireElectionTimer(state);
     return;
   }
@@ -108,7 +109,7 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 42,
-    title: 'a transfer never times out',
+    title: 'a leadership transfer never times out',
     note: 'A leader whose target is dead accepts no proposals any more. (Dissertation 3.10)',
     seen: 'https://github.com/databendlabs/openraft/issues/2088',
     file: 'raft/transfer.ts',
@@ -118,7 +119,7 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 43,
-    title: 'TimeoutNow before the target caught up',
+    title: 'TimeoutNow is sent before the transfer target has caught up',
     note: 'The target cannot win, and its campaign deposes the leader. (Dissertation 3.10)',
     seen: 'https://github.com/redpanda-data/redpanda/issues/2606',
     file: 'raft/transfer.ts',
@@ -128,21 +129,21 @@ export const elections: readonly Exhibit[] = [
   },
   {
     number: 47,
-    title: 'votes counted twice from one node',
+    title: 'a vote from one node is counted twice',
     note: 'A duplicated reply elects a leader without a majority.',
     seen: 'https://github.com/xnnyygn/xraft/issues/27',
     file: 'raft/elections.ts',
     find: `  if (hasQuorum(membershipInEffect(state), (voter) => role.granted.includes(voter)))
-    startLeading(state, role);
+    becomeLeader(state, role);
 }
 
-/** Adds a node to a set, so that a repeated answer counts once. */
+/** Adds a node to a set, so that a duplicate response counts once. */
 function addOnce(nodes: NodeId[], node: NodeId): void {
   if (!nodes.includes(node)) nodes.push(node);
 }`,
     replace: `  const { voters, outgoing } = membershipInEffect(state);
   const majority = Math.floor(Math.max(voters.length, outgoing.length) / 2) + 1;
-  if (role.granted.length >= majority) startLeading(state, role);
+  if (role.granted.length >= majority) becomeLeader(state, role);
 }
 
 function addOnce(nodes: NodeId[], node: NodeId): void {
@@ -152,7 +153,7 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
   },
   {
     number: 48,
-    title: 'election timer reset by a refused vote or a stale append',
+    title: 'a rejected vote request resets the election timer',
     note:
       'A node that cannot win keeps others from campaigning. (Paper, Figure 2, "granting ' +
       'vote")',
@@ -168,13 +169,11 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
   },
   {
     number: 125,
-    title: 'a candidate waits as long as a late reply took, without a limit',
-    note:
-      'An isolated node answered old messages later, and the next campaign came seconds too ' +
-      'late.',
+    title: "a late response lengthens a candidate's election timeout without limit",
+    note: 'When an isolated node responds to old messages, the next election starts seconds too late.',
     file: 'raft/timing/adaptive-timeout.ts',
-    find: 'const wanted = Math.min(roundTripsPerTimeout * (state.ticks - start), most);',
-    replace: 'const wanted = roundTripsPerTimeout * (state.ticks - start);',
+    find: 'const targetTicks = Math.min(roundTripsPerTimeout * (state.ticks - start), maxTicks);',
+    replace: 'const targetTicks = roundTripsPerTimeout * (state.ticks - start);',
     caughtBy: { rules: 'timers/late-pre-vote-answers-lengthen-the-wait' },
   },
   {

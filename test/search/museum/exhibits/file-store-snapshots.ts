@@ -1,11 +1,11 @@
-/** Snapshots beside a write-ahead log: what must be durable before what. */
+/** Bugs in the order in which snapshots and the write-ahead log become durable. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 export const fileStoreSnapshots: readonly Exhibit[] = [
   {
     number: 95,
-    title: 'a snapshot counts before its file is durable',
+    title: 'a snapshot is used before its file is durable',
     note: 'The log refers to it, and the entries that it covers are already removed.',
     seen: 'https://github.com/hashicorp/raft/pull/230',
     file: 'persistence/snapshot-file.ts',
@@ -15,7 +15,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
   },
   {
     number: 96,
-    title: 'a snapshot counts before its name is durable',
+    title: 'a snapshot is used before its rename is durable',
     note: 'After a crash the file still has its temporary name.',
     seen: 'https://github.com/RedisLabs/redisraft/pull/548',
     file: 'persistence/snapshot-files.ts',
@@ -39,9 +39,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
   {
     number: 98,
     title: 'a received snapshot replaces the previous one before it is durable',
-    note:
-      'The previous file is removed when the last part arrives, not when the log refers to ' +
-      'the new one.',
+    note: 'The previous file is removed when the last chunk arrives, not when the log refers to the new snapshot.',
     file: 'persistence/file-store.ts',
     find: "        this.#append([{ kind: 'write', write, installed }], (failure) => {",
     replace: `        snapshots.adopt(installed);
@@ -61,7 +59,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-conformance.integration.test: ' +
-        'in segments of 64 KiB: a received snapshot takes the place of all entries',
+        'in segments of 64 KiB: a received snapshot replaces all entries',
     },
   },
   {
@@ -74,13 +72,13 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-conformance.integration.test: ' +
-        'in segments of 64 KiB: a saved snapshot never takes the place of a newer one',
+        'in segments of 64 KiB: a saved snapshot never replaces a newer one',
     },
   },
   {
     number: 101,
     title: 'a snapshot is removed while it is being read',
-    note: 'It is still being sent when another one replaces it, and the node reports damage.',
+    note: 'It is still being sent when another one replaces it, and the node reports corruption.',
     seen: 'https://github.com/camunda/camunda/issues/3887',
     file: 'persistence/snapshot-files.ts',
     find: 'if (snapshot.reads === 0 && this.#held.delete(snapshot))',
@@ -88,7 +86,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'a snapshot that is being read is removed when that has ended',
+        'a replaced snapshot is removed only after its reads have finished',
     },
   },
   {
@@ -102,7 +100,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
   },
   {
     number: 103,
-    title: 'parts of an abandoned snapshot are kept',
+    title: 'chunks of an abandoned snapshot are kept',
     note: 'The next snapshot begins with them.',
     file: 'persistence/snapshot-files.ts',
     find: 'if (chunk.offset === 0) await this.#startReceiving();',
@@ -110,7 +108,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-conformance.integration.test: ' +
-        'in segments of 64 KiB: offset 0 starts a new snapshot: the parts of an abandoned snapshot are gone',
+        'in segments of 64 KiB: a chunk at offset 0 starts a new snapshot and discards an incomplete one',
     },
   },
 ];

@@ -1,4 +1,4 @@
-/** What a store on files does wrong when it starts: docs/internals/log-on-disk.md, "Torn or damaged". */
+/** Bugs in the file store's recovery at startup. See docs/internals/log-on-disk.md. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -18,22 +18,20 @@ export const fileStoreStarts: readonly Exhibit[] = [
   },
   {
     number: 104,
-    title: 'a seemingly incomplete write is cut off, although there are later ones',
-    note:
-      'Corruption can look like an incomplete write. But a write that is not the last one ' +
-      'was durable.',
+    title: 'a record that looks torn is truncated although later writes follow it',
+    note: 'Corruption can look like a torn write, but every write before the last one was durable.',
     file: 'persistence/segment-scan.ts',
-    find: 'if (witness !== null) {',
-    replace: 'if (witness !== null && header === null) {',
+    find: 'if (laterRecord !== null) {',
+    replace: 'if (laterRecord !== null && header === null) {',
     caughtBy: {
       stories:
         'persistence/file-store-refusals.test: ' +
-        'rot that looks like a torn write is damage when more was written after it',
+        'a zeroed sector counts as corruption, not as a torn write, if later writes follow it',
     },
   },
   {
     number: 105,
-    title: 'an incomplete last write is treated as damage',
+    title: 'a torn last write is treated as corruption',
     note: 'After a power failure the node refuses to start, although it has lost nothing.',
     seen: 'https://github.com/etcd-io/etcd/issues/5230',
     file: 'persistence/segment-scan.ts',
@@ -43,20 +41,20 @@ export const fileStoreStarts: readonly Exhibit[] = [
   },
   {
     number: 106,
-    title: 'an incomplete last write is not wiped before it is overwritten',
-    note: 'Its rest remains after the new records, and looks like damage.',
+    title: 'a torn last write is not zeroed before it is overwritten',
+    note: 'Its remaining bytes follow the new records, and look like corruption.',
     seen: 'https://github.com/duckdb/duckdb/pull/14785',
     file: 'persistence/opening.ts',
-    find: '    await cutTail(file, offset, Math.max(fileBytes, offset + bytes));\n',
+    find: '    await zeroTornTail(file, offset, Math.max(fileBytes, offset + bytes));\n',
     replace: '',
     caughtBy: { crashes: 'crash' },
   },
   {
     number: 107,
-    title: 'an incomplete last write is wiped from its beginning on',
+    title: 'a torn last write is zeroed header first',
     note:
-      'A crash during this leaves its end, which looks like damage. This project once had ' +
-      'this defect.',
+      'A crash during the zeroing leaves the end of the write, which looks like corruption. This ' +
+      'project once had this bug.',
     file: 'persistence/opening.ts',
     find: `  const lastOfHeader = from + headerBytes - 1;
   if (lastOfHeader < to) await fillWithZeros(file, lastOfHeader, to);
@@ -68,7 +66,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
   },
   {
     number: 108,
-    title: 'the log that a start has read is not synced before the node relies on it',
+    title: 'the log is not synced at startup before the node relies on it',
     note:
       'The previous process was killed before its sync, and a power failure loses data that ' +
       'this one has acknowledged.',
@@ -80,24 +78,22 @@ export const fileStoreStarts: readonly Exhibit[] = [
   },
   {
     number: 109,
-    title:
-      'after a failed sync, a start syncs the log that it has read, but does not write it ' +
-      'again',
+    title: 'after a failed sync, startup syncs the last write without rewriting it',
     note:
-      'The system has dropped the data, so another sync writes nothing. (Rebello and others, ' +
-      '2020) This project once had this defect.',
+      'The kernel has marked the pages as clean, so another sync writes nothing. (Rebello and ' +
+      'others, 2020) This project once had this bug.',
     file: 'persistence/opening.ts',
     find: '  await file.write(lastWrite.bytes, lastWrite.from);\n',
     replace: '',
     caughtBy: {
       stories:
         'persistence/failed-sync.test: ' +
-        'after a failed sync, what the next process reads is made durable: 1',
+        'data recovered after a failed fsync is made durable (earlier entries: 1)',
     },
   },
   {
     number: 110,
-    title: 'the previous segment is not synced at a start',
+    title: 'the previous segment is not synced at startup',
     note: 'Its end may be only in memory while the next segment is written.',
     file: 'persistence/opening.ts',
     find: 'rewriteLast(file, before).finally(() => file.close())',
@@ -106,7 +102,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
   },
   {
     number: 111,
-    title: 'the names of files that a start has found are not synced',
+    title: 'the directory is not synced at startup',
     note:
       'The previous process was killed before this sync. A power failure loses a segment, or ' +
       'the whole store.',
@@ -116,15 +112,15 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'names that a killed process has not synced, the next one does before all else',
+        'after a process kill, FileStore fsyncs the directory before it continues',
     },
   },
   {
     number: 86,
-    title: 'a start removes older snapshots before the log that it has read is durable',
+    title: 'startup removes older snapshots before the recovered log is durable',
     note:
-      'The record that names the newest snapshot may be only in memory. After a power ' +
-      'failure, the log names a snapshot that was removed. This project once had this defect.',
+      'The record that names the newest snapshot may be only in memory. After a power failure, ' +
+      'the log names a snapshot that was removed. This project once had this bug.',
     file: 'persistence/opening.ts',
     find: `  const file = await openCurrentSegment(options, logReading, current, sizes);
 `,
@@ -135,18 +131,20 @@ export const fileStoreStarts: readonly Exhibit[] = [
   },
   {
     number: 112,
-    title: 'a record need not follow the previous one',
-    note: 'A segment from another time, for example from a backup, is read as part of this log.',
+    title: 'the checksum chain between records is not enforced',
+    note: 'A segment from another version of the log, for example from a backup, is read as part of this log.',
     file: 'persistence/segment-scan.ts',
     find: 'return header.number === number + 1 && header.previousChecksum === checksum;',
     replace: 'return header.number === number + 1 || header.previousChecksum === checksum;',
     caughtBy: {
-      stories: 'persistence/file-store-refusals.test: a segment of another time does not follow',
+      stories:
+        'persistence/file-store-refusals.test: ' +
+        'the checksum chain detects a segment from another history of the store',
     },
   },
   {
     number: 113,
-    title: 'a log that begins too late is accepted',
+    title: 'a log whose beginning is missing is accepted',
     note:
       'The oldest segment is missing, which goes unnoticed when the later ones have no ' +
       'entries.',
@@ -155,7 +153,8 @@ export const fileStoreStarts: readonly Exhibit[] = [
     replace: '',
     caughtBy: {
       stories:
-        'persistence/file-store.test: the oldest segment is missed, even when the later ones have no entry',
+        'persistence/file-store.test: ' +
+        'a missing oldest segment is detected even if later segments have no entries',
     },
   },
   {
@@ -168,7 +167,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-refusals.test: ' +
-        'the directory of another node, or of another cluster, is refused',
+        'FileStore rejects the directory of another node or cluster',
     },
   },
   {
@@ -181,7 +180,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-refusals.test: ' +
-        'a directory that a newer version has written is refused',
+        'FileStore rejects a directory written by a newer version',
     },
   },
   {
@@ -209,12 +208,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-refusals.test: ' +
-        'a store that has lost its identity file is not created again',
+        'a store that has lost its identity file is not reinitialized',
     },
   },
   {
     number: 118,
-    title: 'a living process does not keep others out',
+    title: 'the directory lock of a running process is ignored',
     note: 'Two processes write to one log.',
     file: 'persistence/directory-lock.ts',
     find: "return now === null ? isProcess(pid) && started === '' : now === started;",
@@ -222,7 +221,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/directory-lock.test: ' +
-        'a living process of an earlier version, which has no socket, keeps others out',
+        'a live process of an earlier version holds the directory lock without a socket',
     },
   },
   {
@@ -236,7 +235,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/directory-lock.test: ' +
-        'a process id that is used again is not the process that had the directory',
+        'a reused process ID does not keep the directory lock held',
     },
   },
 ];

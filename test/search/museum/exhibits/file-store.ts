@@ -1,4 +1,4 @@
-/** What a write-ahead log does wrong while it is written: docs/internals/log-on-disk.md, "Order of writes". */
+/** Bugs in writing the write-ahead log. See docs/internals/log-on-disk.md. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -35,7 +35,7 @@ export const fileStore: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'who comes while a sync is under way waits for the next',
+        'a write that arrives during an fsync waits for the next fsync',
     },
   },
   {
@@ -48,12 +48,12 @@ export const fileStore: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-conformance.integration.test: ' +
-        'in segments of 64 KiB: writes that wait together are reported once each, in their order',
+        'in segments of 64 KiB: queued writes are acknowledged once each, in order',
     },
   },
   {
     number: 78,
-    title: 'a store goes on after a failed sync',
+    title: 'the file store accepts writes after a failed sync',
     note: 'The lost data stays lost, and later writes are acknowledged.',
     seen: 'https://github.com/cockroachdb/cockroach/pull/37102',
     file: 'persistence/file-store.ts',
@@ -62,13 +62,13 @@ export const fileStore: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-conformance.integration.test: ' +
-        'on a disk that fails: after a failure every later write fails, though it could be done',
+        'FileStore on a failing disk: after a failure, every later write fails even if the medium has recovered',
     },
   },
   {
     number: 79,
     title: 'a failed sync is retried, and its success is trusted',
-    note: 'The system drops data that it could not write, so the next sync has nothing to write.',
+    note: 'The kernel drops pages that it could not write, so the next sync has nothing to write.',
     seen: 'https://github.com/tikv/raft-engine/pull/131',
     file: 'persistence/node-disk.ts',
     find: `      fs.fdatasync(this.#fd, (failure) => {
@@ -77,28 +77,30 @@ export const fileStore: readonly Exhibit[] = [
     replace: `      fs.fdatasync(this.#fd, (failure) => {
         if (failure !== null) return fs.fdatasync(this.#fd, done);
 `,
-    caughtBy: { stories: 'persistence/node-disk.test: a sync that fails is not tried again' },
+    caughtBy: { stories: 'persistence/node-disk.test: nodeDisk does not retry a failed fsync' },
   },
   {
     number: 80,
     title: 'small writes are not synced',
-    note: 'One of two ways to write has no sync.',
+    note: 'The synchronous write path lacks its fdatasync.',
     file: 'persistence/node-disk.ts',
     find: '      fs.fdatasyncSync(this.#fd);\n',
     replace: '',
     caughtBy: {
-      stories: 'persistence/node-disk.test: each write is synced, whether it is waited for or not',
+      stories:
+        'persistence/node-disk.test: ' +
+        'nodeDisk fsyncs every write, on the main thread or in the thread pool',
     },
   },
   {
     number: 81,
     title: 'a short write is treated as a complete one',
-    note: 'write(2) may write less than it was given, and that is no error.',
+    note: 'write(2) may write fewer bytes than requested without reporting an error.',
     seen: 'https://github.com/HarperFast/rocksdb-js/issues/572',
     file: 'persistence/node-disk.ts',
     find: 'else writeFrom(written + count);',
     replace: 'else done(null);',
-    caughtBy: { stories: 'persistence/node-disk.test: a write that is cut short is gone on with' },
+    caughtBy: { stories: 'persistence/node-disk.test: nodeDisk continues after a short write' },
   },
   {
     number: 82,
@@ -109,26 +111,25 @@ export const fileStore: readonly Exhibit[] = [
     find: 'syncNames: () => syncDirectory(directory),',
     replace: 'syncNames: async () => {},',
     caughtBy: {
-      stories: 'persistence/node-disk.test: names are synced in the directory that has them',
+      stories: 'persistence/node-disk.test: syncNames fsyncs the directory of the disk',
     },
   },
   {
     number: 83,
-    title: 'the directory is created, but its name in the parent directory is not synced',
+    title: 'the parent directory is not synced after the data directory is created',
     note: 'A power failure loses the whole store.',
     file: 'persistence/node-disk.ts',
     find: '    await syncDirectory(dirname(created));\n',
     replace: '',
     caughtBy: {
       stories:
-        'persistence/node-disk.test: ' +
-        'the names of directories that had to be made are synced, each where it stands',
+        'persistence/node-disk.test: nodeDisk fsyncs the parent of each directory that it creates',
     },
   },
   {
     number: 84,
-    title: "a new segment's name is not synced",
-    note: 'The data in it is durable, but cannot be found.',
+    title: 'the directory is not synced after a segment is created',
+    note: "The segment's data is durable, but its directory entry is not.",
     seen: 'https://github.com/apache/kafka/pull/10405',
     file: 'persistence/segment-file.ts',
     find: '  await disk.syncNames();\n',
@@ -157,7 +158,7 @@ export const fileStore: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'no segment is removed before a later one has begun',
+        'a segment is not removed before the next one has its first record',
     },
   },
   {
@@ -171,7 +172,7 @@ export const fileStore: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'segments that a snapshot covers are removed oldest first, each for good before the next',
+        'compacted segments are removed oldest first, each durably before the next',
     },
   },
   {
@@ -184,20 +185,20 @@ export const fileStore: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'segments that a snapshot covers are removed oldest first, each for good before the next',
+        'compacted segments are removed oldest first, each durably before the next',
     },
   },
   {
     number: 90,
     title: 'a segment is removed although it has an entry after the snapshot',
-    note: 'Only its entries before the last one are covered.',
+    note: 'The snapshot does not cover the last entry of the segment.',
     file: 'persistence/segment-marks.ts',
     find: 'last > index) break;',
     replace: 'last > index + 1) break;',
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +
-        'segments that a snapshot covers are removed oldest first, each for good before the next',
+        'compacted segments are removed oldest first, each durably before the next',
     },
   },
   {

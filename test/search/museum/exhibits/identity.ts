@@ -1,89 +1,95 @@
-/** Defects of clusters that know their members by names, which people reuse and copy. */
+/** Bugs in identifying members when operators reuse names or copy data directories. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 const stories = 'stories of identity';
-const founding = 'identity/founding.integration.test';
-const losses = 'identity/losses.integration.test';
+const founding = 'identity/bootstrap.integration.test';
+const losses = 'identity/data-loss.integration.test';
 
 export const identity: readonly Exhibit[] = [
   {
     number: 185,
-    title: 'a member is known by its name alone',
-    note: 'A wiped member votes, and an acknowledged write is lost. This project had it.',
+    title: 'a member is identified only by its name',
+    note: 'A wiped member votes, and an acknowledged write is lost. This project once had this bug.',
     file: 'transport/connect.ts',
     find: '    ...(guard && { gate: guard }),\n',
     replace: '',
     caughtBy: {
-      [stories]: `${losses}: a wiped member that starts first does not help to lose a write`,
+      [stories]: `${losses}: a wiped member that starts first cannot cause the loss of an acknowledged write`,
       accidents: '20',
     },
   },
   {
     number: 186,
     title: 'members do not compare the identities of their clusters',
-    note: 'A reused address makes members of two clusters lock each other out. This project had it.',
+    note: 'A reused address makes members of two clusters lock each other out. This project once had this bug.',
     file: 'identity/rejections.ts',
     find: '  if (cluster.id !== other.cluster.id) {',
     replace: '  if (cluster.id === node) {',
     caughtBy: {
-      [stories]: `${founding}: a member of another cluster is refused by name`,
+      [stories]: `${founding}: a member of another cluster is rejected with a message that names both cluster IDs`,
     },
   },
   {
     number: 187,
-    title: 'a member counts on an older copy of its directory',
-    note: 'It answers nothing for ever, or helps to elect a leader that lacks a write. This project had it.',
+    title: 'a member that runs on a stale copy of its data directory is accepted',
+    note: 'It never responds, or helps to elect a leader that lacks a write. This project once had this bug.',
     file: 'identity/rejections.ts',
-    find: '  if (!isBefore(holdings, mark)) return null;',
-    replace: '  if (!isBefore(holdings, mark) || node !== directory) return null;',
+    find: '  if (!isBefore(localPosition, mark)) return null;',
+    replace: '  if (!isBefore(localPosition, mark) || node !== directory) return null;',
     caughtBy: {
-      [stories]: `${losses}: a follower recognises an old copy after its own restart`,
+      [stories]: `${losses}: a follower still detects a rolled-back peer after its own restart`,
       accidents: '100',
     },
   },
   {
     number: 188,
-    title: 'a process that a clone has displaced is refused for ever',
-    note: 'The clone has long gone. This project had it.',
+    title: 'a process that a clone has displaced is rejected permanently',
+    note: 'It cannot reconnect even after the clone has stopped. This project once had this bug.',
     file: 'transport/tcp/peer-listener.ts',
-    find: 'known?.socket.writable && known.earlierLives',
-    replace: 'known?.earlierLives',
+    find: 'known?.socket.writable && known.earlierIncarnations',
+    replace: 'known?.earlierIncarnations',
     caughtBy: {
-      [stories]: `transport/tcp-lives.test: a run that was displaced comes back when the later one has gone`,
+      [stories]:
+        'transport/tcp-reconnects.test: ' +
+        'a displaced peer process can reconnect once the process that replaced it has gone',
     },
   },
   {
     number: 189,
-    title: 'a wiped founder founds a new cluster before its peers can call it',
-    note: 'It is healthy, empty and writable. This project had it.',
+    title: 'a wiped initial member bootstraps a new cluster before its peers can connect to it',
+    note: 'The new cluster is healthy, empty and writable. This project once had this bug.',
     file: 'identity/guard.ts',
     find: 'const hasWaited = this.#hasListened(isTick);',
     replace: 'const hasWaited = true;',
     caughtBy: {
-      [stories]: `${founding}: a founder that was alone does not found a second cluster while the others call it`,
+      [stories]: `${founding}: a wiped sole initial member does not bootstrap a second cluster while its peers dial it`,
     },
   },
   {
     number: 190,
     title: 'members whose histories have forked accept each other',
-    note: 'Linearizable reads differ by member. This project had it.',
+    note: 'Linearizable reads differ by member. This project once had this bug.',
     file: 'identity/rejections.ts',
     find: 'forkBetween(cluster.terms, other.cluster.terms)',
     replace: 'forkBetween(cluster.terms, [])',
     caughtBy: {
-      [stories]: `${losses}: members that have gone on from old copies do not mix with the one that has the rest`,
+      [stories]:
+        `${losses}: ` +
+        'members that continued from rolled-back directories stay isolated from the up-to-date member',
     },
   },
   {
     number: 191,
-    title: 'a leader admits a directory before a majority knows it',
-    note: 'After a wipe, the others take the empty directory for the first one.',
+    title: 'a leader admits a data directory before a majority has persisted its ID',
+    note: 'After a wipe, the other members mistake the empty directory for the original.',
     file: 'identity/admission.ts',
     find: 'hasQuorum(membershipOf(core), (voter) => hasSaved(claim, voter))',
     replace: 'hasQuorum(membershipOf(core), () => hasSaved(claim, core.id))',
     caughtBy: {
-      [stories]: `${founding}: two members of five do not admit a directory, although one of them leads`,
+      [stories]:
+        `${founding}: ` +
+        'two of five members cannot admit a new data directory, even if one of them is the leader',
     },
   },
   {
@@ -91,22 +97,23 @@ export const identity: readonly Exhibit[] = [
     title: 'a member that has replaced its previous incarnation campaigns before it has the log',
     note: 'In the first membership it is the only voter, so it wins.',
     file: 'identity/guard.ts',
-    find: '    if (knowledge.isCatchingUp(core)) return true;\n',
+    find: '    if (tracker.isCatchingUp(core)) return true;\n',
     replace: '',
     caughtBy: {
-      [stories]: `${losses}: a founder that rejoins does not elect itself by the first membership in its log`,
+      [stories]: `${losses}: a rejoining initial member does not elect itself using the first configuration in its log`,
     },
   },
   {
     number: 193,
     title: 'a healthy member is removed while another one is dead',
-    note: 'The call fails, and the removal happens later. This project had it.',
+    note: 'The call fails, and the removal happens later. This project once had this bug.',
     file: 'store/server/cluster/reconfiguration.ts',
     find: 'leaving.connectedMs !== null && healthy(others) < needed',
     replace: 'leaving.connectedMs !== null && healthy(voters) < needed',
     caughtBy: {
       'stories of the store':
-        'store/server/cluster/reconfiguration.test: a voter is removed only if the others have a majority, or it is down',
+        'store/server/cluster/reconfiguration.test: ' +
+        'a voter can be removed only if it is down or the remaining voters have a healthy quorum',
     },
   },
 ];

@@ -1,4 +1,4 @@
-/** The whole museum. */
+/** All seeded bugs. */
 
 import type { Exhibit } from '../exhibit.ts';
 import { durability } from './durability.ts';
@@ -20,7 +20,7 @@ import { snapshots } from './snapshots.ts';
 import { store } from './store.ts';
 import { storeState } from './store-state.ts';
 
-/** The length of the list of well-known defects. */
+/** The number of well-known bugs, which are numbered from 1. */
 export const listedCount = 50;
 
 export const exhibits: readonly Exhibit[] = [
@@ -44,10 +44,10 @@ export const exhibits: readonly Exhibit[] = [
   ...floods,
 ].sort((a, b) => a.number - b.number);
 
-/** Changes nothing, so a net that catches it is broken. */
+/** Changes no behaviour, so a detector that reports it is broken. */
 export const control: Exhibit = {
   number: 0,
-  title: "the museum's control: a comment is changed",
+  title: 'control: only a comment is changed',
   note: '',
   file: 'raft/commitment.ts',
   find: '/** Moves the commit index forward; it never moves back. */',

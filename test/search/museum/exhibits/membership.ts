@@ -1,17 +1,15 @@
-/** Changes of who takes part, in the log and in snapshots. */
+/** Bugs in membership changes, in the log and in snapshots. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 export const membership: readonly Exhibit[] = [
   {
     number: 7,
-    title: 'membership change before an own-term commit',
-    note:
-      'Two changes can be in progress that do not know of each other. (Ongaro, raft-dev, ' +
-      'July 2015)',
+    title: 'a leader changes the membership before it has committed an entry of its term',
+    note: 'Two concurrent changes can produce quorums that do not overlap. (Ongaro, raft-dev, July 2015)',
     seen: 'https://groups.google.com/g/raft-dev/c/t4xj6dJTP6E',
     file: 'raft/membership-change.ts',
-    find: `  if (!knowsCommitted(state, leader)) {
+    find: `  if (!hasCommittedInTerm(state, leader)) {
     return refuse(state, requestId, { kind: 'termNotCommitted', definite: true });
   }
 `,
@@ -20,17 +18,17 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 8,
-    title: 'joint state left before its entry is committed',
+    title: 'the joint configuration is left before its entry is committed',
     note: 'The new voters decide alone while a majority of the old ones does not know of them.',
     seen: 'https://github.com/camunda/camunda/issues/60086',
     file: 'raft/membership-change.ts',
-    find: 'isJoint(membership) && index <= state.commitIndex && knowsCommitted(state, leader)) {',
-    replace: 'isJoint(membership) && knowsCommitted(state, leader)) {',
+    find: 'isJoint(membership) && index <= state.commitIndex && hasCommittedInTerm(state, leader)) {',
+    replace: 'isJoint(membership) && hasCommittedInTerm(state, leader)) {',
     caughtBy: { rules: 'membership/joint-is-left-when-committed' },
   },
   {
     number: 9,
-    title: 'configuration effective at commit, not at append',
+    title: 'a configuration takes effect when it is committed, not when it is appended',
     note: 'The old voters commit the change by themselves. (Dissertation 4.1)',
     file: 'raft/membership.ts',
     find: 'return latestMembership(state).membership;',
@@ -39,7 +37,7 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 10,
-    title: 'configuration not rolled back on truncation',
+    title: 'the configuration is not rolled back when its entry is truncated',
     note: 'The node uses a membership that was never committed.',
     seen: 'https://github.com/canonical/raft/issues/250',
     file: 'raft/durability.ts',
@@ -49,18 +47,18 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 11,
-    title: 'a voter refuses because of its own configuration',
+    title: 'a voter rejects candidates that are not in its own configuration',
     note: 'The voter itself may have an outdated configuration. (Dissertation 4.2.2)',
     file: 'raft/elections.ts',
     find: '(state.votedFor === null || state.votedFor === message.from) &&',
     replace: `(state.votedFor === null || state.votedFor === message.from) &&
-    membersThatDecide(membershipInEffect(state)).includes(message.from) &&`,
+    allVoters(membershipInEffect(state)).includes(message.from) &&`,
     caughtBy: { rules: 'membership/votes-for-a-stranger' },
   },
   {
     number: 12,
-    title: 'a removed leader cannot hand over',
-    note: 'The remaining members wait for an election timeout without need. (Dissertation 4.2.2)',
+    title: 'a removed leader does not transfer leadership',
+    note: 'The remaining members needlessly wait for an election timeout. (Dissertation 4.2.2)',
     seen: 'https://github.com/redpanda-data/redpanda/pull/19966',
     file: 'raft/leadership.ts',
     find: '  if (successor !== null) {',
@@ -69,7 +67,7 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 13,
-    title: 'a removed leader keeps sending',
+    title: 'a removed leader does not step down',
     note: 'It leads a cluster that it is not a member of, and counts its own vote.',
     seen: 'https://github.com/etcd-io/etcd/issues/11038',
     file: 'raft/leadership.ts',
@@ -85,7 +83,7 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 15,
-    title: 'snapshot keeps the old membership',
+    title: 'installing a snapshot keeps the old membership',
     note: 'A node that is brought up to date by a snapshot uses an outdated membership.',
     seen: 'https://github.com/async-raft/async-raft/issues/133',
     file: 'raft/durability.ts',
@@ -95,7 +93,7 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 16,
-    title: 'membership missing from the snapshot',
+    title: 'a snapshot records an outdated membership',
     note:
       'The snapshot has the membership at the beginning of the log instead of the one at its ' +
       'end.',
@@ -110,7 +108,7 @@ export const membership: readonly Exhibit[] = [
   },
   {
     number: 17,
-    title: 'membership lost at the second compaction',
+    title: 'the membership is lost at the second compaction',
     note: 'The entry that set it is gone, so the first membership is used instead.',
     seen: 'https://github.com/async-raft/async-raft/issues/134',
     file: 'raft/membership.ts',

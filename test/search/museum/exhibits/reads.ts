@@ -1,24 +1,22 @@
-/** Reads that promise to be linearizable. */
+/** Bugs in linearizable reads. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 export const reads: readonly Exhibit[] = [
   {
     number: 2,
-    title: 'a read is served before an own-term commit',
+    title: 'a leader serves a read before it has committed an entry of its term',
     note: 'A new leader does not know yet what its predecessor has committed. (Dissertation 6.4)',
     seen: 'https://github.com/etcd-io/etcd/issues/7331',
     file: 'raft/reads.ts',
-    find: 'index: knowsCommitted(state, leader) ? state.commitIndex : null,',
+    find: 'index: hasCommittedInTerm(state, leader) ? state.commitIndex : null,',
     replace: 'index: state.commitIndex,',
     caughtBy: { rules: 'reads/not-before-own-term-commit', simulation: '20' },
   },
   {
     number: 3,
-    title: 'a read is served before its quorum round',
-    note:
-      'The round began before the read arrived, so its voters may have elected another ' +
-      'leader since.',
+    title: 'a read is confirmed by a heartbeat round that began before it',
+    note: 'The voters that acknowledged that round may have elected another leader before the read arrived.',
     file: 'raft/reads.ts',
     find: 'round: leader.round + 1,',
     replace: 'round: leader.round,',
@@ -26,7 +24,7 @@ export const reads: readonly Exhibit[] = [
   },
   {
     number: 4,
-    title: 'a lease read during a transfer',
+    title: 'a lease read is served during a leadership transfer',
     note: 'The target campaigns without waiting for the lease to end. (Dissertation 6.4.1)',
     file: 'raft/reads.ts',
     find: 'const isPossible = leaseReads && !leader.isLeaseVoid && leader.transfer === null;',
@@ -35,7 +33,7 @@ export const reads: readonly Exhibit[] = [
   },
   {
     number: 5,
-    title: 'a lease read that only checks the role',
+    title: 'a lease read checks only that the node is leader',
     note: 'The node may have been replaced as leader without knowing it.',
     seen: 'https://aphyr.com/posts/316-call-me-maybe-etcd-and-consul',
     file: 'raft/reads.ts',
@@ -45,11 +43,11 @@ export const reads: readonly Exhibit[] = [
   },
   {
     number: 6,
-    title: 'a read quorum of majority − 1',
+    title: 'the read quorum is one less than a majority',
     note: 'The leader counts itself a second time.',
     file: 'raft/reads.ts',
     find: `  return quorumValue(membershipInEffect(state), (voter) =>
-    voter === state.id || voter === asker
+    voter === state.id || voter === requester
       ? leader.round + 1
       : (progressOf(leader, voter)?.ackedRound ?? 0),
   );`,
@@ -67,7 +65,7 @@ export const reads: readonly Exhibit[] = [
     note: 'It may be a learner, or a voter of only the old or the new membership.',
     file: 'raft/reads.ts',
     find: `  return quorumValue(membershipInEffect(state), (voter) =>
-    voter === state.id || voter === asker
+    voter === state.id || voter === requester
       ? leader.round + 1
       : (progressOf(leader, voter)?.ackedRound ?? 0),
   );`,
@@ -75,14 +73,14 @@ export const reads: readonly Exhibit[] = [
   const next = leader.round + 1;
   const rounds = voters
     .map((voter) => leader.progress.find(({ peer }) => peer === voter)?.ackedRound ?? next)
-    .concat(asker === null ? [] : [next])
+    .concat(requester === null ? [] : [next])
     .sort((a, b) => b - a);
   return rounds[Math.floor(voters.length / 2)] ?? next;`,
     caughtBy: { rules: 'reads/learners-question-confirms-nothing', specification: '30' },
   },
   {
     number: 121,
-    title: 'a pending read index question also covers later reads',
+    title: 'a pending read index request also covers later reads',
     note: "It confirms the sender's term when it was sent, not when the later reads arrived.",
     file: 'raft/reads.ts',
     find: `  state.readSequence++;
@@ -93,8 +91,8 @@ export const reads: readonly Exhibit[] = [
   },
   {
     number: 122,
-    title: 'a read index question of an older term is accepted in this one',
-    note: 'Its sender may have voted for another leader since, and did not ask this one.',
+    title: 'a read index request from an older term is accepted',
+    note: 'Its sender may have voted for another leader since, so the request does not confirm this leader.',
     file: 'raft/dispatch.ts',
     find: "if (kind === 'preVoteResponse') return dispatch(state, message, kind);",
     replace: `if (kind === 'preVoteResponse' || kind === 'readIndexRequest') {
@@ -112,34 +110,31 @@ export const reads: readonly Exhibit[] = [
     find: 'const isLeased = holdsLease(core);',
     replace: 'const isLeased = false;',
     caughtBy: {
-      stories:
-        'replica/ticks.test: a leader with a lease makes up for the time that has passed, before it ' +
-        'reads',
+      stories: 'replica/ticks.test: a leader with a lease replays missed ticks before a read',
     },
   },
   {
     number: 174,
-    title: 'a follower that stalled counts the time in which it could not listen',
-    note: 'It campaigns against a healthy leader, whose messages wait in its input.',
+    title: 'a follower counts its own stall towards the election timeout',
+    note: 'It campaigns against a healthy leader, whose messages are waiting in its input buffer.',
     file: 'replica/ticks.ts',
     find: 'Math.min(this.#now, this.#due - 1)',
     replace: 'this.#now',
     caughtBy: {
       stories:
-        'replica/ticks.test: a sleeping follower that stalls gets only the ticks in which nothing ' +
-        'happens',
+        'replica/ticks.test: ' +
+        'after a stall, a follower receives only the ticks before its timer was due, ahead of other inputs',
     },
   },
   {
     number: 124,
     title: 'a message that was duplicated while it was relayed is delivered twice',
-    note: 'One copy of a forwarded command may be refused while the other takes effect.',
+    note: 'One copy of a forwarded command may be rejected while the other takes effect.',
     file: 'replica/relaying/relaying-transport.ts',
-    find: 'if (peer.seen.add(number)) this.#arrived(peer, payload);',
-    replace: 'this.#arrived(peer, payload);',
+    find: 'if (peer.seen.add(number)) this.#deliver(peer, payload);',
+    replace: 'this.#deliver(peer, payload);',
     caughtBy: {
-      stories:
-        'replica/relaying.test: of what the network doubles on the way round, one copy is delivered',
+      stories: 'replica/relaying.test: a duplicated relay packet is delivered once',
     },
   },
 ];

@@ -1,11 +1,11 @@
-/** Logs made equal, and what is committed. */
+/** Bugs in log replication and commitment. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 export const replication: readonly Exhibit[] = [
   {
     number: 1,
-    title: "an older term's entry is committed by counting",
+    title: 'an entry of an older term is committed by counting replicas',
     note: 'An earlier leader of another term may still replace it. (Paper 5.4.2, Figure 8)',
     seen: 'https://github.com/logcabin/logcabin/issues/44',
     file: 'raft/commitment.ts',
@@ -19,7 +19,7 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 20,
-    title: 'truncation at prev instead of at the conflict',
+    title: 'a follower truncates its log after prevIndex instead of at the first conflict',
     note: "An append that arrives after a later one deletes the later one's entries. (Paper 5.3)",
     seen: 'https://github.com/hashicorp/raft/pull/113',
     file: 'raft/follower.ts',
@@ -35,10 +35,8 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 21,
-    title: 'a compacted prev taken for a conflict',
-    note:
-      'Compacted entries were committed, so they always agree. Refusing them stops ' +
-      'replication.',
+    title: 'a compacted prevIndex is treated as a conflict',
+    note: 'Compacted entries were committed, so they always match. Rejecting the append stalls replication.',
     seen: 'https://github.com/databendlabs/openraft/pull/509',
     file: 'raft/follower.ts',
     find: 'message.prevIndex < log.baseIndex || termAt(',
@@ -47,8 +45,8 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 22,
-    title: 'an empty append advances the commit index past what was verified',
-    note: 'An unverified entry there may differ from the committed one.',
+    title: "a heartbeat commits entries that are not known to match the leader's log",
+    note: 'Such an entry may differ from the committed one.',
     seen: 'https://github.com/atomix/copycat/issues/265',
     file: 'raft/follower.ts',
     find: `  verifyTo(state, state.verifiedIndex, message.commitIndex);
@@ -60,7 +58,7 @@ export const replication: readonly Exhibit[] = [
   {
     number: 23,
     title: 'the commit index moves back',
-    note: 'An outdated commit index from the leader is accepted. The core notices, and halts.',
+    note: 'An outdated commit index from the leader is accepted. An assertion in the core halts the node.',
     file: 'raft/commitment.ts',
     find: `  if (index <= state.commitIndex) return;
   assert(`,
@@ -70,8 +68,8 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 24,
-    title: 'a stale refusal is believed',
-    note: 'The leader returns to an old conflict of the logs, and sends everything again.',
+    title: 'the leader acts on a stale append rejection',
+    note: 'The leader moves the next index back to a resolved conflict, and resends all later entries.',
     seen: 'https://github.com/KanishJebaMathewM/Truxify/pull/8670',
     file: 'raft/replication.ts',
     find: '} else if (isAwaited(progress, result.prevIndex, message.round)) {',
@@ -80,8 +78,8 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 25,
-    title: 'a stale ack is believed',
-    note: 'It is from an older term, and the follower has had another leader since.',
+    title: 'the leader counts an ack from an older term',
+    note: 'The follower has had another leader since, which may have replaced the entries.',
     file: 'raft/dispatch.ts',
     find: "if (kind === 'preVoteResponse') return dispatch(state, message, kind);",
     replace: `if (kind === 'preVoteResponse' || kind === 'appendResponse') {
@@ -102,11 +100,11 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 38,
-    title: 'a failed log read sends an append without its prev',
-    note: 'Compacted entries cannot be read, so the follower has nothing to compare with.',
+    title: 'the leader sends prevIndex 0 when the previous entry is compacted',
+    note: 'The follower has no entry to run the consistency check on.',
     file: 'raft/replication.ts',
     find: `  const prevTerm = termAt(state.log, prevIndex);
-  assert(prevTerm !== null, 'the leader knows the entry before the next');
+  assert(prevTerm !== null, 'the log must know the term of the entry before nextIndex');
   const entries = nextEntries(state, progress);
   send(state, {
     kind: 'appendRequest',
@@ -130,11 +128,11 @@ export const replication: readonly Exhibit[] = [
   },
   {
     number: 46,
-    title: 'a full in-flight window that is lost stalls for ever',
+    title: 'replication stalls permanently when a full in-flight window is lost',
     note: 'Nothing is sent while the window is full, and no reply can ever empty it.',
     seen: 'https://github.com/matrixarkai/TemporalStore/pull/114',
     file: 'raft/replication.ts',
-    find: '    if (progress.ticksSinceAccept >= patience) doubtWindow(progress);\n',
+    find: '    if (progress.ticksSinceAccept >= timeoutTicks) probeAfterSuspectedLoss(progress);\n',
     replace: '',
     caughtBy: { rules: 'replication/lost-window-is-sent-again', simulation: '40' },
   },

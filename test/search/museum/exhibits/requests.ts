@@ -1,4 +1,4 @@
-/** What clients are told, and what happens to their requests. */
+/** Bugs in retrying client requests and reporting their outcome. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -8,19 +8,19 @@ export const requests: readonly Exhibit[] = [
     title: 'a request retried after failover is applied twice',
     note: 'Each attempt gets a new number, so the session treats it as another command.',
     file: 'replica/dispatcher.ts',
-    find: 'request.command ??= this.#session.number(operation.command);',
-    replace: 'request.command = this.#session.number(operation.command);',
+    find: 'request.command ??= this.#session.assignSequence(operation.command);',
+    replace: 'request.command = this.#session.assignSequence(operation.command);',
     caughtBy: {
       stories:
         'replica/exactly-once.test: ' +
-        'an answer that was lost in a failover is asked for again, of the next leader',
+        'a command whose response was lost in a failover gets its result from the next leader',
       simulation: '40',
     },
   },
   {
     number: 50,
     title: 'a definite error is returned for a request that later commits',
-    note: 'Another node has the request, and has not answered in time.',
+    note: 'The request was forwarded to another node, which did not respond in time.',
     seen: 'https://github.com/databendlabs/openraft/issues/2095',
     file: 'replica/requests.ts',
     find: "return operation?.kind === 'query' || (attempts.length === 0 && !isDoubtful);",

@@ -1,56 +1,57 @@
-/** Something earlier is still around when the next one of its kind begins. */
+/** Bugs in which state from an earlier incarnation, session, term or snapshot affects the next one. */
 
 import type { Exhibit } from '../exhibit.ts';
 
-const secondLife = (name: string): string => `replica/second-lives.test: ${name}`;
+const secondLife = (name: string): string => `replica/stale-state.test: ${name}`;
 
 export const secondLives: readonly Exhibit[] = [
   {
     number: 140,
     title: 'a member that is removed and added again at once is never replicated to',
-    note: 'The leader still plans to drop the peer after telling it of its removal.',
+    note: 'The leader still drops the peer once it has notified it of its removal.',
     file: 'raft/proposals.ts',
     find: '...kept);\n  for (const progress of leader.progress) progress.isDeparting = ',
     replace:
-      '...new Set([...leader.progress, ...kept]));\n  for (const progress of leader.progress) progress.isDeparting ||= ',
+      '...new Set([...leader.progress, ...kept]));\n' +
+      '  for (const progress of leader.progress) progress.isDeparting ||= ',
     caughtBy: { rules: 'membership/added-again-before-it-was-told' },
   },
   {
     number: 141,
     title: 'relayed messages of a restarted node are treated as duplicates',
-    note: 'Each life numbered its messages from 1, and the receivers remember the numbers.',
+    note: 'Every incarnation numbers its messages from 1, and the receivers have already seen those numbers.',
     file: 'replica/relaying/relaying-transport.ts',
-    find: 'this.#nextNumber = life * numbersPerLife;',
+    find: 'this.#nextNumber = life * sequencesPerIncarnation;',
     replace: 'this.#nextNumber = 1;',
     caughtBy: {
       stories:
         'replica/relaying.test: ' +
-        'what a node sends round a broken link after it was started again is taken for new',
+        'relayed messages from a restarted node are not mistaken for duplicates',
     },
   },
   {
     number: 142,
-    title: 'a command gets the result of one with the same number in another session',
+    title: 'a command gets the result of one with the same sequence number in another session',
     note: 'The node was restarted while its first command was in progress. The second never runs.',
     file: 'replica/forwarded-requests.ts',
     find: '{session}/$',
     replace: '',
     caughtBy: {
       stories: secondLife(
-        'commands of two sessions are two commands, though they have the same number',
+        'a leader does not merge commands with equal sequence numbers from different sessions',
       ),
     },
   },
   {
     number: 143,
-    title: 'two lives of a node get the same session',
-    note: 'The first opening was still in progress when the node was restarted.',
+    title: 'two incarnations of a node get the same session',
+    note: 'The first request to open a session was still pending when the node restarted.',
     file: 'replica/forwarded-requests.ts',
     find: '{command.owner.life} of $',
     replace: '',
     caughtBy: {
       stories: secondLife(
-        'openings of two lives of a node are two sessions, though both are under way',
+        'concurrent openSession commands from two incarnations of a node open separate sessions',
       ),
     },
   },
@@ -62,44 +63,48 @@ export const secondLives: readonly Exhibit[] = [
     find: 'if (this.#id === id) this.#id = null;',
     replace: 'this.#id = null;',
     caughtBy: {
-      stories: secondLife('a session that is said late to have expired does not end the next one'),
+      stories: secondLife(
+        'a late sessionExpired for an old session does not close the new session',
+      ),
     },
   },
   {
     number: 145,
     title: 'commands are numbered from 1 again in a new session',
-    note: 'A command of the old session that ends frees the number of an open one.',
+    note: 'When a command of the old session completes, it releases the sequence number of a pending command.',
     file: 'replica/own-session.ts',
     find: '  opened(id: number): void {\n    this.#id = id;\n',
     replace: '  opened(id: number): void {\n    this.#id = id;\n    this.#nextSequence = 1;\n',
     caughtBy: {
-      stories: secondLife('a session that is said late to have expired does not end the next one'),
+      stories: secondLife(
+        'a late sessionExpired for an old session does not close the new session',
+      ),
     },
   },
   {
     number: 146,
     title: 'a new session drops pending results of the old one',
-    note: 'Commands that took effect there end as unknown.',
+    note: 'Commands that took effect in the old session are reported with an unknown outcome.',
     file: 'replica/own-session.ts',
     find: '  opened(id: number): void {\n    this.#id = id;\n',
     replace:
       '  opened(id: number): void {\n    this.#id = id;\n    this.#firstOpen = this.#nextSequence;\n',
     caughtBy: {
       stories: secondLife(
-        'a command in doubt stays in its session, whose numbers before it are not given up',
+        'a possibly applied command keeps its expired session and sequence number on retries',
       ),
     },
   },
   {
     number: 147,
-    title: 'a command with an unknown end gets a number in the next session',
+    title: 'a command with an unknown outcome is renumbered in the next session',
     note: 'It takes effect in both sessions.',
     file: 'replica/dispatcher.ts',
-    find: 'if (isOfOldSession && hasSurelyNotHappened(request)) this.#releaseNumber(request);',
-    replace: 'if (isOfOldSession) this.#releaseNumber(request);',
+    find: 'if (isOfOldSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);',
+    replace: 'if (isOfOldSession) this.#releaseSequence(request);',
     caughtBy: {
       stories: secondLife(
-        'a command in doubt stays in its session, whose numbers before it are not given up',
+        'a possibly applied command keeps its expired session and sequence number on retries',
       ),
     },
   },
@@ -108,37 +113,37 @@ export const secondLives: readonly Exhibit[] = [
     title: 'a restarted node is assumed to be the leader',
     note: 'Commands are sent to the node that was unreachable last.',
     file: 'replica/dispatcher.ts',
-    find: 'if (node === this.#leader) this.follow(node);',
-    replace: 'this.follow(node);',
+    find: 'if (node === this.#leader) this.setLeader(node);',
+    replace: 'this.setLeader(node);',
     caughtBy: {
       stories: secondLife(
-        'a node that has lost a follower goes on giving its commands to the leader',
+        'a node keeps forwarding commands to the leader after losing its connection to a follower',
       ),
     },
   },
   {
     number: 149,
     title: 'a restarted node starts its election timeout before it has loaded its data',
-    note: 'Only in a new cluster there is no leader that its campaign could disturb.',
+    note: 'That is safe only in a new cluster, which has no leader that an early election could disrupt.',
     file: 'replica/ticks.ts',
     find: 'return currentTerm === 0 ?',
     replace: 'return currentTerm >= 0 ?',
     caughtBy: {
       stories: secondLife(
-        'only a node of a new cluster begins to wait for a leader before it starts',
+        'the first election timeout is shortened in a new cluster, but not after a restart',
       ),
     },
   },
   {
     number: 150,
     title: 'a snapshot is saved after its replica has stopped',
-    note: 'The next life of the node may already use the store.',
+    note: 'The next incarnation of the node may already be using the store.',
     file: 'replica/applier.ts',
-    find: '    this.#isStopped = true;\n    this.#taking = null;\n',
+    find: '    this.#isStopped = true;\n    this.#snapshotTask = null;\n',
     replace: '    this.#isStopped = true;\n',
     caughtBy: {
       stories: secondLife(
-        'what was begun when a replica stops changes neither its machine nor its store',
+        'work pending when a replica stops changes neither its state machine nor its store',
       ),
     },
   },
@@ -151,13 +156,13 @@ export const secondLives: readonly Exhibit[] = [
     replace: '',
     caughtBy: {
       stories: secondLife(
-        'what was begun when a replica stops changes neither its machine nor its store',
+        'work pending when a replica stops changes neither its state machine nor its store',
       ),
     },
   },
   {
     number: 152,
-    title: 'results from before a snapshot was restored count towards the limit',
+    title: 'restoring a snapshot does not reset the total size of cached results',
     note: 'The node drops results that others still have, so their state machines diverge.',
     file: 'machine/sessions.ts',
     find: '    this.#resultBytes = 0;\n    for',
@@ -165,12 +170,12 @@ export const secondLives: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'machine/sessions.test: ' +
-        'whatever comes, it does what a naive account says, on every copy, through snapshots',
+        'SessionMachine matches a reference model under random commands and snapshot restores',
     },
   },
   {
     number: 153,
-    title: 'parts of two snapshots of one term are joined',
+    title: 'chunks of two snapshots of one term are joined',
     note: 'The leader had taken a newer snapshot while it was sending the older one.',
     file: 'raft/snapshots.ts',
     find: 'receiving?.snapshot.index === snapshot.index && receiving.snapshot.term === snapshot.term;',
@@ -179,21 +184,21 @@ export const secondLives: readonly Exhibit[] = [
   },
   {
     number: 154,
-    title: 'a part of an older snapshot is sent as a part of the newer one',
-    note: 'The disk was slow, and the snapshot was replaced before the part was read.',
+    title: 'a chunk of an older snapshot is sent as a chunk of the newer one',
+    note: 'The disk was slow, and the snapshot was replaced before the chunk was read.',
     file: 'raft/snapshots.ts',
     find: "mode?.kind === 'snapshot' && mode.snapshot.index === snapshotIndex ?",
     replace: "mode?.kind === 'snapshot' && snapshotIndex > 0 ?",
     caughtBy: {
       stories:
         'raft/snapshots.test: ' +
-        'what was read of a snapshot is not sent as a part of the newer one',
+        'a chunk read from an old snapshot is not sent as part of a newer snapshot',
     },
   },
   {
     number: 155,
-    title: 'a part of a snapshot that was read late is sent instead of the next part',
-    note: 'The leader had requested the part from its disk more than once.',
+    title: 'a snapshot chunk that was read late is sent instead of the next chunk',
+    note: 'The leader had requested the chunk from its disk more than once.',
     file: 'raft/snapshots.ts',
     find: ' || mode.offset !== part.offset',
     replace: '',
@@ -201,15 +206,15 @@ export const secondLives: readonly Exhibit[] = [
   },
   {
     number: 156,
-    title: 'a reply about an older snapshot advances the newer one',
-    note: 'The follower gets parts that it cannot use.',
+    title: 'a response about an older snapshot advances the transfer of the newer one',
+    note: 'The follower gets chunks that it cannot use.',
     file: 'raft/snapshots.ts',
     find: '    mode.snapshot.index === message.snapshotIndex &&\n',
     replace: '',
     caughtBy: {
       stories:
         'raft/snapshots.test: ' +
-        'what was read of a snapshot is not sent as a part of the newer one',
+        'a chunk read from an old snapshot is not sent as part of a newer snapshot',
     },
   },
   {
@@ -221,8 +226,8 @@ export const secondLives: readonly Exhibit[] = [
     replace: 'if (snapshots.installing !== null)',
     caughtBy: {
       stories:
-        'raft/second-lives.test: ' +
-        'a snapshot is restored when it is durable itself, and not when an older one is',
+        'raft/stale-state.test: ' +
+        "a received snapshot is restored only when its own write is durable, not an older snapshot's",
     },
   },
   {
@@ -234,32 +239,32 @@ export const secondLives: readonly Exhibit[] = [
     replace: 'if (snapshots.taking !== null) return null;',
     caughtBy: {
       stories:
-        'raft/second-lives.test: no snapshot is taken of a state that is about to be replaced',
+        'raft/stale-state.test: a node takes no snapshot while it is installing a received one',
     },
   },
   {
     number: 159,
-    title: 'entries that a snapshot has replaced are truncated after it',
-    note: 'Both changes came from two leaders before one write.',
+    title: 'a pending truncation is still written after a snapshot has replaced the log',
+    note: 'The truncation and the snapshot came from two leaders before the next disk write.',
     file: 'raft/durability.ts',
     find: '  durability.submittedIndex = index;\n  durability.truncateFrom = null;\n',
     replace: '  durability.submittedIndex = index;\n',
     caughtBy: {
       stories:
-        'raft/second-lives.test: ' +
-        'a snapshot that replaces the log leaves nothing to be truncated or acknowledged',
+        'raft/stale-state.test: ' +
+        'installing a snapshot cancels pending truncations and acknowledgements',
     },
   },
   {
     number: 166,
-    title: 'a leader that gives up a forwarded command reports that it had no effect',
+    title: 'a leader that stops waiting for a forwarded command reports that it had no effect',
     note: 'The command stays in the log, and the next leader commits it.',
     file: 'replica/forwarded-requests.ts',
     find: "this.#end(request, { kind: 'unknown', reason });",
     replace: "this.#end(request, { kind: 'refused', reason });",
     caughtBy: {
       stories: secondLife(
-        'a leader that gives up a command, or stops, does not say that nothing came of it',
+        'a leader that times out or stops reports a pending forwarded command as unknown',
       ),
     },
   },
@@ -271,29 +276,31 @@ export const secondLives: readonly Exhibit[] = [
     find: '    if (request.attempts.some(({ to }) => to === id)) return;\n',
     replace: '',
     caughtBy: {
-      stories: secondLife('a leader that leads again has its own command in the log once'),
+      stories: secondLife('a re-elected leader does not append its pending command twice'),
     },
   },
   {
     number: 168,
     title: 'a node opens a session each time that it learns of a leader',
-    note: 'The cluster drops sessions in use in favour of unused ones.',
+    note: 'Unused sessions evict the sessions in use.',
     file: 'replica/dispatcher.ts',
     find: 'if (this.#session.id !== null || this.#opening !== null) return;',
     replace: 'if (this.#session.id !== null) return;',
     caughtBy: {
-      stories: secondLife('while a session is being opened no other one is asked for'),
+      stories: secondLife('a node has at most one openSession request pending'),
     },
   },
   {
     number: 170,
-    title: "an operator's request gets the number of an open request of a client",
+    title: 'an administrative request gets the ID of a pending client request',
     note: 'Each gets the result of the other.',
     file: 'replica/controls.ts',
     find: '  #nextId = -1;',
     replace: '  #nextId = 1;',
     caughtBy: {
-      stories: secondLife('what an operator is refused is not taken for what a client has asked'),
+      stories: secondLife(
+        'the rejection of a membership change is not attributed to a client request',
+      ),
     },
   },
   {
@@ -301,12 +308,12 @@ export const secondLives: readonly Exhibit[] = [
     title: 'a stopped transport continues to probe its peers',
     note: 'A probe was pending, and its timer still ran.',
     file: 'replica/relaying/relaying-transport.ts',
-    find: '    this.#cancelWatch?.();\n    this.#surveyor.stop();\n  }\n',
+    find: '    this.#cancelWatch?.();\n    this.#prober.stop();\n  }\n',
     replace: '  }\n',
     caughtBy: {
       stories:
         'replica/relaying.test: ' +
-        'a transport that has stopped says nothing, whatever it was about to do',
+        'a stopped relaying transport sends nothing, even with timers pending',
     },
   },
   {
@@ -318,21 +325,21 @@ export const secondLives: readonly Exhibit[] = [
     replace: '',
     caughtBy: {
       stories:
-        'raft/second-lives.test: ' +
-        'an answer to a heartbeat that an ack has overtaken tells of no restart',
+        'raft/stale-state.test: ' +
+        'a heartbeat response overtaken by an ack is not mistaken for a follower restart',
     },
   },
   {
     number: 173,
-    title: 'a learner that was away gets no time to catch up before it becomes a voter',
-    note: 'It was silent for long before the change was requested, and has been restarted since.',
+    title: 'a learner that was down gets no time to catch up before its promotion',
+    note: 'It was unreachable for a long time before the change was requested, and has restarted since.',
     file: 'raft/membership-change.ts',
     find: 'Math.min(progress?.ticksSinceContact ?? 0, catchUp.roundTicks)',
     replace: 'progress?.ticksSinceContact ?? 0',
     caughtBy: {
       stories:
         'raft/membership.test: ' +
-        'a learner that was away for long is given time when it is to vote',
+        'a learner that was long unreachable is given time to catch up when promoted',
     },
   },
 ];

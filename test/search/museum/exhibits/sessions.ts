@@ -1,4 +1,4 @@
-/** Mistakes that are easy to make where a command is tried again. */
+/** Bugs in client sessions, which deduplicate retried commands. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -8,37 +8,42 @@ const replicaStory = (name: string): string => `replica/exactly-once.test: ${nam
 export const sessions: readonly Exhibit[] = [
   {
     number: 64,
-    title: 'the refusal of one attempt is treated as the refusal of all',
+    title: 'the rejection of one attempt is treated as the rejection of all attempts',
     note: 'Another leader has the command, and commits it.',
     file: 'replica/requests.ts',
     find: 'if (at !== -1) attempts.splice(at, 1);',
     replace: 'if (at !== -1) attempts.splice(0);',
     caughtBy: {
-      stories: replicaStory('what is refused has not happened, what was not answered may have'),
+      stories: replicaStory(
+        'a command fails definitely only if every attempt was rejected, and is otherwise unknown',
+      ),
     },
   },
   {
     number: 65,
-    title: 'an attempt that was forgotten is treated as if it had never been made',
-    note: 'The memory for attempts is limited, so a forgotten attempt may still take effect.',
+    title: 'an attempt that is no longer tracked is assumed to have had no effect',
+    note: 'Only a limited number of attempts is tracked, and an evicted one may still take effect.',
     file: 'replica/requests.ts',
-    find: '  request.attempts.shift();\n  request.isDoubtful = true;\n',
+    find: '  request.attempts.shift();\n  request.hasUnknownAttempt = true;\n',
     replace: '  request.attempts.shift();\n',
     caughtBy: {
       stories: replicaStory(
-        'a command that was tried very often is in doubt, though its last attempts are refused',
+        'a command with too many attempts to track ends as unknown, even if the last ones are rejected',
       ),
     },
   },
   {
     number: 66,
-    title: 'an answer without a result ends the uncertainty about a command',
+    title:
+      'an attempt whose outcome the leader reports as unknown is assumed to have had no effect',
     note: 'A snapshot has replaced the entry, so the leader does not know the result.',
     file: 'replica/dispatcher.ts',
-    find: '        request.isDoubtful = true;\n        this.#retrySoon(request);\n',
+    find: '        request.hasUnknownAttempt = true;\n        this.#retrySoon(request);\n',
     replace: '        this.#retrySoon(request);\n',
     caughtBy: {
-      stories: replicaStory('a leader that does not know what came of a command leaves the doubt'),
+      stories: replicaStory(
+        "a command's outcome stays unknown after the leader reports an attempt as unknown",
+      ),
     },
   },
   {
@@ -46,12 +51,10 @@ export const sessions: readonly Exhibit[] = [
     title: 'a command whose session has expired is always retried in the next session',
     note: 'It had taken effect before the session expired.',
     file: 'replica/dispatcher.ts',
-    find: '    if (!hasSurelyNotHappened(request)) {\n',
-    replace: '    if (request.isDoubtful) {\n',
+    find: '    if (!definitelyHadNoEffect(request)) {\n',
+    replace: '    if (request.hasUnknownAttempt) {\n',
     caughtBy: {
-      stories: replicaStory(
-        'whether a command has happened whose session expired, nobody claims to know',
-      ),
+      stories: replicaStory('a possibly applied command ends as unknown if its session expires'),
     },
   },
   {
@@ -64,19 +67,21 @@ export const sessions: readonly Exhibit[] = [
     find: 'const firstOpen = this.#firstOpen;',
     replace: 'const firstOpen = sequence;',
     caughtBy: {
-      stories: replicaStory('a command says from which one on its node waits for answers'),
+      stories: replicaStory(
+        'a forwarded command carries the lowest sequence number that its node still awaits',
+      ),
     },
   },
   {
     number: 69,
-    title: 'a late message lowers the floor of a session',
+    title: 'a delayed command lowers the minimum sequence number of its session',
     note: 'A command whose result was already dropped is applied again.',
     file: 'machine/sessions.ts',
     find: 'if (floor <= session.floor) return;',
     replace: 'if (floor === session.floor) return;',
     caughtBy: {
       stories: machineStory(
-        'results are forgotten when their owner does not wait for them, and not before',
+        'a cached result is dropped only when the session owner no longer waits for it',
       ),
     },
   },
@@ -88,15 +93,13 @@ export const sessions: readonly Exhibit[] = [
     find: '    if (sequence < session.floor) return forgotten;\n',
     replace: '',
     caughtBy: {
-      stories: machineStory(
-        'a number that was skipped is refused once the owner does not wait for it',
-      ),
+      stories: machineStory('a skipped sequence number is rejected once firstOpen has passed it'),
     },
   },
   {
     number: 71,
-    title: 'a new life of a node gets the session of the previous one',
-    note: 'Its first commands have the numbers of old ones, and get their results.',
+    title: 'a restarted node gets the session of its previous incarnation',
+    note: 'Its first commands reuse old sequence numbers, and get the cached results of old commands.',
     file: 'machine/sessions.ts',
     find: '    const id = state.nextSession++;\n',
     replace:
@@ -104,45 +107,45 @@ export const sessions: readonly Exhibit[] = [
       '    const id = state.nextSession++;\n',
     caughtBy: {
       stories: replicaStory(
-        'a node that starts again has a session of its own, and is not given old answers',
+        'a restarted node opens a new session and receives no results from its old one',
       ),
       simulation: '40',
     },
   },
   {
     number: 72,
-    title: 'a late opening ends the session that is in use',
-    note: 'Commands in progress in that session end as unknown.',
+    title: 'a delayed request to open a session evicts the session in use',
+    note: 'The outcome of pending commands in that session becomes unknown.',
     file: 'machine/sessions.ts',
-    find: 'const maxSessionsOfNode = 2;',
-    replace: 'const maxSessionsOfNode = 1;',
+    find: 'const maxSessionsPerNode = 2;',
+    replace: 'const maxSessionsPerNode = 1;',
     caughtBy: {
       stories: machineStory(
-        'of a node the two sessions that were used last stay, so a late opening does no harm',
+        'each node keeps two sessions, so a delayed openSession does not evict the active one',
       ),
     },
   },
   {
     number: 73,
     title: 'a snapshot carries sessions, but not their results',
-    note:
-      'A node restored from it applies commands again for which others only return the ' +
-      'result.',
+    note: 'A node restored from it applies duplicates, for which other nodes return the cached result.',
     file: 'machine/session-snapshot.ts',
     find: 'results.set(sequence, { result: format.decode(reader.sized()), appliedAt });',
     replace: 'reader.sized();',
-    caughtBy: { stories: machineStory('a snapshot carries sessions, numbers and results') },
+    caughtBy: {
+      stories: machineStory('a snapshot preserves sessions, sequence numbers and cached results'),
+    },
   },
   {
     number: 74,
-    title: 'a snapshot does not say which session was used last',
+    title: 'a snapshot does not record when each session was last used',
     note: 'Nodes expire different sessions, so their state machines diverge.',
     file: 'machine/session-snapshot.ts',
     find: 'return { id, node, usedAt, floor, results };',
     replace: 'return { id, node, usedAt: id, floor, results };',
     caughtBy: {
       stories: machineStory(
-        'whatever comes, it does what a naive account says, on every copy, through snapshots',
+        'SessionMachine matches a reference model under random commands and snapshot restores',
       ),
     },
   },

@@ -1,4 +1,4 @@
-/** What is only late is taken for lost, so that a slow link becomes slower. */
+/** Bugs that treat delayed messages as lost, which makes a slow link slower. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -7,44 +7,48 @@ const largeCommand = (name: string): string => `replica/large-commands.test: ${n
 export const slowLinks: readonly Exhibit[] = [
   {
     number: 160,
-    title: 'entries that are on a slow link are sent again',
-    note: 'Each copy delays the reply that would stop the repetition.',
+    title: 'entries in transit on a slow link are retransmitted',
+    note: 'Each copy delays the response that would stop the retransmissions.',
     file: 'raft/progress.ts',
-    find: 'if (mode.inflightBytes > lightBytes) becomeProbe(progress, nextIndex, true);',
+    find: 'if (mode.inflightBytes > smallPayloadBytes) becomeProbe(progress, nextIndex, true);',
     replace: 'if (mode.inflightBytes < 0) becomeProbe(progress, nextIndex, true);',
-    caughtBy: { stories: 'raft/slow-links.test: what is on a slow link is not sent again' },
+    caughtBy: {
+      stories: 'raft/slow-links.test: entries in transit on a slow link are not retransmitted',
+    },
   },
   {
     number: 161,
-    title: "a reply to an earlier append is treated as one to a probe of the follower's log",
-    note: 'Everything after it is sent again, although it is in flight.',
+    title: 'a response to an earlier append is treated as the response to a probe',
+    note: 'All later entries are retransmitted, although they are in flight.',
     file: 'raft/replication.ts',
-    find: "const isAsked = mode.kind === 'probe' && mode.isBare && matchIndex < nextIndex - 1;",
-    replace: "const isAsked = mode.kind === 'probe' && mode.isBare && nextIndex === 0;",
-    caughtBy: { stories: 'raft/slow-links.test: what is on a slow link is not sent again' },
+    find: "const isProbePending = mode.kind === 'probe' && mode.isBare && matchIndex < nextIndex - 1;",
+    replace: "const isProbePending = mode.kind === 'probe' && mode.isBare && nextIndex === 0;",
+    caughtBy: {
+      stories: 'raft/slow-links.test: entries in transit on a slow link are not retransmitted',
+    },
   },
   {
     number: 162,
-    title: 'a part of a snapshot that is on a slow link is sent again',
+    title: 'a snapshot chunk in transit on a slow link is retransmitted',
     note: 'It is sent again after each election timeout, until the slow link has delivered it.',
     file: 'raft/snapshots.ts',
-    find: "const isOnItsWay = mode.phase === 'sent' && ticksSinceAnswer >= mode.ticks / 2;",
-    replace: "const isOnItsWay = mode.phase === 'sent' && ticksSinceAnswer < 0;",
+    find: "const isInTransit = mode.phase === 'sent' && ticksSinceAnswer >= mode.ticks / 2;",
+    replace: "const isInTransit = mode.phase === 'sent' && ticksSinceAnswer < 0;",
     caughtBy: {
       stories:
-        'raft/slow-links.test: a part of a snapshot that is on a slow link is not sent again',
+        'raft/slow-links.test: a snapshot chunk in transit on a slow link is not retransmitted',
     },
   },
   {
     number: 163,
     title: 'a large command is forwarded again although the leader has it',
-    note: 'A burst of commands uses several times its size.',
+    note: 'A burst of commands causes several times its size in traffic.',
     file: 'replica/dispatcher.ts',
-    find: 'if (given !== undefined && request.bytes > lightBytes &&',
-    replace: 'if (given !== undefined && request.bytes < 0 &&',
+    find: 'request.bytes > smallCommandBytes &&',
+    replace: 'request.bytes < 0 &&',
     caughtBy: {
       stories: largeCommand(
-        'a large command is asked for, and sent again only when the leader does not have it',
+        'a large command is retransmitted only if a status poll shows that the leader lacks it',
       ),
     },
   },
@@ -53,11 +57,11 @@ export const slowLinks: readonly Exhibit[] = [
     title: 'small commands wait behind all large ones',
     note: 'A burst is sent at once, and fills the links and the log.',
     file: 'replica/send-queues.ts',
-    find: 'item.bytes <= lightBytes || this.#queueOf(item).take(item);',
-    replace: 'item.bytes > 0 || this.#queueOf(item).take(item);',
+    find: 'item.bytes <= smallCommandBytes || this.#queueOf(item).tryAcquire(item);',
+    replace: 'item.bytes > 0 || this.#queueOf(item).tryAcquire(item);',
     caughtBy: {
       stories: largeCommand(
-        'at 100 MB/s a burst through a follower is sent once, and small commands pass it',
+        'at 100 MB/s large forwarded commands are sent once, and small commands overtake them',
       ),
     },
   },
@@ -66,23 +70,23 @@ export const slowLinks: readonly Exhibit[] = [
     title: 'a link that is transferring a long message is treated as broken',
     note: 'Later messages are relayed, over two links instead of one.',
     file: 'replica/relaying/failure-detector.ts',
-    find: '    return nowMs < this.#heldUpUntilMs;\n',
+    find: '    return nowMs < this.#congestedUntilMs;\n',
     replace: '    return nowMs < 0;\n',
     caughtBy: {
       stories:
-        'replica/relaying.test: a link that carries a long message is neither doubted nor left',
+        'replica/relaying.test: a link busy with a large message is neither suspected nor bypassed',
     },
   },
   {
     number: 169,
-    title: 'a large command that was given up blocks all that wait behind it',
+    title: 'an abandoned large command blocks the commands queued behind it',
     note: 'It keeps its place in the queue, but never leaves it.',
     file: 'replica/send-queues.ts',
     find: '  end(item: Item): void {\n    this.#waiting.delete(item);\n',
     replace: '  end(item: Item): void {\n',
     caughtBy: {
       stories: largeCommand(
-        'a large command that was given up while it waited holds up none after it',
+        'a large command that timed out in the send queue does not block later commands',
       ),
     },
   },

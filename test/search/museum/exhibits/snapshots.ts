@@ -1,14 +1,14 @@
-/** Snapshots that are received, and what they do to the log and the state. */
+/** Bugs in taking and installing snapshots. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 export const snapshots: readonly Exhibit[] = [
   {
     number: 18,
-    title: 'an old snapshot rewinds the state',
+    title: 'a stale snapshot rolls the state back',
     note:
-      'The snapshot was delayed, and all of it was applied long ago. The core notices, and ' +
-      'halts.',
+      'The snapshot was delayed, and all its entries are already applied. An assertion in the ' +
+      'core halts the node.',
     seen: 'https://github.com/etcd-io/etcd/pull/1763',
     file: 'raft/snapshots.ts',
     find: `    snapshot.index <= state.commitIndex ||
@@ -18,7 +18,7 @@ export const snapshots: readonly Exhibit[] = [
   },
   {
     number: 19,
-    title: 'a snapshot keeps a conflicting suffix',
+    title: 'installing a snapshot keeps a conflicting log suffix',
     note: 'Entries after one that conflicts with the snapshot were never committed. (Figure 13)',
     file: 'raft/log.ts',
     find: '  log.entries.length = 0;\n',
@@ -27,7 +27,7 @@ export const snapshots: readonly Exhibit[] = [
   },
   {
     number: 45,
-    title: 'applied index not atomic with the state: double apply',
+    title: "a snapshot's index is behind its state",
     note: 'The snapshot contains more than its index says, so a restart applies commands again.',
     seen: 'https://github.com/MartinKalema/horizontal-scaling-convex/pull/295',
     file: 'raft/snapshots.ts',

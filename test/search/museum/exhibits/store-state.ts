@@ -1,4 +1,4 @@
-/** Defects of the store's keyspace, state, machine, watches and leases. Many show only beyond a threshold. */
+/** Bugs in the store's keyspace, storage, state machine, watches and leases. Many occur only above a size threshold. */
 
 import type { Exhibit } from '../exhibit.ts';
 
@@ -6,8 +6,8 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 199,
     title:
-      'a part of the counts that is divided without a remainder replaces the count of the next part',
-    note: 'Lists and deletions told too few keys. This was a defect of the store.',
+      'splitting a range of the key count cache without a remainder overwrites the count of the next range',
+    note: 'Range and delete responses report too few keys. This project once had this bug.',
     file: 'store/server/state/key-counts.ts',
     find: 'part[1] >= countedKeys && entries.length > 0',
     replace: 'part[1] >= countedKeys',
@@ -16,7 +16,9 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 200,
     title: 'a cached count decides whether a deletion changes something',
-    note: 'With a wrong count, one member skips the deletion, and the members diverge. This was a defect of the store.',
+    note:
+      'With a wrong count, one member skips the deletion, and the members diverge. This project ' +
+      'once had this bug.',
     file: 'store/mvcc/keyspace.ts',
     find: 'if (first.length === 0) return 0;',
     replace: 'if ((yield* awaited(newest.live.count(range))) === 0) return 0;',
@@ -24,8 +26,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 201,
-    title: 'a cached count decides whether a list has more',
-    note: 'With a wrong count, a list in pages ends early. This was a defect of the store.',
+    title: 'a cached count decides whether a range response has more keys',
+    note: 'With a wrong count, a paginated list ends early. This project once had this bug.',
     file: 'store/mvcc/ranges.ts',
     find: 'more: found > limit,',
     replace: 'more: !countOnly && count > limit,',
@@ -33,8 +35,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 202,
-    title: 'a compaction ends watches that are behind only because their member is',
-    note: 'A watch that has missed nothing is cancelled. This was a defect of the store.',
+    title: 'a compaction cancels watches that lag only because their member lags',
+    note: 'A watch that has missed nothing is cancelled. This project once had this bug.',
     file: 'store/server/watches/watch-hub.ts',
     find: '    if (this.#behind.size > 0) this.#kept.keep(this.#keyspace);\n',
     replace: '',
@@ -42,8 +44,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 203,
-    title: 'the tombstones of a deferred deletion count for the quota when they are written',
-    note: 'Members write them at different times, and disagree about NOSPACE. This was a defect of the store.',
+    title: 'the tombstones of a deferred deletion count towards the quota when they are written',
+    note: 'Members write them at different times, and disagree about NOSPACE. This project once had this bug.',
     file: 'store/mvcc/keyspace.ts',
     find: 'noteTombstone: (tombstone) => this.sizes.add(tombstone),',
     replace: 'noteTombstone: (tombstone) => this.sizes.add({ ...tombstone, version: 1 }),',
@@ -51,8 +53,10 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 204,
-    title: 'tombstones count for the quota',
-    note: 'Those of the newest revision stay after its compaction, so an empty store can stay full. This was a defect of the store.',
+    title: 'tombstones count towards the quota',
+    note:
+      'Tombstones of the newest revision survive its compaction, so an empty store can stay full. ' +
+      'This project once had this bug.',
     file: 'store/mvcc/sizes.ts',
     find: 'version === 0 ? 0 : key.length',
     replace: 'version < 0 ? 0 : key.length',
@@ -60,8 +64,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 205,
-    title: 'a value that its own transaction deletes counts nowhere',
-    note: 'Such values fill the memory, whatever the quota. This was a defect of the store.',
+    title: 'a value that its own transaction deletes does not count towards the quota',
+    note: 'Such values fill the memory, whatever the quota. This project once had this bug.',
     file: 'store/mvcc/keyspace.ts',
     find: '    this.recent.add(revision, change);',
     replace: '    this.recent.add(revision, change);\n    if (hidden) this.sizes.remove(hidden);',
@@ -69,8 +73,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 206,
-    title: 'a small pair counts more than in etcd',
-    note: "Keys that fit into etcd's quota raise NOSPACE. This was a defect of the store.",
+    title: 'a small key-value pair uses more of the quota than in etcd',
+    note: "Keys that fit into etcd's quota raise NOSPACE. This project once had this bug.",
     file: 'store/mvcc/sizes.ts',
     find: 'const pairOverheadBytes = 40;',
     replace: 'const pairOverheadBytes = 200;',
@@ -79,7 +83,7 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 207,
     title: 'the hashes of learners count towards a majority',
-    note: 'One voter and a damaged learner have no majority, so nobody is blamed.',
+    note: 'One voter and a corrupt learner have no majority, so neither is reported as corrupt.',
     file: 'store/server/maintenance/corruption-check.ts',
     find: 'differingFrom(this.#hashes, voters)',
     replace: 'differingFrom(this.#hashes, [...new Set([...voters, ...this.#hashes.keys()])])',
@@ -88,8 +92,8 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 208,
     title:
-      'a put that creates its key has the pair that its transaction has deleted as the previous one',
-    note: 'etcd tells none. The simulation found this defect of the store.',
+      'a put that recreates a key deleted in the same transaction reports the deleted value as prev_kv',
+    note: 'etcd reports no previous value. The simulator found this bug in this project.',
     file: 'store/mvcc/history.ts',
     find: 'change.replaced > 0 &&',
     replace: '',
@@ -97,8 +101,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 209,
-    title: 'a read of a key with very many versions misses the one of its revision',
-    note: 'It gets the version before.',
+    title: 'a read of a key with very many versions misses the version at the requested revision',
+    note: 'It returns the previous version.',
     file: 'store/mvcc/ranges.ts',
     find: 'sortable(revision + 1)',
     replace: 'sortable(revision)',
@@ -106,7 +110,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 210,
-    title: 'garbage collection takes a version for the tombstone that its transaction had replaced',
+    title:
+      'garbage collection mistakes a version for the tombstone that it replaced in the same transaction',
     note: 'A read at a revision that is not compacted misses the key.',
     file: 'store/mvcc/collector.ts',
     find: 'version === undefined || (isDeletion && version.version !== 0)',
@@ -115,7 +120,7 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 211,
-    title: 'two steps of a deferred deletion take the same key',
+    title: 'two steps of a deferred deletion process the same key',
     note: 'The second one removes a key that was put again, or frees its size twice.',
     file: 'store/mvcc/deferred-deletion.ts',
     find: ' && !missed.has(key)',
@@ -124,7 +129,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 212,
-    title: 'a key that was put into a deferred deletion, and deleted again, still counts',
+    title:
+      'a key that is put and deleted again in the range of a deferred deletion is still counted',
     note: 'Counts of that range are too high.',
     file: 'store/mvcc/keyspace.ts',
     find: '    this.deferred.noteDeleted(key);\n',
@@ -134,7 +140,7 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 213,
     title: 'a deferred deletion leaves its keys attached to their leases',
-    note: 'The end of such a lease deletes a key that was put again without it.',
+    note: 'When such a lease expires, it deletes a key that was put again without a lease.',
     file: 'store/mvcc/keyspace.ts',
     find: '    yield* this.leases.detach(range, this.thresholds.stepEntries);\n',
     replace: '',
@@ -142,8 +148,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 214,
-    title: 'a sort in steps exchanges equal pairs',
-    note: 'Long answers have another order than short ones.',
+    title: 'the incremental sort is not stable',
+    note: 'Large responses are ordered differently from small ones.',
     file: 'store/mvcc/sorting.ts',
     find: 'compare(one, other) <= 0',
     replace: 'compare(one, other) < 0',
@@ -151,8 +157,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 215,
-    title: 'a comparison of a range looks at its first step only',
-    note: 'A transaction takes the wrong branch, and only at members with small steps.',
+    title: 'a comparison over a range checks only the first batch of keys',
+    note: 'A transaction takes the wrong branch, but only on members with a small batch size.',
     file: 'store/mvcc/paths.ts',
     find: 'rest = restOf(rest, found, stepEntries);',
     replace: 'rest = null;',
@@ -160,8 +166,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 216,
-    title: 'garbage collection passes a deletion that is not carried out yet',
-    note: 'What the deletion writes later is never collected.',
+    title: 'garbage collection advances past a pending deferred deletion',
+    note: 'The records that the deletion writes later are never collected.',
     file: 'store/mvcc/keyspace.ts',
     find: 'Math.min(compactRevision, oldest - 1)',
     replace: 'compactRevision',
@@ -169,7 +175,7 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 217,
-    title: 'an earlier version on disk keeps the escapes of its key',
+    title: 'the key of an old version is not unescaped when it is read from disk',
     note: 'A key with a zero byte comes back changed.',
     file: 'store/server/state/records.ts',
     find: 'return decodeVersion(plain, asBuffer(bytes), 0);',
@@ -178,7 +184,7 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 218,
-    title: 'a key that leaves its lease stays in the index of leases',
+    title: 'a key that is detached from its lease stays in the lease index',
     note: 'After a restart, it belongs to that lease again.',
     file: 'store/server/state/leased-keys.ts',
     find: '  if (before !== 0n) map.delete(prefixOf(before) + key);\n',
@@ -187,7 +193,7 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 219,
-    title: 'keys that change while a part is counted are not counted',
+    title: 'keys that change while their range is being counted are missed',
     note: 'The counts stay wrong until the member starts again.',
     file: 'store/server/state/key-counts.ts',
     find: '    this.#since?.push([key, change]);\n',
@@ -196,8 +202,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 220,
-    title: 'live watches take the recent changes although a deferred deletion is not among them',
-    note: 'They miss its events.',
+    title: 'synced watches use the buffer of recent changes although it lacks a deferred deletion',
+    note: 'They miss the events of the deletion.',
     file: 'store/mvcc/keyspace.ts',
     find: '    this.recent.loseUntil(place.revision);\n',
     replace: '',
@@ -214,8 +220,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 222,
-    title: 'a snapshot lacks the keys that were put into a deferred deletion',
-    note: 'After a restart, lists lack them.',
+    title: 'a snapshot lacks the keys that were put in the range of a deferred deletion',
+    note: 'After a restart, range reads miss these keys.',
     file: 'store/server/machine/snapshot-format.ts',
     find: 'return this.#keyspace.deferred.noteCreated(text(reader));',
     replace: 'return void text(reader);',
@@ -224,7 +230,7 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 223,
     title: 'a snapshot lacks the users',
-    note: 'After a restart, that member checks no rights.',
+    note: 'After a restart, that member checks no permissions.',
     file: 'store/server/machine/store-machine.ts',
     find: '      access: this.#access.save(),\n',
     replace: '',
@@ -232,8 +238,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 224,
-    title: 'the rights of a deletion are not checked when it is applied',
-    note: 'Any user deletes any key.',
+    title: 'permissions are not checked when a deletion is applied',
+    note: 'Any user can delete any key.',
     file: 'store/server/machine/store-machine.ts',
     find: 'return rights.delete(deleteRangeRequest.decode(request));',
     replace: 'return;',
@@ -242,8 +248,8 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 225,
     title:
-      'two watches that catch up together share their events, although only one has asked for previous pairs',
-    note: 'One of them lacks these pairs.',
+      'two watches that catch up together share their events, although only one has requested prev_kv',
+    note: 'That watch gets no previous values.',
     file: 'store/server/watches/watch-service.ts',
     find: 'const { key, rangeEnd, prevKv, fragment, filters } = this.#request;',
     replace:
@@ -252,7 +258,7 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 226,
-    title: 'a progress notice overtakes the events of a watch that is behind',
+    title: 'a progress notification overtakes the events of a lagging watch',
     note: 'Its client never asks for these events again.',
     file: 'store/server/watches/watch-hub.ts',
     find: 'return !this.#behind.has(watch) && watch.next',
@@ -261,17 +267,18 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 227,
-    title: 'a watch that is postponed goes on as if it had its events',
-    note: 'It loses them.',
+    title: 'a postponed watch advances as if its events had been delivered',
+    note: 'The events are lost.',
     file: 'store/server/watches/watch-hub.ts',
     find: '      if (postponed.has(first)) continue;\n',
-    replace: '      if (postponed.has(first)) (news as Map<Watch, KeyEvent[]>).delete(first);\n',
+    replace:
+      '      if (postponed.has(first)) (eventsByWatch as Map<Watch, KeyEvent[]>).delete(first);\n',
     caughtBy: { 'simulated store': '100' },
   },
   {
     number: 228,
-    title: 'a watch that begins in the future gets earlier events',
-    note: 'Its client sees changes again that it knows.',
+    title: 'a watch on a future revision gets earlier events',
+    note: 'Its client sees changes twice.',
     file: 'store/server/watches/watch-hub.ts',
     find: 'revision < watch.next || !watch.isWanted(event)',
     replace: '!watch.isWanted(event)',
@@ -279,8 +286,8 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 229,
-    title: 'a new leader gives long leases only the time that it has counted itself',
-    note: 'It does not know the last renewals, so a lease ends early.',
+    title: 'a new leader adds no grace period to long leases',
+    note: 'It does not know the last renewals, so a lease expires early.',
     file: 'store/server/leases/lease-ages.ts',
     find: 'Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs)',
     replace: 'Math.max(0, ttlMs - ageMs)',
@@ -288,35 +295,37 @@ export const storeState: readonly Exhibit[] = [
   },
   {
     number: 230,
-    title: 'a lease whose expiry is under way is renewed',
-    note: 'Its client relies on a lease that ends a moment later.',
+    title: 'a lease is renewed although its expiry is already proposed',
+    note: 'Its client relies on a lease that expires a moment later.',
     file: 'store/server/leases/lease-clock.ts',
-    find: 'if (timing === undefined || timing.endMs === ending) return 0;',
+    find: 'if (timing === undefined || timing.endMs === expiring) return 0;',
     replace: 'if (timing === undefined) return 0;',
     caughtBy: {
       'stories of the store':
-        'store/server/leases/lease-clock.test: a lease that a command is ending is not renewed any more',
+        'store/server/leases/lease-clock.test: ' +
+        'a lease cannot be renewed once its expiry has been proposed',
     },
   },
   {
     number: 231,
-    title: 'a follower renews a lease by asking for its time',
-    note: 'The leader does not hear of the renewal.',
+    title: 'a follower forwards a lease renewal as a TTL query',
+    note: 'The leader does not renew the lease.',
     file: 'store/server/leases/lease-times.ts',
-    find: 'leaseNote.create({ number, isRenewal, ids, term })',
-    replace: 'leaseNote.create({ number, ids, term })',
+    find: 'leaseMessage.create({ number, isRenewal, ids, term })',
+    replace: 'leaseMessage.create({ number, ids, term })',
     caughtBy: { 'simulated store': '100' },
   },
   {
     number: 232,
-    title: 'nobody handles the failure of a read that live watches have begun',
-    note: 'A damaged table then ends the process.',
+    title: 'a failed read for synced watches is an unhandled rejection',
+    note: 'A corrupt SSTable then crashes the process.',
     file: 'store/mvcc/steps.ts',
     find: '      step.value.catch(() => {});\n',
     replace: '',
     caughtBy: {
       'stories of the store':
-        'store/server/watches/watch-hub.test: a previous value that cannot be read at once ends neither the process nor a watch',
+        'store/server/watches/watch-hub.test: ' +
+        'a previous value that cannot be read synchronously neither crashes the process nor ends the watch',
     },
   },
 ];

@@ -1,13 +1,14 @@
-/** Known defects of networked stores: what watches and leases must not do. */
+/** Known bugs of networked stores, mostly in watches and leases. */
 
 import type { Exhibit } from '../exhibit.ts';
 
 const restarts =
-  'store/server/machine/store-machine.test: a member that crashes while it applies commands comes back to the same ' +
-  'revisions and keys';
+  'store/server/machine/store-machine.test: ' +
+  'a member that crashes while it applies commands recovers the same revisions and keys';
 
 const watches =
-  'store/server/watches/watch-hub.test: a watch sees every event of its keys once and in order, wherever it goes on';
+  'store/server/watches/watch-hub.test: ' +
+  'a watch sees every event of its keys once and in order, on whichever member it resumes';
 
 export const store: readonly Exhibit[] = [
   {
@@ -19,12 +20,13 @@ export const store: readonly Exhibit[] = [
     replace: 'from: this.#collectedUntil, to: sortable(until + 1) }',
     caughtBy: {
       'stories of the store':
-        'store/mvcc/history.test: the events of each revision lead from the state before to the state after',
+        'store/mvcc/history.test: ' +
+        'applying the events of a revision to the previous state gives the next state',
     },
   },
   {
     number: 176,
-    title: 'a leader that was deposed ends a lease',
+    title: 'a deposed leader expires a lease',
     note: 'The new leader has renewed the lease since then.',
     seen: 'https://github.com/etcd-io/etcd/issues/12528',
     file: 'store/mvcc/keyspace.ts',
@@ -32,13 +34,13 @@ export const store: readonly Exhibit[] = [
     replace: '',
     caughtBy: {
       'stories of the store':
-        'store/mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +
-        'none',
+        'store/mvcc/history.test: ' +
+        'ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored',
     },
   },
   {
     number: 177,
-    title: 'a notice of progress overtakes the events of a watch that is behind',
+    title: 'a progress notification overtakes the events of a lagging watch',
     note: 'Kubernetes would serve an old state as the newest one.',
     file: 'store/server/watches/watch-hub.ts',
     find: 'return !this.#behind.has(watch) && watch.next <= this.#seen + 1;',
@@ -47,36 +49,35 @@ export const store: readonly Exhibit[] = [
   },
   {
     number: 178,
-    title:
-      'a member that was restored from a snapshot tells its watches nothing of what it skipped',
+    title: 'watches silently miss the events that their member skips by restoring a snapshot',
     note: 'The watches stay open, so their clients do not notice.',
     file: 'store/server/watches/watch-hub.ts',
     find: 'const isReplaced = keyspace !== this.#keyspace;',
     replace: 'const isReplaced = false;',
     caughtBy: {
       'stories of the store':
-        'store/server/watches/watch-hub.test: a member that is restored from a snapshot ends watches that have ' +
-        'missed something',
+        'store/server/watches/watch-hub.test: ' +
+        'restoring a member from a snapshot cancels the watches that have missed events',
     },
   },
   {
     number: 179,
-    title: 'a leader that has stalled ends leases whose renewals wait in its sockets',
+    title: 'a stalled leader expires leases whose renewals are waiting in its sockets',
     note: 'All clients lose their locks at once.',
     seen: 'https://github.com/etcd-io/etcd/issues/15247',
     file: 'store/server/leases/lease-clock.ts',
-    find: 'Math.min(sinceMs, 2 * lookMs)',
+    find: 'Math.min(sinceMs, 2 * pollMs)',
     replace: 'sinceMs',
     caughtBy: {
       'stories of the store':
-        'store/server/leases/lease-clock.test: a leader that stalls does not count the time in which it could not be ' +
-        'asked',
+        'store/server/leases/lease-clock.test: ' +
+        "time during which the leader is stalled does not count towards a lease's TTL",
     },
   },
   {
     number: 180,
-    title: 'a member that crashes while it applies commands has other revisions afterwards',
-    note: 'Its state is stored with a later revision than its own, and the next commands count again.',
+    title: 'a member that crashes while it applies commands recovers with different revisions',
+    note: 'Its snapshot has a later revision than its index implies, so replayed commands are applied twice.',
     seen: 'https://github.com/etcd-io/etcd/issues/13766',
     file: 'store/server/machine/store-machine.ts',
     find: 'const parts = snapshotParts(this.#keyspace);',
@@ -86,8 +87,8 @@ export const store: readonly Exhibit[] = [
   },
   {
     number: 181,
-    title: 'a lease does not know its keys after a restart',
-    note: 'When it ends, only members that were not restarted delete them.',
+    title: 'keys are not attached to their lease after a restart',
+    note: 'When the lease expires, only members that were not restarted delete its keys.',
     file: 'store/server/machine/snapshot-format.ts',
     find: 'leases.restoreKey(key, lease);',
     replace: 'void [leases, key, lease];',
@@ -95,8 +96,8 @@ export const store: readonly Exhibit[] = [
   },
   {
     number: 182,
-    title: 'a watch that begins in the future is told earlier events when its member is restored',
-    note: 'Its client comes from another member, which was ahead of this one, and sees them again.',
+    title: 'a watch on a future revision gets earlier events when its member restores a snapshot',
+    note: 'Its client has reconnected from a member that was further ahead, and sees these events twice.',
     seen: 'https://github.com/etcd-io/etcd/issues/20221',
     file: 'store/server/watches/watch-hub.ts',
     find: 'watch.next = Math.max(watch.next, revision);',
@@ -105,27 +106,28 @@ export const store: readonly Exhibit[] = [
   },
   {
     number: 183,
-    title: 'a key that has moved to another lease still ends with the first',
+    title: 'a key that has moved to another lease still expires with the first',
     note: 'Its new owner loses it, although it renews its lease.',
     file: 'store/mvcc/leases.ts',
     find: 'this.#leases.get(before)?.keys.delete(key)',
     replace: 'this.#leases.get(before)?.keys.has(key)',
     caughtBy: {
       'stories of the store':
-        'store/mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +
-        'none',
+        'store/mvcc/history.test: ' +
+        'ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored',
     },
   },
   {
     number: 184,
-    title: 'a compaction deletes versions that the compacted revision still has',
-    note: 'A range of this revision lacks the keys that the next one has changed.',
+    title: 'a compaction deletes versions that are still visible at the compacted revision',
+    note: 'A range read at that revision lacks the keys that the next revision changed.',
     file: 'store/mvcc/collector.ts',
     find: 'const last = yield* changesIn(state, { from, to: sortable(until + 1) }, limit);',
     replace: 'const last = yield* changesIn(state, { from, to: sortable(until + 2) }, limit);',
     caughtBy: {
       'stories of the store':
-        'store/mvcc/history.test: the events of each revision lead from the state before to the state after',
+        'store/mvcc/history.test: ' +
+        'applying the events of a revision to the previous state gives the next state',
     },
   },
 ];

@@ -5,7 +5,7 @@ import { fileStoreCases } from '../../../persistence/file-store-cases.ts';
 const say = (problem: string | null): void => void process.stdout.write(JSON.stringify(problem));
 
 let current = '';
-// A store that fails where it should not is caught, too, and nobody may be there to wait for it.
+// An unexpected failure of the store also counts as a detection, even if no caller awaits it.
 process.once('uncaughtException', (error) => {
   say(`${current}: ${firstLine(error)}`);
   process.exit(0);

@@ -5,7 +5,7 @@ import { readScenario, scenarioPaths } from '../../../scenarios/collection.ts';
 
 export interface ScenarioFailure {
   readonly path: string;
-  /** All expectations hold; the cluster did something else on its way there. */
+  /** True if all expectations hold, and only the trace differs from the recorded one. */
   readonly isTraceOnly: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Runs in a build: the tests of several files in one process. */
+/** Runs in a build: executes the tests of several files in one process. */
 
 import { test } from 'node:test';
 

@@ -9,7 +9,7 @@ export const crashes: Net = {
   name: 'crashes',
   what:
     'the crash harness of test/persistence: the file store crashes at every byte, ' +
-    'bits of its files turn round, and their ends are cut off',
+    'bits of its files are flipped, and the files are truncated',
   isRandom: false,
   reaches: isOfFileStore,
   async run(build, { known, isQuick }) {
@@ -20,7 +20,7 @@ export const crashes: Net = {
       { processorSeconds },
     );
     if (end !== null) return { by: end };
-    if (!isSuccess) throw new Error(`the file store cannot be crashed:\n${stderr}`);
+    if (!isSuccess) throw new Error(`the crash tests failed to run:\n${stderr}`);
     const by: string | null = JSON.parse(stdout);
     return by === null ? null : { by };
   },

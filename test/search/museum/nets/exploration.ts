@@ -1,14 +1,14 @@
-/** Small worlds, state by state: `raftwright explore`. */
+/** Model checking of small clusters: `raftwright explore`. */
 
 import { runNode } from '../child.ts';
 import { isOfCore, type Net } from '../net.ts';
 
-/** Few worlds need more to show what they were made for. */
+/** Most models reach the bug that they were designed for within this many states. */
 const maxStates = 60_000;
 
 export const exploration: Net = {
   name: 'exploration',
-  what: `\`raftwright explore\`, ${maxStates} states of each world`,
+  what: `\`raftwright explore\`, ${maxStates} states of each model ("world")`,
   isRandom: false,
   reaches: isOfCore,
   async run(build, { known, isQuick }) {
@@ -20,7 +20,7 @@ export const exploration: Net = {
       { processorSeconds: 1200 },
     );
     if (end !== null) return { by: end };
-    if (stdout === '') return { by: stderr.split('\n')[0] ?? 'nothing was said' };
+    if (stdout === '') return { by: stderr.split('\n')[0] ?? 'no output' };
     const found = stdout
       .trimEnd()
       .split('\n')

@@ -1,4 +1,4 @@
-/** Real members of the store under faults: `raftwright test -w store`. */
+/** Fault injection on real store processes: `raftwright test -w store`. */
 
 import { join } from 'node:path';
 import { runNode } from '../child.ts';

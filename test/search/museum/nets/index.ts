@@ -1,4 +1,4 @@
-/** All nets, in the order in which they are named. To add one: net.ts, and a line here. */
+/** All detectors, in the order of the README's columns. To add one, implement `Detector` and list it here. */
 
 import type { Net } from '../net.ts';
 import { crashes } from './crashes.ts';

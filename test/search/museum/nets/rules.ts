@@ -1,4 +1,4 @@
-/** The scenarios: each shows one rule of Raft, with the trace of what the cluster did. */
+/** Runs the scenarios. Each tests one rule of Raft, and compares the cluster's trace with a recorded one. */
 
 import { runNode } from '../child.ts';
 import type { ScenarioFailure } from '../inside/rules.ts';
@@ -24,7 +24,7 @@ export const rules: Net = {
   },
 };
 
-/** The scenario of the rule itself, or else one whose expectation fails, or whose trace does. */
+/** Prefers the scenario that the bug names, then one with a failed expectation, then one whose trace differs. */
 function theMostTelling(failures: readonly ScenarioFailure[], known: string | null): Catch | null {
   const pathOf = ({ path }: ScenarioFailure): string => path.replace(/\.txt$/, '');
   const best =

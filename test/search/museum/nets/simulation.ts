@@ -3,7 +3,7 @@
 import { runNode } from '../child.ts';
 import { type Build, type Catch, isOfIdentity, isOfServer, type Net, type Task } from '../net.ts';
 
-/** A search that runs out of time counts as a catch, so each is at least ten times what a seed takes. */
+/** A timeout counts as a detection, so each limit is at least ten times the usual CPU time of a seed. */
 const secondsPerSeed = 5;
 const secondsPerStoreSeed = 50;
 
@@ -12,7 +12,7 @@ async function simulate(
   { seeds, known, isQuick }: Task,
   flags: readonly string[],
 ): Promise<Catch | null> {
-  // An exhibit says within how many seeds; which of them it is changes with every draw of chance.
+  // A bug names a number of seeds, not one seed, because any change in the use of the RNG changes which seed fails.
   const count = isQuick && known !== null ? Number(known) : seeds;
   const args = ['simulate', '--seeds', `1..${count}`, '--max-failures', '1', '--json'];
   const seconds = flags.includes('--store') ? secondsPerStoreSeed : secondsPerSeed;
@@ -38,7 +38,7 @@ const isSimulated = (file: string): boolean => !isOfServer(file) && !isOfIdentit
 
 export const simulation: Net = {
   name: 'simulation',
-  what: '`raftwright simulate`, without the specification: invariants, answers, coming to rest',
+  what: '`raftwright simulate`, without the specification: invariants, client responses, convergence',
   isRandom: true,
   reaches: isSimulated,
   run: (build, task) => simulate(build, task, ['--jobs', '1', '--no-specification']),
@@ -62,7 +62,7 @@ export const accidents: Net = {
 
 export const simulatedStore: Net = {
   name: 'simulated store',
-  what: '`raftwright simulate --store`: whole clusters with tiny thresholds, against a plain model',
+  what: '`raftwright simulate --store`: whole clusters with tiny thresholds, against a reference model',
   isRandom: true,
   reaches: isOfServer,
   run: (build, task) => simulate(build, task, ['--store', '--jobs', '1']),

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { runNode } from '../child.ts';
 import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
 
-/** A net of its own. */
+/** The `crashes` detector runs these tests. */
 const excluded = 'persistence/file-store-crashes.integration.test.js';
 
-/** Of one story, and of all; some are told on a real disk. */
+/** CPU time limits for one test and for all tests. Some tests use a real disk. */
 const processorSeconds = 600;
 const processorSecondsOfAll = 3000;
-/** None of these uses a disk. */
+/** The selected tests of the store do not use a disk. */
 const processorSecondsOfStore = 120;
 
-/** @param places folders of test, or files in them without their ending */
+/** @param places folders of test, or files in them without the `.test.ts` suffix */
 function testsOf(
   name: string,
   places: readonly string[],
@@ -33,7 +33,7 @@ function testsOf(
         build,
         [
           '--test-reporter=tap',
-          // What a failed test leaves behind may go on for ever.
+          // A failed test may leave handles that keep the process alive.
           '--test-force-exit',
           ...(isNarrow ? [`--test-name-pattern=^${escaped(name)}$`] : []),
           'dist/test/search/museum/inside/stories.js',
@@ -56,7 +56,7 @@ export const stories: Net = testsOf(
   processorSecondsOfAll,
 );
 
-/** Other tests of test/store/server start processes, which takes long. */
+/** Omits the other tests of test/store/server, which are slow because they start processes. */
 export const storeStories: Net = testsOf(
   'stories of the store',
   [
@@ -69,7 +69,7 @@ export const storeStories: Net = testsOf(
 
 export const identityStories: Net = testsOf(
   'stories of identity',
-  ['identity/founding.integration', 'identity/losses.integration', 'transport/tcp-lives'],
+  ['identity/bootstrap.integration', 'identity/data-loss.integration', 'transport/tcp-reconnects'],
   isOfIdentity,
   processorSeconds,
 );
@@ -93,7 +93,7 @@ function filesOf({ directory }: Build, place: string): string[] {
     .sort();
 }
 
-/** From the reporter's lines: "not ok 3 - name", and below it the location. */
+/** Parses failed tests from TAP output: a line "not ok 3 - name", followed by the location. */
 function failedStories(tap: string): string[] {
   const failed = tap.matchAll(
     /^not ok \d+ - (.+)\n[\s\S]*?location: '(.*?\/dist\/test\/(.*?)\.js)/gm,

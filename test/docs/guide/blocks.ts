@@ -44,7 +44,7 @@ const directivePattern =
  * The chapter with all its blocks regenerated.
  *
  * @param make generates the lines of a block; it is called for the blocks in order
- * @throws GuideFault naming file and line.
+ * @throws GuideError naming file and line.
  */
 export async function regenerateBlocks(
   path: string,

@@ -15,7 +15,7 @@ const definition = /^(?:export )?(?:async )?(?:function|const|class|interface|ty
 /** @throws Error when there is no such exhibit. */
 export function exhibitOf(number: number): Exhibit {
   const exhibit = exhibits.find((other) => other.number === number);
-  if (exhibit === undefined) throw new Error(`the museum has no exhibit ${number}`);
+  if (exhibit === undefined) throw new Error(`there is no seeded bug ${number}`);
   return exhibit;
 }
 

@@ -69,7 +69,7 @@ function exerciseProblems(sections: readonly Section[]): readonly string[] {
     const unknown = numbers.filter((number) => !exhibits.some((other) => other.number === number));
     return [
       ...(numbers.length === 0 ? [`the answer to "${title}" names no seeded bug`] : []),
-      ...unknown.map((number) => `the museum has no exhibit ${number}`),
+      ...unknown.map((number) => `there is no seeded bug ${number}`),
     ];
   });
   return isCount

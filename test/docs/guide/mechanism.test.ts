@@ -107,7 +107,7 @@ test('an invalid guide directive is rejected with its file and line', async () =
   assert.throws(() => blocksOf('a.md', 'x\n<!-- note to myself -->'), /a\.md:2/);
   assert.throws(() => blocksOf('a.md', '<!-- play -->\n\n```text\n```'), /a block of code/);
   await assert.rejects(generateBlock('<!-- show: it -->'), /unknown block kind "show"/);
-  await assert.rejects(generateBlock('<!-- exhibit: 9999 -->'), /no exhibit 9999/);
+  await assert.rejects(generateBlock('<!-- exhibit: 9999 -->'), /no seeded bug 9999/);
   await assert.rejects(
     generateBlock('<!-- code: src/raft/log.ts nothing -->'),
     /no definition of nothing/,
@@ -224,7 +224,7 @@ test('the chapter structure check reports each missing element', () => {
   assert.match(without('bug 1]'), /"One" names no seeded bug/);
   assert.match(
     formOf(validChapter.replace('Seeded bug 1', 'Seeded bug 999')).join(),
-    /no exhibit 999/,
+    /no seeded bug 999/,
   );
   assert.match(without('[Contents](README.md)'), /does not lead to README/);
   assert.match(

@@ -14,7 +14,7 @@ import { fold } from './wrap.ts';
 
 type Lines = readonly string[];
 
-/** @throws GuideFault when a block cannot be made. */
+/** @throws GuideError when a block cannot be made. */
 export async function regenerate({ path, text }: Chapter): Promise<string> {
   const maker = new BlockGenerator();
   try {

@@ -17,7 +17,7 @@ const path = 'topic/name.txt';
 const header = [
   '# rule: A rule is a sentence.',
   '# source: paper 5.2; dissertation 9.6',
-  '# code: src/raft/elections.ts answerVote, acceptVote',
+  '# code: src/raft/elections.ts handleVoteRequest, handleVoteResponse',
 ];
 
 /** Generates a value for an upper-case placeholder in a usage string. */

@@ -10,7 +10,7 @@ import { checkCounterWorkload, counterClaim } from './counter-check.ts';
 import { strictProtocol, validateInteger } from './strict-protocol.ts';
 import type { WorkloadDefinition } from './workload-definition.ts';
 
-/** @param leastDelta the smallest delta of an add; the greatest is 4 */
+/** @param minDelta the smallest delta of an add; the greatest is 4 */
 function counter(name: string, minDelta: number): WorkloadDefinition {
   return {
     name,

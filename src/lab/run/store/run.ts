@@ -183,7 +183,7 @@ class StoreTest {
   /**
    * Starts the members. Resolves to false if the store did not survive a bootstrap fault.
    *
-   * @throws MembersFailure when the store does not work without any fault
+   * @throws ClusterStartError when the store does not work without any fault
    */
   async #bootstrap(): Promise<boolean> {
     const { unexpectedExit: oneHasEnded } = this.#members;

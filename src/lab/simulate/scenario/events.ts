@@ -41,7 +41,7 @@ export class Journal {
   #events: Event[] = [];
   readonly #leftOut: Event[] = [];
 
-  /** @param onHappening called for each event when it happens, before the events nested inside */
+  /** @param onEvent called for each event when it happens, before the events nested inside */
   constructor(onEvent: (what: EventData) => void = () => {}) {
     this.#onEvent = onEvent;
   }

@@ -40,7 +40,7 @@ export interface Wait {
   readonly limitMs: number;
 }
 
-/** The origin of a write: see `Answering`. The member's own writes have neither an account nor a sender. */
+/** The origin of a write: see `RequestContext`. The member's own writes have neither an account nor a sender. */
 interface Origin {
   readonly account?: object;
   readonly sender?: object | undefined;

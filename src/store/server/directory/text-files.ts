@@ -13,7 +13,7 @@ export interface TextFiles {
   /**
    * Null if there is no such file.
    *
-   * @throws see `errorOfRead`
+   * @throws see `classifyReadError`
    */
   read(path: string): string | null;
   /** Replaces a file atomically and durably. */

@@ -45,7 +45,7 @@ export interface LocksOptions {
   readonly identity?: Identity | undefined;
   /** The client call on whose behalf the reads and writes are made. */
   readonly client?: object;
-  /** See `Answering`. */
+  /** See `RequestContext`. */
   readonly sender?: object | undefined;
 }
 

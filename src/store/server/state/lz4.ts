@@ -26,7 +26,7 @@ const slackBytes = 512;
 /** The result is valid until the next call. */
 export const compress: (input: string | Uint8Array) => Uint8Array = createCompression();
 
-/** @throws Error unless `block` is valid, and decompresses to at most `maxTextBytes` */
+/** @throws Error unless `block` is valid, and decompresses to at most `maxInputBytes` */
 export const decompress: (block: Uint8Array) => string = createDecompression();
 
 function createCompression(): (input: string | Uint8Array) => Uint8Array {

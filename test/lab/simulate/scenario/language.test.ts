@@ -21,7 +21,7 @@ import { repositoryFile } from '../../../support/process.ts';
 const header = [
   '# rule: A rule is a sentence.',
   '# source: paper 5.2, Figure 2; dissertation 9.6',
-  '# code: src/raft/elections.ts answerVote, acceptVote; src/raft/quorum.ts hasQuorum',
+  '# code: src/raft/elections.ts handleVoteRequest, handleVoteResponse; src/raft/quorum.ts hasQuorum',
   '',
 ];
 
@@ -43,8 +43,8 @@ test('parseScenario returns the rule, sources, code references and topic', () =>
   assert.deepEqual(
     code.map(({ file, name }) => `${file} ${name}`),
     [
-      'src/raft/elections.ts answerVote',
-      'src/raft/elections.ts acceptVote',
+      'src/raft/elections.ts handleVoteRequest',
+      'src/raft/elections.ts handleVoteResponse',
       'src/raft/quorum.ts hasQuorum',
     ],
   );

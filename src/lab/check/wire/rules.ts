@@ -21,7 +21,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     text: 'A node votes for at most one candidate in a term, also across a restart.',
     harm: 'Two leaders win the same term, and each overwrites writes that the other has confirmed.',
     paper: '§5.2',
-    guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+    guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
     hints: [
       'What has happened to the voter between its two votes?',
       'Only a higher term clears votedFor. Becoming a follower in the same term does not.',
@@ -44,7 +44,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     text: 'Only a majority of the votes of a term makes its leader, so a term has at most one.',
     harm: 'Two nodes lead the same term, and each overwrites writes that the other has confirmed.',
     paper: '§5.2',
-    guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+    guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
     hints: [
       'Which results has the leader counted?',
       'A result may arrive twice, or in a later election. Count voters, and only those of the current term.',
@@ -56,7 +56,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     text: 'An index and a term name one entry for ever, and a leader never changes its own entries.',
     harm: 'Nodes take different logs for equal, and give different answers for the same key.',
     paper: '§5.3',
-    guide: 'guide/03-the-log.md#two-entries-that-are-the-same-entry',
+    guide: 'guide/03-the-log.md#the-log-matching-property',
     hints: [
       'Compare the two messages. Entry k of a request has index prevLogIndex + k, counted from 1.',
       'prevLogTerm is the term of the entry at prevLogIndex. An entry keeps its term when it is sent on.',
@@ -159,7 +159,7 @@ export const snapshotRule: Rule = {
   text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',
   harm: 'Without snapshots the log fills the disk, and one with a wrong index loses writes. One without `compact` harms no client, but the grader cannot follow it.',
   paper: '§7',
-  guide: 'guide/06-snapshots.md#taking-one',
+  guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
     'Handle the message `compact` from `disk`.',
     'The map is the state at `lastApplied`, and the log may be longer.',

@@ -142,7 +142,7 @@ export const answerOwnEntry: StageRule = {
   text: 'A client gets a result only if its own entry is committed, not another at the same index.',
   harm: 'The client is told that its write has succeeded, but the write is gone.',
   paper: '§8',
-  guide: 'guide/04-commitment.md#who-learns-of-it',
+  guide: 'guide/04-commitment.md#how-nodes-learn-of-a-commit',
   hints: [
     'You were deposed while this client waited. Whose entry is at its index now?',
     'Remember the term with each waiting request, and compare it with that of the entry that you apply. An equal command or `msg_id` proves nothing, and neither does your role.',

@@ -73,7 +73,7 @@ export const oneVotePerTerm: StageRule = {
   text: 'A node votes for at most one candidate in a term.',
   harm: 'Two candidates win the same term. They put different commands at one index, and an acknowledged write gets lost.',
   paper: '§5.2',
-  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
     'Do you record the vote when you grant it, and look at the record before you grant one?',
     'Only a later term frees the vote. A message of the same term does not, and neither does a change of role, or time.',
@@ -87,7 +87,7 @@ export const repeatVote: StageRule = {
   text: "A candidate that has a node's vote gets it again when it asks again in that term.",
   harm: 'One lost answer can cost a whole election, while clients wait.',
   paper: '§5.2',
-  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
     'The first answer may have been lost. Is a second vote for the same candidate a second vote?',
     'Read step 2 of RequestVote in Figure 2: it accepts two values of `votedFor`.',
@@ -165,7 +165,7 @@ export const voteForYourself: StageRule = {
   text: 'A candidate votes for itself, and so for nobody else in that term.',
   harm: "Its vote counts twice, so two nodes can win one term and overwrite each other's writes.",
   paper: '§5.2',
-  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
     'You count your own vote. Do you also record it?',
     'Set `votedFor` after you have entered the new term, because entering a term clears it. Keep it when you win.',
@@ -178,7 +178,7 @@ export const winByMajority: StageRule = {
   text: 'A candidate leads only when more than half of all nodes have granted it their vote.',
   harm: 'Both sides of a partition elect a leader, and the writes of one side get lost.',
   paper: '§5.2',
-  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
     'Work out your threshold for 3, 4 and 5 nodes. It must be 2, 3 and 3, with your own vote.',
     'Count against all nodes, not against the peers or those that have answered. A refusal is no vote.',
@@ -191,7 +191,7 @@ export const countVotersOnce: StageRule = {
   text: 'A vote counts once, however often it arrives.',
   harm: "A candidate wins with a minority. Two leaders of one term then overwrite each other's writes.",
   paper: '§5.2',
-  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: ['The network may deliver a message twice.', 'A counter cannot tell who has voted.'],
 };
 

@@ -11,7 +11,7 @@ export const copyTheMap: StageRule = {
   text: 'A snapshot is the map as it was at its index. Entries that are applied later do not change it.',
   harm: 'A node that starts from the snapshot applies entries twice. A cas that has failed then succeeds, and the maps differ.',
   paper: '§7',
-  guide: 'guide/06-snapshots.md#taking-one',
+  guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
     'Are the map in your snapshot and the map to which you apply entries the same object?',
     'Copy the map in three places: when you take a snapshot, when you install one, and after a restart.',
@@ -24,7 +24,7 @@ export const keepKeysAndValues: StageRule = {
   text: 'A snapshot has every key and every value exactly as the map has it.',
   harm: "After a restart or an InstallSnapshot, a client reads another key's value, or none.",
   paper: '§7',
-  guide: 'guide/06-snapshots.md#taking-one',
+  guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
     'The names in a JSON object are strings. What becomes of the keys 7 and "7" there?',
     'Use the JSON text of each key as its name, or a list of pairs. Keep 0, "", false and null.',
@@ -37,7 +37,7 @@ export const sendSnapshot: StageRule = {
   text: 'A leader sends InstallSnapshot to a follower that needs a deleted entry, until a result comes. Then it sends the entries behind it.',
   harm: 'The follower never catches up, so one more failure stops the cluster.',
   paper: '§7',
-  guide: 'guide/06-snapshots.md#sending-one',
+  guide: 'guide/06-snapshots.md#sending-a-snapshot',
   hints: [
     'Compare `nextIndex` with the index of your snapshot before each request.',
     'What do `matchIndex` and `nextIndex` become when the result arrives?',
@@ -63,7 +63,7 @@ export const keepChunksApart: StageRule = {
   text: 'A follower installs a snapshot only from all of its chunks, each once, and from no chunk of another snapshot.',
   harm: 'The follower crashes, or has a map that no log explains. When it leads, clients read old values, or none.',
   paper: '§7',
-  guide: 'guide/06-snapshots.md#sending-one',
+  guide: 'guide/06-snapshots.md#sending-a-snapshot',
   hints: [
     'A chunk may be lost, late or duplicated. Does this one fit those that you have?',
     'Remember `term` and `lastIncludedIndex` with the chunks that you collect. Compare both, and the `offset`, with each new chunk.',
@@ -155,7 +155,7 @@ export const saveSnapshot: StageRule = {
   text: 'A node saves a snapshot with the shortened log before it answers, and begins there after a restart.',
   harm: 'The writes in the snapshot are lost in a crash.',
   paper: '§7',
-  guide: 'guide/06-snapshots.md#taking-one',
+  guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
     'Put the map, its index and term, and the log into one `save`.',
     'After a restart, the map, `commitIndex` and `lastApplied` begin at the snapshot.',
@@ -168,7 +168,7 @@ export const askBeforeCampaigning: StageRule = {
   text: 'When its timer runs out, a node keeps its term and its vote, and sends every peer a PreVote for the term of its next election.',
   harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that gives up its vote can elect a second leader.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Send PreVote where you began an election, also when an election times out.',
     'It has the fields of RequestVote, with the term in which you would campaign, such as `currentTerm` + 1.',
@@ -181,7 +181,7 @@ export const countPreVotes: StageRule = {
   text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard a leader since. A pre-vote is no vote.',
   harm: 'A minority deposes a healthy leader, or no leader is elected.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Keep a set of the nodes that have granted, apart from your votes.',
     'Forget the set when you hear a leader, or when your term changes.',
@@ -196,7 +196,7 @@ export const countCurrentPreVotes: StageRule = {
   text: 'A node counts only the grants for the term that it asks for now.',
   harm: 'Old grants let a node raise its term, and depose a healthy leader.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'A grant may arrive after your term has changed, and you have asked again.',
     'Compare the term of a grant with the term of your latest PreVote.',
@@ -209,7 +209,7 @@ export const learnTermFromRefusal: StageRule = {
   text: 'A node adopts a later term from a refused pre-vote.',
   harm: 'The only node that could win asks for a term that is over, and clients wait for ever.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Only a result that grants has a term that nobody adopts.',
     'Your vote in the new term is free, also while you ask for pre-votes.',
@@ -222,7 +222,7 @@ export const grantPreVote: StageRule = {
   text: 'A node without a leader grants every pre-vote for a later term and an up-to-date log, and no other. A grant has the term of the request.',
   harm: 'No leader is elected, or a node that cannot win raises the term.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Compare the logs as in stage 7.',
     '`votedFor` does not matter here: several nodes may get a pre-vote.',
@@ -235,7 +235,7 @@ export const protectTheLeader: StageRule = {
   text: 'A node refuses a pre-vote while it leads, or has just heard a leader.',
   harm: 'One node with a bad link deposes a healthy leader again and again.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Remember when you last heard a leader.',
     'A leader hears no leader, so it needs a condition of its own.',
@@ -248,7 +248,7 @@ export const preVoteChangesNothing: StageRule = {
   text: 'A PreVote changes neither the term, nor the vote, nor the timer of its receiver.',
   harm: 'The question alone deposes a leader, or delays an election.',
   paper: null,
-  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Look at the code that adopts a higher term from every message.',
     'Do not share the part of RequestVote that gives the vote.',

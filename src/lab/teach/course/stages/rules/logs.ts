@@ -8,7 +8,7 @@ export const consistencyCheck: StageRule = {
   text: 'A follower refuses AppendEntries unless it has an entry of `prevLogTerm` at `prevLogIndex`.',
   harm: 'The leader believes that the logs agree. The nodes apply different commands, and clients see writes come and go.',
   paper: '§5.3',
-  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     'There are two reasons to refuse: the entry is missing, or it has another term. Both hold for heartbeats, too.',
     'Indexes begin at 1. If your list begins at 0, entry `prevLogIndex` is one place earlier.',
@@ -21,7 +21,7 @@ export const storeEntries: StageRule = {
   text: 'A follower stores the entries that it accepts, behind `prevLogIndex`, and accepts a request that matches its log.',
   harm: 'The leader counts a copy that does not exist, or cannot make one. A write gets lost, or is never answered.',
   paper: '§5.3',
-  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     "Store all of `entries`, each with its own term, which may be earlier than the request's.",
     'Indexes begin at 1. `prevLogIndex` may name any entry of your log, not only the last.',
@@ -60,7 +60,7 @@ export const describeOwnLog: StageRule = {
   text: "`prevLogIndex` and `prevLogTerm` name the leader's entry just before `entries`.",
   harm: 'Followers refuse for ever, or store commands at wrong indexes. Clients wait, or see different data on different nodes.',
   paper: '§5.3',
-  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     "Both follow from this follower's `nextIndex`. `prevLogTerm` is the term of that entry, and not your current term.",
     'Indexes begin at 1. `nextIndex` stays between 1 and your last index + 1, and is set again when you win.',
@@ -73,7 +73,7 @@ export const leaderAppendOnly: StageRule = {
   text: 'A leader never changes or deletes an entry of its log, and sends each as it was stored.',
   harm: 'One index and term stand for two commands, so the consistency check misses a difference, and the nodes diverge.',
   paper: '§5.3',
-  guide: 'guide/03-the-log.md#two-entries-that-are-the-same-entry',
+  guide: 'guide/03-the-log.md#the-log-matching-property',
   hints: [
     "An old entry keeps its term for ever, on a follower and in a later leader's messages.",
     'Is this entry the one that you stored at this index as a follower? Check the bounds of your slices.',
@@ -138,7 +138,7 @@ export const deleteConflicts: StageRule = {
   text: 'A follower deletes an entry that conflicts with a new one, and all that follow it.',
   harm: 'Commands of a deposed leader stay in the log and are applied. Clients see writes that were never committed.',
   paper: '§5.3',
-  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     'Compare the term of each entry of the request with that of your entry at the same index. Any other term is a conflict, whatever the commands are.',
     'At the first difference, cut the log there. Overwriting is not enough: the old entries behind the new ones must go, too.',
@@ -164,7 +164,7 @@ export const honestMatchIndex: StageRule = {
   text: 'If a result has `matchIndex`, that is the index at which the request ends.',
   harm: 'If it is too high, the leader counts a copy that does not exist, and a write can get lost. If it is too low, clients wait for a commit.',
   paper: '§5.3',
-  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     'Your log may go on with entries of a deposed leader.',
     'A request proves agreement only up to its own last entry.',

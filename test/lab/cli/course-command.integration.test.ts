@@ -129,3 +129,14 @@ test('Ctrl-C ends the program and its children', { skip: !existsSync('/proc/self
   // Wait until the process is gone, or a zombie.
   while (/\) [^Z]/.test((await run('cat', [`/proc/${pid}/stat`])).stdout));
 });
+
+test('course check prints a link to the cluster view when stage 12 fails', async () => {
+  const diagram = join(temporaryDirectory(), 'my diagram.html');
+  const skeleton = repositoryFile('course/skeletons/javascript/node.mjs');
+  const flags = ['--stage', '12', '--diagram', diagram, ...patient];
+  const { status, stdout } = await course('check', skeleton, ...flags);
+  assert.equal(status, 1);
+  const link = new URL(/^Cluster +(\S+)$/m.exec(stdout)?.[1] ?? assert.fail(stdout));
+  assert.equal(link.hash, '#cluster');
+  assert.match(readFileSync(link, 'utf8'), /<div id="cluster">/);
+});

@@ -84,6 +84,8 @@ export class Recording {
     const nodes = [...this.#nodes.keys()];
     // Spans exclude their end, and the faults are still active at the failure.
     const durationMs = atMs + 1;
+    // Without this, links would still appear busy after the nodes have stopped sending.
+    this.#traffic.advance(atMs - linkStepMs);
     this.#traffic.endStep();
     const history = {
       nodes,

@@ -17,7 +17,7 @@ export interface CheckFlags {
   readonly showsStderr: boolean;
   readonly hangSeconds: number;
   readonly diagram: string | null;
-  /** The command that checks the same program in the same way, with these flags. */
+  /** Builds the command line that repeats this check with additional flags. */
   again(flags: string): string;
 }
 
@@ -40,7 +40,7 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
   const upTo =
     values['up-to'] === undefined ? null : integerFlag('up-to', values['up-to'], 0, last);
   if ([only !== null, upTo !== null, values.extras].filter(Boolean).length > 1) {
-    throw new UsageError('give only one of --stage, --up-to and --extras');
+    throw new UsageError('--stage, --up-to and --extras are mutually exclusive');
   }
   const isChosen = ({ number, isExtra }: Stage): boolean =>
     only !== null ? number === only : upTo !== null ? number <= upTo : values.extras || !isExtra;
@@ -49,7 +49,7 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
   const seeded = wholeCluster(hasSeeds ? parseSeeds(values.seed, values.seeds) : undefined);
   const usual = chosen.find(({ number }) => number === seeded.number);
   if (hasSeeds && usual === undefined) {
-    throw new UsageError(`--seed and --seeds are for stage ${seeded.number}, which is left out`);
+    throw new UsageError(`--seed and --seeds apply only to stage ${seeded.number}, which is not selected`);
   }
   const kept = (['seed', 'seeds', 'hang-timeout', 'diagram'] as const).flatMap((name) => {
     const value = values[name];
@@ -82,7 +82,7 @@ function parse(args: readonly string[]) {
   } catch (error) {
     if (!(error instanceof UsageError) || !error.message.startsWith('Unknown')) throw error;
     const advice =
-      'A command with flags of its own comes last, after "--": check -- java -cp out Node';
+      'If your command has its own flags, put it last, after "--": check -- java -cp out Node';
     throw new UsageError(`${error.message}. See course --help. ${advice}`);
   }
 }

@@ -39,7 +39,7 @@ export async function checkCourse(args: readonly string[]): Promise<number> {
   // The nodes are in process groups of their own, so Ctrl-C does not reach them.
   const cleanUp = (): void => {
     check?.stop();
-    // Windows keeps a compiled program until its processes have ended.
+    // Windows locks an executable until its processes have exited, so retry.
     rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
     process.off('exit', cleanUp);
     for (const signal of signals) process.off(signal, onSignal);
@@ -79,7 +79,7 @@ class Check {
       onSlow: (node) => this.#tellOfWait(node),
       onStderr: flags.showsStderr ? (node, line) => this.#showStderr(node, line) : null,
     });
-    process.stderr.on('error', () => {}); // its reader may have left
+    process.stderr.on('error', () => {}); // the reader may have closed the pipe
   }
 
   stop(): void {
@@ -154,7 +154,7 @@ class Check {
     }
   }
 
-  /** What has passed, and what comes next. */
+  /** Summarizes the passed stages, and suggests the next step. */
   #outlook(): string {
     const numbers = this.#flags.stages.map(({ number }) => number);
     const last = numbers.at(-1) ?? 0;
@@ -188,14 +188,14 @@ class Check {
     if (this.#hasToldOfWait) return;
     this.#hasToldOfWait = true;
     this.#progress.clear();
-    const text = `Waiting for ${node}, which has not answered sync for some seconds. Does it flush stdout? Is it in a loop? After ${this.#flags.hangSeconds} s the grader says more (--hang-timeout).`;
+    const text = `Waiting for ${node}, which has not answered sync for some seconds. Does it flush stdout? Is it in a loop? After ${this.#flags.hangSeconds} s the grader gives up and prints a diagnosis (--hang-timeout).`;
     process.stderr.write(`${wrap(text, columns())}\n`);
   }
 
   #showStderr(node: string, line: string): void {
     // Lines for a slow reader would pile up in memory.
     if (process.stderr.writableLength > 1024 * 1024) {
-      if (this.#leftOutLines++ === 0) process.stderr.write('(too much; some lines are left out)\n');
+      if (this.#leftOutLines++ === 0) process.stderr.write('(too much output; some lines are omitted)\n');
       return;
     }
     this.#progress.clear();

@@ -1,4 +1,4 @@
-/** `raftwright course`: write Raft yourself, with a grader that explains. */
+/** `raftwright course`: creates a skeleton for a learner's Raft, and grades it. */
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { pagePath } from '../teach/course/files.ts';
@@ -19,14 +19,14 @@ named node, main or raft; default: the current directory.
 
       --stage N               check only this stage
       --up-to N               check stages 0 to N
-      --extras                check the extras, too
+      --extras                also check the optional stages 13 and 14
       --hint [N]              after a failure, show its first N hints; default: 1
       --stderr                show what the program writes to stderr
-      --seed N, --seeds A..B  the runs of the whole cluster in stage 12
-      --diagram FILE          the diagram of a failure; default: store/course/stage-NN.html
-      --hang-timeout SECONDS  the real time that one message may take; default: 30
+      --seed N, --seeds A..B  random seeds for the cluster runs of stage 12
+      --diagram FILE          where to write the failure diagram; default: store/course/stage-NN.html
+      --hang-timeout SECONDS  wall-clock limit for handling one message; default: 30
 
-Exit status: 0 all stages that were asked for pass, 1 one fails, 254 the command line is wrong, or
+Exit status: 0 if all selected stages pass, 1 if one fails, 254 if the arguments are invalid or
 the program cannot be compiled or started.
 `;
 
@@ -39,5 +39,5 @@ export function courseCommand(args: readonly string[]): Promise<number> | number
   }
   if (action === 'start') return startCourse(rest);
   if (action === 'check') return checkCourse(rest);
-  throw new UsageError(`the first word must be start or check\n${help().trimEnd()}`);
+  throw new UsageError(`the subcommand must be start or check\n${help().trimEnd()}`);
 }

@@ -27,7 +27,7 @@ export function startCourse(args: readonly string[]): number {
   const task = pagePath('course/01-a-single-node.md');
   const preparation = preparationOf(own);
   const paragraphs = [
-    `Write your Raft in ${own}. ${skeleton.wire} beside it has the input and output, and passes stage 0.`,
+    `Write your Raft in ${own}. ${skeleton.wire} in the same directory handles input and output, and passes stage 0.`,
     taskOf(task),
     `This task:     ${task}\nThe messages:  ${pagePath('course/wire.md')}\nThe course:    ${pagePath('course/README.md')}`,
     ...(preparation === null ? [] : [preparation]),
@@ -61,7 +61,7 @@ function copy(skeleton: Skeleton, directory: string): void {
   );
 }
 
-/** A page up to its list of things to read, without the marks of headings and links. */
+/** Returns a stage page up to its "Read" section, without Markdown heading and link syntax. */
 function taskOf(page: string): string {
   const [task = ''] = readFileSync(page, 'utf8').split('\n## Read');
   return task

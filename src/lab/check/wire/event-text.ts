@@ -15,7 +15,7 @@ export function describe(
   return [`${Math.round(happening.atMs)} ms`, who, say(happening, indexesIn(mistake))];
 }
 
-/** The indexes that a mistake names. Their entries are shown, however long a request is. */
+/** The log indexes that a violation mentions. Their entries are always printed, even if the request is truncated. */
 function indexesIn({ expected, came }: Mistake): number[] {
   return [...`${expected} ${came}`.matchAll(/\b(?:index|entry) (\d+)/g)].map(([, it]) =>
     Number(it),
@@ -29,7 +29,7 @@ function say(happening: Happening, named: readonly number[]): string {
     case 'crash':
       return `the grader crashes ${happening.node}`;
     case 'restart':
-      return `${happening.node} starts again, with what it has saved`;
+      return `${happening.node} restarts with its saved state`;
     case 'remark':
       return happening.text;
   }
@@ -46,14 +46,14 @@ function sayBody(body: Message['body'], named: readonly number[]): string {
   const { type, msg_id, in_reply_to, ...fields } = body;
   const isAnswer = /(Result|_ok|^error)$/.test(type);
   const id = isAnswer ? in_reply_to : msg_id;
-  // The envelope has the sender.
+  // Omit the sender's ID, which the route already shows.
   const words = Object.entries(fields)
     .filter(([name]) => name !== 'candidateId' && name !== 'leaderId')
     .map(
       ([name, value]) =>
         `${name}=${name === 'entries' ? sayEntries(body, named) : sayValue(value)}`,
     );
-  // The skeletons count from a random million.
+  // Abbreviate long IDs: the skeletons start `msg_id` at a large random number.
   const digits = `${id}`.replace(/^\d{4,}(\d{3})$/, '…$1');
   const number = typeof id === 'number' ? [`${isAnswer ? 're ' : ''}#${digits}`] : [];
   return escapeControls(excerpt([type, ...number, ...words].join(' '), 1500));

@@ -1,8 +1,8 @@
-/** All that has happened in a run, and the choice of the few happenings that explain a failure. */
+/** Records the events of a run, and selects the few that explain a failure. */
 
 import type { Happening, Message, Mistake } from './mistake.ts';
 
-/** A line that a node or a client has written. */
+/** A message sent by a node or a client. */
 export interface Line {
   readonly kind: 'message';
   readonly atMs: number;
@@ -11,10 +11,10 @@ export interface Line {
   arrivesMs: number | null;
 }
 
-/** A mistake, and the lines that prove it. It is thrown to end the run. */
+/** A rule violation with the events that prove it. Throwing it ends the run. */
 export class Breach extends Error {
   readonly mistake: Mistake;
-  /** The events that the mistake names come first, because a story may cut off the rest. */
+  /** Events that the violation mentions come first, because the failure trace may truncate this list. */
   readonly evidence: readonly Happening[];
 
   constructor(mistake: Mistake, evidence: readonly Happening[]) {
@@ -30,7 +30,7 @@ const minFaults = 5;
 
 export class Journal {
   readonly #happenings: Happening[] = [];
-  /** Faults and elections, which every story tells. */
+  /** Faults and elections, which every failure trace includes as context. */
   readonly #background: Happening[] = [];
   readonly #elections = new Set<Happening>();
 
@@ -45,7 +45,7 @@ export class Journal {
     if (this.#happenings.length > 2 * count) this.#happenings.splice(0, count);
   }
 
-  /** A second arrival becomes a line of its own, so that a story can show the duplicate. */
+  /** Records a delivery. A duplicate delivery becomes a separate event, so that the failure trace can show it. */
   arrive(line: Line, atMs: number): void {
     if (line.arrivesMs === null) line.arrivesMs = atMs;
     else
@@ -55,7 +55,7 @@ export class Journal {
       });
   }
 
-  /** The lines that have reached a node and match, in the order of their arrival. */
+  /** The matching messages that were delivered to a node, in arrival order. */
   arrivals(node: string, matches: (line: Line) => boolean = () => true): Line[] {
     return this.lines(
       (it) => it.message.dest === node && it.arrivesMs !== null && matches(it),
@@ -73,17 +73,17 @@ export class Journal {
     this.event(remark);
   }
 
-  /** The lines so far that match, in order. */
+  /** The matching messages, in the order they were sent. */
   lines(matches: (line: Line) => boolean): Line[] {
     return this.#happenings.filter((it): it is Line => it.kind === 'message' && matches(it));
   }
 
-  /** The last crash of a node that runs again, and its restart. */
+  /** The latest crash and restart events of a node that has restarted. */
   lastCrashOf(node: string): Happening[] {
     return this.#background.filter((it) => 'node' in it && it.node === node).slice(-2);
   }
 
-  /** The evidence, with the requests that it answers, among the latest faults and elections. */
+  /** Builds the failure trace: the evidence, the requests that it responds to, and the latest faults and elections. */
   story(evidence: readonly Happening[]): Happening[] {
     const requests = evidence.flatMap((it) => (it.kind === 'message' ? this.#requestFor(it) : []));
     const proof = [...new Set([...evidence, ...requests])].slice(0, maxEvidence);
@@ -95,7 +95,7 @@ export class Journal {
     const leftOut = this.#background.filter((it) => !told.has(it));
     const last = leftOut.at(-1);
     if (last === undefined) return story;
-    const text = `faults and elections up to ${last.atMs} ms are partly left out`;
+    const text = `some faults and elections up to ${last.atMs} ms are omitted`;
     return [{ kind: 'remark', atMs: 0, text }, ...story];
   }
 

@@ -1,4 +1,4 @@
-/** Reads the lines of a run. Their form is checked already. */
+/** Accessors for recorded messages, whose format has already been validated. */
 
 import type { Line } from './journal.ts';
 
@@ -22,7 +22,7 @@ export function termOf(line: Line): number {
   return Number(line.message.body['term']);
 }
 
-/** The fields of a command that count, as text. A program may add others. */
+/** Serializes a command's standard fields, ignoring any that the program has added. */
 export function showCommand(command: unknown): string {
   if (command === null || command === undefined) return 'no command';
   return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);

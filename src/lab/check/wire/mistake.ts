@@ -13,17 +13,17 @@ export interface Rule {
   readonly name: string;
   /** The rule in one sentence. */
   readonly text: string;
-  /** What goes wrong for a client without it. */
+  /** The consequence for clients if the rule is violated. */
   readonly harm: string;
   /** The section of the paper, such as `§5.2`, or null if the paper does not have the rule. */
   readonly paper: string | null;
   /** The page and section that explain the rule, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
   readonly guide: string;
-  /** From a nudge to the place of the error. None gives the code. */
+  /** Hints, from general to specific. None contains solution code. */
   readonly hints: readonly string[];
 }
 
-/** Something that has happened in a check, at a virtual time in milliseconds. */
+/** An event during a check, with its virtual time in milliseconds. */
 export type Happening = { readonly atMs: number } & (
   | { readonly kind: 'message'; readonly message: Message; readonly arrivesMs: number | null }
   | { readonly kind: 'crash' | 'restart'; readonly node: string }

@@ -1,4 +1,4 @@
-/** The rules of a whole cluster. The earlier stages check their causes; these are the effects. */
+/** Cluster-wide invariants. The earlier stages check the single-node rules that guarantee them. */
 
 import type { Rule } from './mistake.ts';
 
@@ -19,19 +19,19 @@ export const rules: Readonly<Record<Name, Rule>> = {
   vote: {
     name: 'no-second-vote',
     text: 'A node votes for at most one candidate in a term, also across a restart.',
-    harm: 'Two leaders win the same term, and each overwrites writes that the other has confirmed.',
+    harm: 'Two leaders win the same term, and each overwrites writes that the other has acknowledged.',
     paper: '§5.2',
     guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
     hints: [
       'What has happened to the voter between its two votes?',
       'Only a higher term clears votedFor. Becoming a follower in the same term does not.',
-      'If it has crashed: votedFor must be saved before the answer is written, and be read at the start.',
+      'If the voter crashed: save votedFor before replying, and restore it at startup.',
     ],
   },
   term: {
     name: 'term-never-falls',
     text: 'After a restart, a node has at least the term in which it has voted or accepted entries.',
-    harm: 'The node follows a leader that is replaced already, which then confirms writes that get lost.',
+    harm: 'The node follows a deposed leader, which then acknowledges writes that are later lost.',
     paper: 'Figure 2',
     guide: 'guide/08-durability.md#three-promises',
     hints: [
@@ -41,8 +41,8 @@ export const rules: Readonly<Record<Name, Rule>> = {
   },
   leader: {
     name: 'election-safety',
-    text: 'Only a majority of the votes of a term makes its leader, so a term has at most one.',
-    harm: 'Two nodes lead the same term, and each overwrites writes that the other has confirmed.',
+    text: 'A leader needs a majority of the votes of its term, so each term has at most one leader.',
+    harm: 'Two nodes lead the same term, and each overwrites writes that the other has acknowledged.',
     paper: '§5.2',
     guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
     hints: [
@@ -53,66 +53,66 @@ export const rules: Readonly<Record<Name, Rule>> = {
   },
   matching: {
     name: 'log-matching',
-    text: 'An index and a term name one entry for ever, and a leader never changes its own entries.',
-    harm: 'Nodes take different logs for equal, and give different answers for the same key.',
+    text: 'An index and a term uniquely identify an entry, and a leader never changes its own entries.',
+    harm: 'Nodes treat different logs as equal, and return different values for the same key.',
     paper: '§5.3',
     guide: 'guide/03-the-log.md#the-log-matching-property',
     hints: [
       'Compare the two messages. Entry k of a request has index prevLogIndex + k, counted from 1.',
-      'prevLogTerm is the term of the entry at prevLogIndex. An entry keeps its term when it is sent on.',
+      'prevLogTerm is the term of the entry at prevLogIndex. An entry keeps its term when it is replicated by a later leader.',
       'A follower may get a request twice, or late. Each entry must still land at its own index.',
     ],
   },
   majority: {
     name: 'committed-on-a-majority',
     text: 'An entry is committed only when a majority of the nodes has it.',
-    harm: 'A write is confirmed, and the next leader does not have it.',
+    harm: 'A write is acknowledged, and the next leader does not have it.',
     paper: '§5.3',
     guide: 'guide/04-commitment.md#the-rule',
     hints: [
       'Which results has the leader counted for this index?',
-      'A result confirms only the entries of its own request, and only in the term of that request.',
+      'A response acknowledges only the entries of its own request, and only in the term of that request.',
       'matchIndex starts at 0 in each term that the node leads.',
-      'As a follower, a node commits no further than the last entry that the request has checked.',
+      'A follower must not commit beyond the last entry that the AppendEntries request covers.',
     ],
   },
   committed: {
     name: 'leader-completeness',
     text: 'A committed entry is in the log of every later leader.',
-    harm: 'A write that was confirmed disappears.',
+    harm: 'An acknowledged write is lost.',
     paper: '§5.4',
     guide: 'guide/04-commitment.md#an-argument-with-a-hole',
     hints: [
-      'One of three things went wrong: the entry was committed too early, a node has lost it, or a voter has chosen a worse log than its own.',
+      'There are three possible causes: the entry was committed too early, a node lost it, or a node voted for a candidate with a less up-to-date log.',
       'Is the entry older than the term in which it was committed? Then see Figure 8. Else compare the RequestVote with what its voters had accepted.',
-      'Has a node crashed? It must save entries before it confirms them, and a leader before it counts itself.',
-      'Were messages late? A follower deletes entries only from a conflict on, and a leader ignores results of earlier terms.',
+      'Did a node crash? A follower must save entries before acknowledging them, and a leader before counting its own copy.',
+      'Were messages delayed? A follower truncates its log only at a conflict, and a leader ignores responses from earlier terms.',
     ],
   },
   answer: {
     name: 'answer-fits-request',
     text: 'A client gets the answer to its own request.',
-    harm: "A client takes another command's result for its own.",
+    harm: 'A client receives the result of a different command.',
     paper: '§8',
     guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
     hints: [
       'How does the node find the client that waits for an entry, or for a forwarded request?',
       'A later leader may put another command at the same index. Compare the term, too.',
-      "Different clients use the same msg_id. A forwarded request needs one of the node's own, and the answer the client's.",
+      "Different clients may use the same msg_id. Forward a request under a new msg_id, and restore the client's in the reply.",
       'After a restart, a node must not use its old msg_ids again: late answers would match them.',
     ],
   },
   linearizable: {
     name: 'linearizability',
-    text: 'Each request takes effect at most once, at one moment between its sending and its answer.',
-    harm: 'A client reads an old value, loses a confirmed write, or sees a write that was refused.',
+    text: 'Each request takes effect at most once, at a single point between its invocation and its response.',
+    harm: 'A client reads a stale value, loses an acknowledged write, or sees a write that was reported as failed.',
     paper: '§8',
     guide: 'guide/10-testing.md#what-clients-saw',
     hints: [
       'Look at the node that gave the last answer. Did it lead the latest term, and had it applied all that was committed?',
-      'An old value: a read needs a majority after it has arrived, as a write does. A lease is safe only if voters wait it out, also after a restart.',
-      'A lost write: answer only when the entry is applied, and only if it is still the same entry. A follower applies only entries that a request has checked.',
-      'A write too many: error 11 promises that the command never happens, and a request that is forwarded twice happens twice.',
+      'For a stale read: the leader must hear from a majority after the read arrives. A lease is safe only if nodes refuse to vote until it expires, even after a restart.',
+      "For a lost write: reply only when the entry is applied, and only if it has not been replaced. A follower applies only entries known to match the leader's log.",
+      'For an unexpected write: error 11 guarantees that the command is never executed, and a request that is forwarded twice is executed twice.',
     ],
   },
   progress: {
@@ -123,9 +123,9 @@ export const rules: Readonly<Record<Name, Rule>> = {
     guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
     hints: [
       'The last messages show where the cluster is stuck. Is there a leader, and do its followers accept its requests?',
-      'Terms that keep rising: draw a new timeout for each election, from a range of at least 100 ms, and do not restart the timer for a vote that you refuse.',
-      'The same refusal again and again: nextIndex must fall until the logs agree. Silence: a lost request must be sent again.',
-      'A healthy leader but no answer: the node must forward to the leader of the current term, and apply all that is committed.',
+      'If terms keep rising, choose a new timeout for each election, from a range of at least 100 ms, and do not restart the timer for a vote that you refuse.',
+      'If a follower keeps refusing, decrease nextIndex until the logs match. If nothing is sent, check that lost requests are retried.',
+      'If the leader is healthy but the client gets no reply, the node must forward to the leader of the current term, and apply all that is committed.',
     ],
   },
   catchUp: {
@@ -136,18 +136,18 @@ export const rules: Readonly<Record<Name, Rule>> = {
     guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
     hints: [
       'The last messages show where the leader and this follower are stuck.',
-      'The same refusal again and again: nextIndex must fall until the logs agree. Silence: a lost request must be sent again.',
-      'A leader goes on sending an entry after a majority has it.',
+      'If a follower keeps refusing, decrease nextIndex until the logs match. If nothing is sent, check that lost requests are retried.',
+      'A leader must keep replicating an entry to the remaining followers after a majority has it.',
     ],
   },
   storm: {
     name: 'no-message-storm',
-    text: 'The number of messages does not grow by itself.',
-    harm: 'The nodes are busy with each other, and clients wait ever longer.',
+    text: 'Messages must not trigger an ever-growing number of further messages.',
+    harm: 'Traffic between the nodes overloads them, and client latency keeps growing.',
     paper: null,
     guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
     hints: [
-      'Which message causes the next one, without an end?',
+      'Look for a message whose handler always sends another one.',
       'After a result, send again only to that follower, and only if it still lacks entries.',
     ],
   },
@@ -157,13 +157,13 @@ export const rules: Readonly<Record<Name, Rule>> = {
 export const snapshotRule: Rule = {
   name: 'take-snapshot',
   text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',
-  harm: 'Without snapshots the log fills the disk, and one with a wrong index loses writes. One without `compact` harms no client, but the grader cannot follow it.',
+  harm: 'Without snapshots the log fills the disk. A snapshot with a wrong index loses writes. Taking a snapshot without `compact` is safe, but the grader cannot track it.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
     'Handle the message `compact` from `disk`.',
     'The map is the state at `lastApplied`, and the log may be longer.',
     '`lastIncludedTerm` is the term of the entry at `lastApplied`: neither your current term, nor that of your last entry.',
-    'If the snapshot is right, look at what uses it: its index and term stand in for the last deleted entry, and the length of the log is no index.',
+    'If the snapshot is correct, check the code that uses it: its index and term replace those of the last deleted entry, and the log length is no longer the last index.',
   ],
 };

@@ -9,13 +9,13 @@ import { type AppendEntries, isOfType, requestOf, showCommand, termOf } from './
 import { type Happening, Mistake, type Rule } from './mistake.ts';
 import { rules, snapshotRule } from './rules.ts';
 
-/** A place in a leader's log: the term of its entry, and the first line that shows it. */
+/** The term of one entry in a leader's log, and the first message that revealed it. */
 interface Slot {
   readonly term: number;
   readonly line: Line;
 }
 
-/** The time of one leader, as its requests show it. */
+/** One node's leadership of one term, as inferred from its requests. */
 interface Leadership {
   readonly node: string;
   readonly term: number;
@@ -43,17 +43,17 @@ export class Watch {
   readonly #journal: Journal;
   readonly #onViolation: (violation: Breach) => void;
   readonly #reportedChecks = new Set<string>();
-  /** By term. A term has several only after a violation. */
+  /** The leaders of each term. A term has more than one only after a violation. */
   readonly #leaderships = new Map<number, Leadership[]>();
-  /** By node and term: its granted vote, or its own request for votes. */
+  /** Each node's first vote in each term: a granted vote, or its own RequestVote. */
   readonly #votes = new Map<string, Line>();
-  /** By candidate and term: the votes that have reached it, by voter. */
+  /** The votes that each candidate has received in each term, keyed by voter. */
   readonly #voters = new Map<string, Map<string, Line>>();
-  /** By node: its granted vote or accepted request with the highest term. */
+  /** Each node's highest-term response that granted a vote or accepted entries. */
   readonly #promises = new Map<string, Line>();
-  /** The same, as it was at the node's last crash. */
+  /** Each node's value in `#promises` at its last crash. */
   readonly #promisesBeforeCrash = new Map<string, Line>();
-  /** By index and term. */
+  /** All entries seen so far, keyed by index and term. */
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
 
@@ -103,7 +103,7 @@ export class Watch {
   crashed(node: string): void {
     const promise = this.#promises.get(node);
     if (promise !== undefined) this.#promisesBeforeCrash.set(node, promise);
-    // Figure 2 demands a save only before an answer, so a node may forget that it was a candidate.
+    // Figure 2 requires persistence only before responding to an RPC, so a node may forget its own candidacy.
     for (const [key, { message }] of this.#votes) {
       if (message.src === node && message.body.type === 'RequestVote') this.#votes.delete(key);
     }
@@ -162,7 +162,7 @@ export class Watch {
     return leader;
   }
 
-  /** The entry reached a majority before any snapshot had it, so a snapshot adds no holder that counts. */
+  /** Snapshots are not counted as copies: an entry must reach a majority before a snapshot can include it. */
   #checkSnapshot(line: Line): void {
     const leader = this.#leadershipOf(line);
     const index = Number(line.message.body['lastIncludedIndex']);
@@ -303,7 +303,8 @@ export class Watch {
       `that ${leader.node}, the leader of term ${leader.term}, has the entry of term ${known.slot.term} ` +
       `at index ${index}, which ${known.by.node} has committed in term ${known.by.term}`;
     const votes = this.#votesIn(leader.term);
-    // For each voter: how it got the entry, and the last request before its vote, which may have taken it away.
+    // For each voter, include the request that delivered the entry, and the last request before its vote, which may
+    // have truncated the entry.
     const logs = votes.flatMap(({ message, atMs }) => {
       const got = this.#journal.arrivals(
         message.src,
@@ -321,7 +322,7 @@ export class Watch {
   }
 }
 
-/** Returns the first value that the key was given. */
+/** Stores the value unless the key is present, and returns the stored value. */
 function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
   if (!map.has(key)) map.set(key, value);
   return map.get(key) ?? value;

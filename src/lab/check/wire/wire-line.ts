@@ -1,4 +1,4 @@
-/** Reads a line of a node's stdout as JSON, or says what it is instead. */
+/** Parses a line of a node's stdout as JSON, and diagnoses common formatting errors. */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { Mistake, type Rule } from './mistake.ts';
@@ -9,12 +9,12 @@ export type JsonObject = { readonly [field: string]: Json };
 /** `JSON.stringify` overflows the stack some way beyond this. */
 const maxDepth = 500;
 
-/** The beginning of a text that may be long. */
+/** Truncates a string to `length` characters. */
 export function excerpt(text: string, length = 300): string {
   return text.length <= length ? text : `${text.slice(0, length)}…`;
 }
 
-/** A mistake that quotes the line which has it. */
+/** Creates a violation that quotes the offending line. */
 export function mistakeIn(line: string, rule: Rule, expected: string, came: string): Mistake {
   return new Mistake(rule, expected, `${came}:\n  ${excerpt(line)}`);
 }
@@ -48,7 +48,7 @@ function isDeeper(value: unknown, depth: number): boolean {
   return depth === 0 || Object.values(value).some((part) => isDeeper(part, depth - 1));
 }
 
-/** The first that fits counts. */
+/** Common formatting errors with their diagnoses. The first match is used. */
 const lookalikes: readonly (readonly [RegExp, string])[] = [
   [/^\uFEFF/, 'a byte order mark before the message; write UTF-8 without one'],
   [/\0/, 'text with zero bytes, as in UTF-16; write UTF-8'],
@@ -75,8 +75,8 @@ const lookalikes: readonly (readonly [RegExp, string])[] = [
 
 function describe(line: string, value: Json | undefined): string {
   if (typeof value === 'string' && value.startsWith('{')) return 'JSON that was encoded twice';
-  // The patterns take more than linear time.
+  // Limit the input, because the patterns take superlinear time.
   const start = line.slice(0, 2000);
   const known = lookalikes.find(([pattern]) => pattern.test(start));
-  return known?.[1] ?? 'text that is no message; debugging text belongs on stderr';
+  return known?.[1] ?? 'text that is not a JSON message; debugging text belongs on stderr';
 }

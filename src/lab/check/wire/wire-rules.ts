@@ -8,7 +8,7 @@ function rule(name: string, section: string, rest: Pick<Rule, 'text' | 'harm' | 
 
 export const keepRunning: Rule = rule('keep-running', 'the-process', {
   text: 'A node runs until its input ends.',
-  harm: 'The same message ends every node that gets it, and then no client gets an answer.',
+  harm: 'The same message crashes every node that receives it, and the cluster becomes unavailable.',
   hints: [
     'Read the end of its stderr: most languages name the line that has failed. --stderr shows all of it.',
     'Read lines in a loop. Ignore types and fields that you do not know.',
@@ -21,7 +21,7 @@ export const answerSync: Rule = rule('answer-sync', 'sync', {
   harm: 'A node that is stuck answers no client.',
   hints: [
     'Print to stderr before and after you handle a message, and run the check with --stderr.',
-    'A handler must not wait for an answer or for time. Note what is pending, return, and go on when the answer or a tick comes.',
+    'A handler must not block on a reply or a timer. Record the pending work and return, then continue when the reply or a tick arrives.',
     'If the program is only slow, for example under a debugger, raise --hang-timeout.',
   ],
 });
@@ -46,7 +46,7 @@ export const noFlood: Rule = rule('no-flood', 'limits', {
 
 export const ticksOnly: Rule = rule('time-is-a-message', 'time', {
   text: 'A node acts only while it handles a message, and takes its time from ticks.',
-  harm: 'None by itself. But the grader cannot control real time or threads, so it cannot judge such a node.',
+  harm: 'Clients are not affected. But the grader cannot control real time or threads, so it cannot check such a node.',
   hints: [
     'Remove timers, sleeps, threads and calls of the system clock from your Raft.',
     'Keep the `now` of the last tick. A timer is a deadline in a variable, which each tick compares with `now`.',
@@ -72,10 +72,10 @@ export const messageForm: Rule = rule('form-of-a-message', 'messages', {
 });
 
 export const addresses: Rule = rule('src-and-dest', 'the-envelope', {
-  text: 'A node sends under its own name, to a node of its cluster or to a client.',
+  text: 'A node uses its own ID as `src`, and a cluster member or a client as `dest`.',
   harm: 'The message or its answer goes to the wrong place, and the client waits in vain.',
   hints: [
-    'The names come with `init`, and differ from run to run.',
+    'Node IDs are given in `init`, and differ between runs.',
     'An answer swaps `src` and `dest` of the request.',
   ],
 });

@@ -1,4 +1,4 @@
-/** Checks the form of what a node writes, as docs/learn/course/wire.md describes it. */
+/** Validates a node's output against the wire format in docs/learn/course/wire.md. */
 
 import { nearest } from '../../../common/options.ts';
 import { isJsonObject, type Json } from '../../../machine/json.ts';
@@ -8,8 +8,8 @@ import { addresses, indexFromOne, inReplyTo, messageForm } from './wire-rules.ts
 
 /** The JSON types of fields. An `index` is not negative, and `self` is the name of the sender. */
 const kinds = {
-  integer: 'a whole number',
-  index: 'a whole number',
+  integer: 'an integer',
+  index: 'an integer',
   boolean: 'true or false',
   string: 'a string',
   self: 'a string',
@@ -26,7 +26,7 @@ interface Form {
   readonly fields: Fields;
   /** Fields that may be missing or null. */
   readonly optional?: Fields;
-  /** An answer has `in_reply_to`. Maelstrom refuses further fields in a closed one. */
+  /** Set for responses, which need `in_reply_to`. `closed` means that Maelstrom rejects additional fields. */
   readonly answer?: 'open' | 'closed';
 }
 
@@ -47,7 +47,7 @@ const voteResult: Form = {
   answer: 'open',
 };
 
-/** All that a node may write, by type. */
+/** The schema of each message type that a node may send. */
 export const forms: ReadonlyMap<string, Form> = new Map<string, Form>([
   ['init_ok', { to: 'client', fields: {}, answer: 'closed' }],
   ['sync_ok', { to: 'grader', fields: {}, answer: 'open' }],
@@ -111,7 +111,7 @@ const isClient = (name: string): boolean => /^c\d+$/.test(name);
 
 const show = (value: Json | undefined): string => excerpt(JSON.stringify(value ?? null), 60);
 
-/** Follows one process: what it is told decides what it may write. */
+/** Validates the output of one process. It tracks the input too, because that determines which output is valid. */
 export class WireCheck {
   #id = '';
   #nodes: readonly unknown[] = [];
@@ -121,7 +121,7 @@ export class WireCheck {
   readonly #asked = new Map<string, Set<unknown>>();
   #line = '';
 
-  /** Notes a message that the node gets. */
+  /** Records a message delivered to the node. */
   told({ src, body }: Message): void {
     if (body.type === 'init') {
       this.#id = String(body['node_id']);
@@ -135,7 +135,7 @@ export class WireCheck {
   /**
    * Reads a line that the node has written.
    *
-   * @throws Mistake if it is not a message of the wire
+   * @throws RuleViolation if the line does not match the wire format
    */
   read(line: string): Message {
     this.#line = line;
@@ -168,7 +168,7 @@ export class WireCheck {
   }
 
   #checkAddresses({ src, dest, body: { type } }: Message, { to }: Form): void {
-    // A node may pass a request on as it came.
+    // A node may forward a request with its original `src`.
     if (src !== this.#id && !(commands.has(type) && (isClient(src) || this.#nodes.includes(src)))) {
       this.#fail(addresses, `"src": "${this.#id}", the node_id of init`, `"src": ${show(src)}`);
     }
@@ -191,7 +191,7 @@ export class WireCheck {
       this.#fail(inReplyTo, expected, missing(body, 'in_reply_to'));
     }
     this.#checkFields(type, body, { in_reply_to: 'integer' });
-    // A log can carry a client's request to another node, or beyond a restart.
+    // A node may reply to a client request that it knows only from the log, for example after a restart.
     const mustBeAsked = form.to !== 'grader' && (form.to !== 'node or client' || this.#isAlone);
     if (mustBeAsked && asked?.has(body['in_reply_to']) !== true) {
       const came = `${excerpt(dest)} has sent no request with the msg_id ${body['in_reply_to']}`;
@@ -270,7 +270,7 @@ function isOfKind(value: Json, kind: keyof typeof kinds): boolean {
   }
 }
 
-/** Names that people use instead, in lower case and without underscores. */
+/** Common wrong names for each field, in lower case and without underscores. */
 const synonyms: { readonly [name: string]: RegExp } = {
   src: /^(source|from|sender)$/,
   dest: /^(dst|destination|to)$/,
@@ -282,7 +282,7 @@ const synonyms: { readonly [name: string]: RegExp } = {
   in_reply_to: /^replyto$/,
 };
 
-/** Says what an object has instead of a field. */
+/** Describes a missing field, and suggests a rename if the object has a similar one. */
 function missing(object: JsonObject, name: string): string {
   const known = [...forms.values()].flatMap(({ fields }) => Object.keys(fields));
   const instead = Object.keys(object).find((other) => {
@@ -295,7 +295,7 @@ function missing(object: JsonObject, name: string): string {
   return `no "${name}"; it must also be there when it is false, 0, empty or null`;
 }
 
-/** Says what a value of the wrong type is. */
+/** Describes a value of the wrong type, with advice for common causes. */
 function misfit(value: Json, kind: keyof typeof kinds): string {
   if (value === null && kind === 'entries') {
     return 'null; an empty list is [], but Go writes a nil slice as null';

@@ -1,4 +1,4 @@
-/** One process of the learner's program. Whatever it does, it costs bounded time and memory. */
+/** Runs one process of the learner's program, with limits on its response time and output. */
 
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { isWindows } from '../../../common/is-windows.ts';
@@ -22,7 +22,7 @@ export interface Command {
 export interface ProcessOptions {
   readonly command: Command;
   readonly clock: Clock;
-  /** The node hangs if it needs this long for one message. */
+  /** The time limit for one message, after which the node is considered hung. */
   readonly hangSeconds: number;
   /** Called once if the node needs a few seconds for one message. */
   readonly onSlow: (node: string) => void;
@@ -31,15 +31,15 @@ export interface ProcessOptions {
 
 const megabyte = 1024 * 1024;
 const maxLineBytes = 4 * megabyte;
-/** For one message of input. */
+/** The output limit per input message. */
 const maxLines = 10_000;
-/** For the life of a process, because a stage may keep all that a node sends and saves. */
+/** A limit per process, because a stage may keep everything that a node sends and saves in memory. */
 const maxStdoutBytes = 128 * megabyte;
-/** For one delivery. */
+/** A limit per call of `deliver`. */
 const maxStderrBytes = 32 * megabyte;
 const keptStderrBytes = 4096;
 const slowSeconds = 3;
-/** For the last output of a process that has ended, or whose input was closed. */
+/** How long to wait for remaining output after the process exits or its stdin is closed. */
 const graceSeconds = 2;
 
 const env = {
@@ -54,7 +54,7 @@ const env = {
 
 interface Delivery {
   readonly messages: readonly Message[];
-  /** For each message that the node has finished. */
+  /** The output for each message that the node has finished handling. */
   readonly outputs: Message[][];
   readonly resolve: (outputs: Message[][]) => void;
   readonly reject: (mistake: Mistake) => void;
@@ -70,7 +70,7 @@ export class ChildProcess implements NodeProcess {
   readonly #exited: Promise<void>;
   #name = 'the node';
   #delivery: Delivery | null = null;
-  /** What the node has written for the message that it handles. */
+  /** The output so far for the current input message. */
   #output: Message[] = [];
   /** The number of `sync`s that the node has answered, which is the `msg_id` of the last one. */
   #synced = 0;
@@ -78,9 +78,9 @@ export class ChildProcess implements NodeProcess {
   #lineBytes = 0;
   #stderrBytes = 0;
   #lastStderr = '';
-  /** Counted by a timer, so that a suspended grader does not take its own pause for a hang. */
+  /** Counted in timer callbacks, so that suspending the grader is not mistaken for a hung node. */
   #waitedSeconds = 0;
-  /** Set when the node has not answered in time, with what it had written. */
+  /** Set when the node times out. `unfinished` is its incomplete output line. */
   #hang: { readonly unfinished: string; isFlushed: boolean } | null = null;
   #exit: string | null = null;
   #mistake: Mistake | null = null;
@@ -109,7 +109,7 @@ export class ChildProcess implements NodeProcess {
       };
       this.#child.on('error', (error) => onExit(`could not be started (${error.message})`));
       this.#child.on('exit', (status, signal) =>
-        onExit(signal === null ? `ended with status ${status}` : `was ended by ${signal}`),
+        onExit(signal === null ? `exited with status ${status}` : `was killed by ${signal}`),
       );
     });
     this.#child.on('close', () => this.#failEnded());
@@ -135,7 +135,7 @@ export class ChildProcess implements NodeProcess {
     });
   }
 
-  /** A delivery that is under way never ends. */
+  /** Kills the process. The promise of a pending delivery never settles. */
   stop(): Promise<void> {
     this.kill();
     this.#isStopped = true;
@@ -148,7 +148,7 @@ export class ChildProcess implements NodeProcess {
   /** Kills the process and its children. */
   kill(): void {
     const { pid } = this.#child;
-    // After the exit, the number may be that of another process.
+    // After the exit, the PID may have been reused.
     if (pid === undefined || this.#exit !== null) return;
     if (isWindows()) return this.#killOnWindows(pid);
     try {
@@ -172,10 +172,10 @@ export class ChildProcess implements NodeProcess {
     void this.stop();
   }
 
-  /** The message that the node handles, as a line of an explanation. */
+  /** Quotes the current input message, for use in an error message. */
   get #handling(): string {
     const message = this.#delivery?.messages[this.#delivery.outputs.length];
-    return message === undefined ? '' : `\nIt had got:\n  ${excerpt(JSON.stringify(message))}`;
+    return message === undefined ? '' : `\nIt was handling:\n  ${excerpt(JSON.stringify(message))}`;
   }
 
   get #stderr(): string {
@@ -226,10 +226,10 @@ export class ChildProcess implements NodeProcess {
     const isSync = message.body.type === 'sync_ok';
     if (isSync && (delivery === null || message.body['in_reply_to'] !== this.#synced + 1)) {
       const expected = `one sync_ok for each sync, in order; the next has "in_reply_to": ${this.#synced + 1}`;
-      throw mistakeIn(line, rules.answerSync, expected, 'another one');
+      throw mistakeIn(line, rules.answerSync, expected, 'an unexpected sync_ok');
     }
     if (delivery === null) {
-      const came = 'a message after it, as from a timer or another thread';
+      const came = 'a message after sync_ok, probably from a timer or another thread';
       throw mistakeIn(line, rules.ticksOnly, 'sync_ok is the last line until the next input', came);
     }
     if (!isSync) {
@@ -279,7 +279,7 @@ export class ChildProcess implements NodeProcess {
     const silence = `no sync_ok from ${this.#name} for ${this.#options.hangSeconds} s`;
     const expected = 'sync_ok as soon as the node has handled a message';
     if (hang.isFlushed) {
-      const came = `${silence}. It came when the input was closed. So stdout is not flushed, or the program waits for more input than one line.`;
+      const came = `${silence}. It arrived only after stdin was closed. So stdout is not flushed, or the program waits for more input than one line.`;
       return new Mistake(rules.flushOutput, expected, came);
     }
     const unfinished = hang.unfinished || this.#lines.unfinished;
@@ -289,8 +289,8 @@ export class ChildProcess implements NodeProcess {
     }
     const cause =
       this.#exit === null
-        ? 'It did not end when its input was closed: it is in an endless loop, or waits for something.'
-        : 'It ended when its input was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for an answer inside a handler.';
+        ? 'It did not exit when stdin was closed: it is in an endless loop, or blocked.'
+        : 'It exited when stdin was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for an answer inside a handler.';
     const came = `${silence}. ${cause}${this.#handling}${this.#stderr}`;
     return new Mistake(rules.answerSync, expected, came);
   }

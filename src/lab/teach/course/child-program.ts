@@ -1,4 +1,4 @@
-/** The learner's program as processes of the operating system. */
+/** Runs the learner's program as child processes. */
 
 import type { Message } from '../../check/wire/mistake.ts';
 import { ChildProcess, type ProcessOptions } from './child-process.ts';
@@ -11,16 +11,16 @@ export class ChildProgram implements Program {
   readonly #options: ProcessOptions;
   readonly #running = new Set<ChildProcess>();
   #lastInput: readonly Message[] = [];
-  /** A process started in advance, because a start takes longer than most scenes. */
+  /** A process spawned in advance, because startup takes longer than most checks. */
   #spare: ChildProcess | null = null;
-  /** A program that fails at its start gets no spare: the failure would race with the first message. */
+  /** Spares are spawned only after a first response, because a startup failure would race with the first message. */
   #hasAnswered = false;
 
   constructor(options: ProcessOptions) {
     this.#options = options;
   }
 
-  /** All input of the process that got the last message; empty if that was too much. */
+  /** The input of the most recently used process, or an empty list if it exceeded `maxKeptMessages`. */
   get lastInput(): readonly Message[] {
     return this.#lastInput.length <= maxKeptMessages ? this.#lastInput : [];
   }

@@ -1,6 +1,6 @@
 /**
- * A failure as a sequence diagram. Each step has a row, with its arrow beside its words. Each label
- * has a cell of a grid to itself, so none can cover another.
+ * Renders a failure as an HTML sequence diagram, with one row per event. Each label has its own grid cell, so labels
+ * cannot overlap. Failures of cluster runs also get the cluster view.
  */
 
 import { momentSection, momentStyle } from '../../../observe/pages/cluster/section.ts';
@@ -13,9 +13,9 @@ import { type Arrow, lanesOf, type Row, rowsOf, type Standing } from './failure-
 import { failureStyle } from './failure-style.ts';
 import type { Failure, Stage } from './stage.ts';
 
-const legend = `<p class="soft">Time runs down, one row for each step. A lane has a role where a step
-shows it, and between two steps that show the same. Elsewhere the steps do not tell the role. × is a
-lost message. A dashed arrow is under way: it arrives in a later row, or not before the failure.</p>`;
+const legend = `<p class="soft">Time runs downwards, one row per step. A node's role is drawn only
+where a step reveals it, and between two steps that reveal the same role. × marks a lost message.
+A dashed arrow is a message in flight: it arrives in a later row, or not before the failure.</p>`;
 
 /** The page as HTML. */
 export function failureDiagram(stage: Stage, failure: Failure): string {
@@ -29,8 +29,8 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
     fact('Rule', rule.text),
     fact('Situation', failure.situation),
     fact('Expected', expected),
-    fact('Came', came),
-    fact('Harm', rule.harm),
+    fact('Actual', came),
+    fact('Impact', rule.harm),
     replay === undefined
       ? ''
       : `<div id="cluster"><h2>The cluster at the failure</h2>${momentSection()}</div>`,

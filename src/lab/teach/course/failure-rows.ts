@@ -1,6 +1,6 @@
 /**
- * The rows and lanes of a failure's diagram. A story leaves much out, and the grader cannot see into
- * a node. So a lane has a role only at a step that shows it, and between two that show the same.
+ * Computes the rows and lanes of a failure diagram. The trace is incomplete, and the grader cannot see a node's state.
+ * A role is therefore drawn only at a step that reveals it, and between two steps that reveal the same role.
  */
 
 import { describe } from '../../check/wire/event-text.ts';
@@ -11,7 +11,7 @@ export interface Standing {
   readonly lane: string;
   /** Null if the step shows only the term. */
   readonly role: 'leader' | 'candidate' | 'pre-candidate' | 'follower' | 'down' | 'starts' | null;
-  /** For a pre-candidate, the term for which it asks. */
+  /** For a pre-candidate, this is the proposed term. */
   readonly term: number | null;
 }
 
@@ -24,13 +24,13 @@ export interface Arrow {
 }
 
 export interface Row {
-  /** Counted from 1. Null in the row of a late arrival. */
+  /** The step number, starting at 1. Null for a row that shows a delayed arrival. */
   readonly step: number | null;
   readonly words: ReturnType<typeof describe>;
   readonly arrow: Arrow | null;
-  /** The standing that begins in this row. */
+  /** The role and term that a node enters in this row. */
   label: Standing | null;
-  /** The standings that hold in this row. */
+  /** The known roles and terms in this row. */
   readonly bars: Standing[];
 }
 
@@ -39,7 +39,7 @@ type Sending = Extract<Happening, { readonly kind: 'message' }>;
 /** All clients share a lane. */
 const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name);
 
-/** The clients, each node that a step or a text names, and the disk. */
+/** Returns the lane names: the clients, each node that the failure mentions, and the disk. */
 export function lanesOf({ story, situation, mistake }: Failure): string[] {
   const texts = [situation, mistake.expected, mistake.came];
   const nodesIn = (text: string): string[] => text.match(/\bn\d+\b/g) ?? [];
@@ -137,7 +137,7 @@ function roleOf(body: Message['body']): Standing['role'] {
   return body['success'] === true || body['voteGranted'] === true ? 'follower' : null;
 }
 
-/** A row that shows a standing. */
+/** A row that reveals a node's role or term. */
 interface Proof {
   readonly standing: Standing;
   readonly row: number;

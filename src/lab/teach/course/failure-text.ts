@@ -1,10 +1,10 @@
-/** A failure as text for a terminal. */
+/** Formats a failure for the terminal. */
 
 import { describe } from '../../check/wire/event-text.ts';
 import { pagePath } from './files.ts';
 import type { Failure, Stage } from './stage.ts';
 
-/** The terminal shows the end of a longer story. The diagram has all of it. */
+/** The terminal shows only this many of the last events. The diagram shows all of them. */
 const maxHappenings = 40;
 const labelWidth = 10;
 
@@ -34,7 +34,7 @@ export function failureText(stage: Stage, failure: Failure, showing: Showing): s
     [row('Rule', `${rule.text} (${source})`)],
     [row('Situation', failure.situation)],
     storyLines(failure, columns),
-    [row('Expected', expected), row('Came', came), row('Harm', rule.harm)],
+    [row('Expected', expected), row('Actual', came), row('Impact', rule.harm)],
     [
       line('Task', pagePath(`course/${stage.page}`)),
       line(isOfWire ? 'See' : 'Guide', pagePath(rule.guide)),

@@ -1,4 +1,4 @@
-/** Turns what the learner names into a command, and compiles it if it needs that. */
+/** Resolves the PROGRAM argument to a command, compiling the program if necessary. */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -22,9 +22,9 @@ import {
 } from './tools.ts';
 
 export interface Launch extends Command {
-  /** The executable for the bench and Maelstrom, as a word of a command. */
+  /** The shell-quoted `--bin` argument for the test harness and Maelstrom. */
   readonly bin: string;
-  /** What to do before they can run it, if anything. */
+  /** Instructions to follow before `bin` can be run, or null if it is ready. */
   readonly beforeBench: string | null;
 }
 
@@ -43,12 +43,12 @@ const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.
 
 const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
   bin: './run',
-  beforeBench: `They take one executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
+  beforeBench: `Both need a single executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
 });
 
 /**
  * @param words a file, a directory or a command, and then arguments
- * @param scratch a directory for what is compiled
+ * @param scratch a directory for compiler output
  * @throws LaunchFault
  */
 export function launchOf(words: readonly string[], scratch: string): Launch {
@@ -66,7 +66,7 @@ export function launchOf(words: readonly string[], scratch: string): Launch {
   const isCommandLine = args.length === 0 && (findInPath(head) !== null || isFile(head));
   if (isCommandLine) return { file: first, args: [], shell: true, ...byScript() };
   const what =
-    basename(first) === first ? 'is no file here, and no command in PATH' : 'does not exist';
+    basename(first) === first ? 'was not found in the current directory or in PATH' : 'does not exist';
   throw new LaunchFault(`${shellWord(first)} ${what}`);
 }
 
@@ -76,7 +76,7 @@ function mainFileOf(directory: string): string {
     .find(isFile);
   if (main !== undefined) return main;
   throw new LaunchFault(
-    `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Name your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
+    `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Specify your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
   );
 }
 
@@ -91,14 +91,14 @@ function launchFile(path: string, scratch: string): Launch {
   const fault = startFaultOf(path);
   const own = { bin: shellWord(path), beforeBench: fault && `They cannot start it yet: ${fault}` };
   if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...own };
-  // Another first line may name the Python of a virtual environment.
+  // Respect a custom shebang line, which may point to a virtual environment.
   if (extension === '.py' && (fault !== null || hasPlainPython(path))) {
     return { file: pythonFor(path), args: [file], ...own };
   }
   if (fault === null || isBatchFile(path)) return { file, args: [], ...own };
   if (!otherSources.test(extension)) throw new LaunchFault(fault);
   throw new LaunchFault(
-    `${path} is not a program yet. Compile it, and name the executable or the command that runs it. ${seeOtherLanguages()}`,
+    `${path} is not executable. Compile it, and specify the executable or the command that runs it. ${seeOtherLanguages()}`,
   );
 }
 
@@ -144,7 +144,7 @@ function compileTypeScript(path: string, scratch: string): Launch {
 
 const runsTypeScript = (): boolean => Boolean(Reflect.get(process.features, 'typescript'));
 
-/** The learner's own esbuild, or that of a clone. */
+/** Finds esbuild in the learner's project, or else in raftwright's own dependencies. */
 function esbuildFor(path: string): string | null {
   for (const from of [resolve(path), packageFile('package.json')]) {
     try {

@@ -1,6 +1,6 @@
 /**
- * Finds out whether a node has failed because it waits for real time. The grader's seconds pass in
- * milliseconds, so such a node only seems to do nothing.
+ * Detects a node that failed because it uses wall-clock time. Virtual seconds pass in milliseconds, so the timers of
+ * such a node never fire during a check.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -13,8 +13,8 @@ import type { Program } from './program.ts';
 const pauseMs = 2000;
 
 /**
- * Gives new processes the input of the one that has failed, and then one more tick: two after a
- * real pause, and one at once. A node that takes its time from ticks cannot tell the difference.
+ * Replays the failed process's input to three new processes, and sends each one more tick: one immediately, and two
+ * after a wall-clock pause. A node that uses only ticks behaves the same in all three.
  *
  * @returns null if the pause makes no difference
  */

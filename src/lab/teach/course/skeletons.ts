@@ -8,9 +8,9 @@ export interface Skeleton {
   /** The skeleton's directory in course/skeletons. */
   readonly language: string;
   readonly aliases: readonly string[];
-  /** The file that the learner fills. */
+  /** The file in which the learner implements Raft. */
   readonly own: string;
-  /** The input and output. */
+  /** The file that implements input and output. */
   readonly wire: string;
   readonly others: readonly string[];
 }
@@ -35,9 +35,9 @@ export const skeletons: readonly Skeleton[] = [
 ];
 
 /**
- * Copies a skeleton into a directory, unless that has a file of one of its names.
+ * Copies a skeleton into a directory, unless that would overwrite a file.
  *
- * @returns the files that are in the way; if there are any, nothing was written
+ * @returns the files that already exist; if there are any, nothing was written
  */
 export function copySkeleton(skeleton: Skeleton, directory: string): readonly string[] {
   const { language, own, wire, others } = skeleton;

@@ -1,4 +1,4 @@
-/** A stage of the course, and what it says when a program fails. */
+/** The types of a course stage and its failure report. */
 
 import type { Happening, Mistake } from '../../check/wire/mistake.ts';
 import type { Replay } from '../../show/pages/replay.ts';
@@ -22,7 +22,7 @@ export interface Stage {
   readonly title: string;
   /** The stage's page in docs/learn/course: `02-terms-and-votes.md`. */
   readonly page: string;
-  /** An extra is checked only on request. */
+  /** Whether the stage is optional, and checked only on request. */
   readonly isExtra: boolean;
   /** Returns the first failure, or null if the program passes. */
   check(program: Program): Promise<Failure | null>;

@@ -18,7 +18,7 @@ export const isFile = (path: string): boolean => existsSync(path) && statSync(pa
 export const executableEndings = (): readonly string[] =>
   isWindows() ? ['.exe', '.cmd', '.bat'] : [''];
 
-/** The executable that a path stands for. */
+/** Resolves a path to an executable file, trying the platform's file extensions. */
 export function executableAt(path: string): string | null {
   const endings = executableEndings();
   const hasEnding = endings.some((ending) => path.toLowerCase().endsWith(ending));
@@ -48,7 +48,7 @@ export function toolFor(path: string, name: string): string {
   throw new LaunchFault(`${path} needs ${name}, which is not in PATH. Install it`);
 }
 
-/** Looks behind the script of a version manager, which would delay each of many starts. */
+/** Finds the real Python executable, bypassing any version manager's shim, which would slow down every spawn. */
 export function pythonFor(path: string): string {
   const args = ['-X', 'utf8', '-c', 'import sys; print(sys.executable)'];
   if (!isWindows()) {
@@ -65,7 +65,7 @@ export function pythonFor(path: string): string {
   throw new LaunchFault(`${path} needs Python 3, but neither python nor py runs it. Install it`);
 }
 
-/** Returns what the tool has printed. */
+/** Runs a tool, and returns its stdout. */
 export function runTool(tool: Command, cwd: string, failure: string): string {
   const { file, args, shell = false } = tool;
   const { status, stdout, stderr, error } = spawnSync(file, args, { cwd, shell, encoding: 'utf8' });

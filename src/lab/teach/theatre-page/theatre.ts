@@ -7,9 +7,9 @@
 import { renderPage } from '../../../observe/pages/page.ts';
 import { theatreStyle } from './theatre-style.ts';
 
-/** A scenario as the page carries it. */
+/** A scenario embedded in the page. */
 export interface TheatreScenario {
-  /** Seen from the folder of the scenarios. */
+  /** The path relative to the scenario directory. */
   readonly path: string;
   /** The scenario without its traces, which the page computes. */
   readonly text: string;
@@ -28,7 +28,7 @@ export function renderTheatre(scenarios: readonly TheatreScenario[]): string {
 const body = `
 <header class="top">
   <h1>Raft theatre</h1>
-  <p class="soft">The real core of raftwright runs in this page. You play the network, the clocks
+  <p class="soft">The real core of raftwright runs in this page. You control the network, the clocks
     and the disks.</p>
   <div class="buttons">
     <button type="button" id="do-choose">Scenarios</button>
@@ -48,11 +48,11 @@ const body = `
     <div class="tools" role="group" aria-label="Time and network">
       <button type="button" id="do-tick" title="One unit of time for every node">Tick all</button>
       <button type="button" id="do-wait" title="Time passes until a node does something">Until something happens</button>
-      <button type="button" id="do-deliver" title="Whatever is on its way arrives; answers wait">Deliver</button>
-      <button type="button" id="do-settle" title="And the answers, until nothing is on its way">Deliver all</button>
+      <button type="button" id="do-deliver" title="Deliver the messages in flight, but not their responses">Deliver</button>
+      <button type="button" id="do-settle" title="Deliver messages and responses until none is in flight">Deliver all</button>
       <span class="gap"></span>
-      <button type="button" id="do-scissors" aria-pressed="false" title="Then draw a stroke across links">✂ Cut</button>
-      <button type="button" id="do-split" title="Say which node is on which side">Split …</button>
+      <button type="button" id="do-scissors" aria-pressed="false" title="Drag across links to cut them">✂ Cut</button>
+      <button type="button" id="do-split" title="Partition the network">Split …</button>
       <button type="button" id="do-heal">Heal all</button>
     </div>
     <section class="logs" aria-label="Logs"><div id="logs" class="scroll" tabindex="0"></div>
@@ -63,10 +63,10 @@ const body = `
           <li><span class="cell sample committed">a</span> committed, as far as the node knows</li>
           <li><span class="cell sample committed applied">a</span> applied</li>
           <li><span class="cell sample membership">a</span> an entry that changes the members</li>
-          <li><span class="cell sample snapshot">1–3</span> a snapshot in the place of entries</li>
-          <li>Colours are terms, of entries and of messages. A click on an entry says why it is, or is
+          <li><span class="cell sample snapshot">1–3</span> entries compacted into a snapshot</li>
+          <li>Colours show the terms of entries and messages. Click an entry to see why it is, or is
             not, committed.</li>
-          <li><b>▲ △</b> up to where the leader knows a log to match, and what it sends next</li>
+          <li><b>▲ △</b> the leader's match index and next index for this follower</li>
           <li><i class="ring"></i> the ring of a node empties until its election timer, or a
             leader's heartbeat, is due</li>
           <li><i class="hatched"></i> down, or halted</li>
@@ -80,7 +80,7 @@ const body = `
     <div role="tablist" aria-label="In detail">
       <button type="button" role="tab" id="tab-script" aria-controls="script" aria-selected="true">Trace</button>
       <button type="button" role="tab" id="tab-node" aria-controls="node" aria-selected="false" tabindex="-1">Node</button>
-      <button type="button" role="tab" id="tab-messages" aria-controls="messages" aria-selected="false" tabindex="-1">On the way</button>
+      <button type="button" role="tab" id="tab-messages" aria-controls="messages" aria-selected="false" tabindex="-1">In flight</button>
     </div>
     <div id="script" role="tabpanel" aria-labelledby="tab-script" tabindex="0"></div>
     <div id="node" role="tabpanel" aria-labelledby="tab-node" hidden></div>
@@ -91,8 +91,8 @@ const body = `
 <footer class="transport" role="group" aria-label="Steps">
   <button type="button" id="do-start" aria-label="To the beginning" title="To the beginning (Home)">|◀</button>
   <button type="button" id="do-back" title="One step back (←)">◀ Back</button>
-  <button type="button" id="do-next" class="first" title="One step on (→)">Next ▶</button>
-  <button type="button" id="do-play" title="Play by itself (space)">Play</button>
+  <button type="button" id="do-next" class="first" title="One step forward (→)">Next ▶</button>
+  <button type="button" id="do-play" title="Play automatically (space)">Play</button>
   <select id="pace" aria-label="Pace"><option>slow</option><option selected>normal</option><option>fast</option></select>
   <input type="range" id="slider" min="1" max="1" step="1" aria-label="Step">
   <output id="count"></output>

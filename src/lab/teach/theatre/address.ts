@@ -1,10 +1,10 @@
-/** Parses the fragment of the address: a scenario or a script, and the number of steps played. */
+/** Parses the URL fragment: a scenario or a script, and the number of steps played. */
 
 export type Place =
   | { readonly kind: 'scenario'; readonly path: string; readonly step: number | null }
   | { readonly kind: 'script'; readonly text: string; readonly step: number | null };
 
-/** Null when it has neither. */
+/** Returns null if the fragment has neither a scenario nor a script. */
 export function parseFragment(fragment: string): Place | null {
   const words = new URLSearchParams(fragment.replace(/^#/, ''));
   const number = words.get('step');

@@ -23,7 +23,7 @@ export function renderRequests(root: HTMLElement, { requests }: Picture): void {
 function shortOutcome(outcome: RequestPicture['outcome']): { kind: string; text: string } {
   switch (outcome.kind) {
     case 'undecided':
-      return { kind: 'open', text: 'waits' };
+      return { kind: 'open', text: 'pending' };
     case 'refused':
       return { kind: 'refused', text: '✗ refused' };
     case 'ready':
@@ -38,13 +38,13 @@ function shortOutcome(outcome: RequestPicture['outcome']): { kind: string; text:
 export function longOutcome(outcome: RequestPicture['outcome']): string {
   switch (outcome.kind) {
     case 'undecided':
-      return 'waits';
+      return 'pending';
     case 'applied':
       return `took effect at index ${outcome.index}`;
     case 'ready':
       return `may be answered from index ${outcome.index} on`;
     case 'transferred':
-      return 'leadership was handed over';
+      return 'leadership was transferred';
     case 'refused': {
       const { kind, definite } = outcome.refusal;
       return `refused (${kind}): ${definite ? 'it has not happened' : 'it may still happen'}`;

@@ -10,7 +10,7 @@ export interface CardActions {
   next(): void;
   /** Opens a guided scenario. */
   open(path: string): void;
-  /** Returns to the scenario that the reader left by an own action. */
+  /** Returns to the scenario after the reader has deviated from it. */
   goBack(): void;
   choose(): void;
 }
@@ -18,7 +18,7 @@ export interface CardActions {
 export interface CardState {
   /** Null in free play. */
   readonly playbill: Playbill | null;
-  /** Whether the reader has left the script by an own action. */
+  /** Whether the reader has deviated from the script. */
   readonly isOwn: boolean;
   readonly following: Guide | null;
 }
@@ -69,9 +69,9 @@ function storyNow(session: Session, { playbill, isOwn }: CardState): readonly st
   if (told !== undefined) return told.story;
   if (playbill !== null) return [];
   return [
-    'Let time pass until somebody calls an election, deliver messages one by one or all at once, ' +
+    'Let time pass until a node starts an election, deliver messages one by one or all at once, ' +
       'and choose a node to crash it or to send it a request.',
-    'A stroke across the picture cuts the links that it crosses. Whatever you do can be taken back.',
+    'Drag across the picture to cut links. Every action can be undone.',
   ];
 }
 
@@ -120,7 +120,7 @@ function upcoming(session: Session, actions: CardActions): Child {
     html(
       'code',
       { 'data-tip': explainCommand(commands[0] ?? '') },
-      commands.slice(0, 2).join(' · ') || 'a look at it',
+      commands.slice(0, 2).join(' · ') || 'check the state',
     ),
   );
 }

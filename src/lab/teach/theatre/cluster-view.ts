@@ -151,7 +151,7 @@ function drawLink(
     {
       class: lost.length === 2 ? 'link cut' : lost.length === 1 ? 'link half-cut' : 'link',
       'data-link': `${a} ${b}`,
-      'data-tip': `the link of ${a} and ${b} ${what === 'works' ? what : `is ${what}`}`,
+      'data-tip': `the link between ${a} and ${b} ${what === 'works' ? what : `is ${what}`}`,
     },
     svg('line', { class: 'wire', ...line }),
     svg('line', { class: 'hit', ...line }),

@@ -69,8 +69,8 @@ export function changeTo(
 }
 
 /**
- * The next step of a cluster without actions of the reader: its messages arrive. Null when there
- * are none, so that time has to pass.
+ * Returns the command that delivers the pending messages during autoplay, or null if there are none and time must
+ * advance.
  */
 export function nextMove({ messages }: Picture): string | null {
   if (messages.every(({ isHeld }) => isHeld)) return null;

@@ -114,7 +114,7 @@ export class Controls {
     play.setAttribute('aria-pressed', String(isPlaying));
     element('#do-scissors').setAttribute('aria-pressed', String(isCutting));
     element('#notice').textContent = notice;
-    element('#tab-messages').textContent = `On the way (${picture.messages.length})`;
+    element('#tab-messages').textContent = `In flight (${picture.messages.length})`;
     this.#renderJudge();
   }
 
@@ -129,6 +129,6 @@ export class Controls {
         ? `Broken: ${breach.rule}`
         : picture.isJudged
           ? '✓ the rules of Raft hold'
-          : 'rules are not watched: logs or messages are made up';
+          : 'invariants are not checked: the script forges logs or messages';
   }
 }

@@ -60,7 +60,7 @@ export function showProgramme(
     });
     replace(
       found,
-      sections.length > 0 ? sections : html('p', { class: 'soft' }, 'No rule says that.'),
+      sections.length > 0 ? sections : html('p', { class: 'soft' }, 'No matching scenario.'),
     );
   };
   search.addEventListener('input', list);
@@ -107,7 +107,7 @@ export function showScript(
     } catch {
       area.value = text;
       area.select();
-      note.textContent = 'The browser does not let a page copy: it is selected, copy it yourself.';
+      note.textContent = 'The browser denied clipboard access. The text is selected, so you can copy it manually.';
     }
   };
   const start = () => {
@@ -118,7 +118,7 @@ export function showScript(
   };
   replace(
     dialog,
-    head(dialog, 'The script of what was played'),
+    head(dialog, 'The script of this session'),
     html(
       'p',
       { class: 'soft' },
@@ -134,7 +134,7 @@ export function showScript(
       { class: 'buttons' },
       button('Play this script', start, { class: 'first', 'data-key': 'play-script' }),
       button('Copy script', () => copy(area.value, 'The script')),
-      button('Copy link', () => copy(link, 'A link to this very situation')),
+      button('Copy link', () => copy(link, 'A link to the current state')),
     ),
   );
   openDialog(dialog);
@@ -187,8 +187,8 @@ export function showNewCluster(dialog: HTMLDialogElement, start: (line: string) 
     return { row: html('label', {}, html('span', {}, label), box), box };
   };
   const voters = choice('voters', ['1', '2', '3', '4', '5', '6', '7'], '5');
-  const outside = choice('nodes that are no members yet', ['0', '1', '2'], '0');
-  const seed = choice('chance (seed)', ['0', '2', '12', '14', '20', '26', '42'], '14');
+  const outside = choice('nodes that are not members yet', ['0', '1', '2'], '0');
+  const seed = choice('random seed', ['0', '2', '12', '14', '20', '26', '42'], '14');
   const leases = html('input', { type: 'checkbox' });
   const begin = () => {
     const count = Number(voters.box.value);

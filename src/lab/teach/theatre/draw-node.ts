@@ -53,7 +53,7 @@ function diskSign({ disk, id }: NodePicture, { x, y }: Point): Child {
   if (disk.mode === 'instant' && waiting === 0) return null;
   const tip =
     `disk of ${id}: ${disk.mode}\n${disk.pendingWrites} writes, ` +
-    `${disk.pendingSnapshots} snapshots and ${disk.pendingParts} parts to read wait`;
+    `${disk.pendingSnapshots} snapshots and ${disk.pendingParts} chunk reads pending`;
   return svg(
     'g',
     { class: waiting > 0 ? 'disk waiting' : 'disk', 'data-tip': tip },
@@ -71,7 +71,7 @@ function readSign({ pendingReads, id }: NodePicture, { x, y }: Point): Child {
   if (pendingReads === 0) return null;
   return svg(
     'g',
-    { class: 'reads', 'data-tip': `${pendingReads} reads wait at ${id}` },
+    { class: 'reads', 'data-tip': `${pendingReads} reads pending at ${id}` },
     svg('circle', { cx: x, cy: y, r: 9 }),
     svg('text', { x, y: y + 4 }, `${pendingReads}?`),
   );
@@ -80,9 +80,9 @@ function readSign({ pendingReads, id }: NodePicture, { x, y }: Point): Child {
 function secondLine(node: NodePicture): string {
   const { role, granted, vote, transferTarget } = node;
   if (role === 'down' || role === 'halted') return '';
-  if (transferTarget !== null) return `hands over to ${transferTarget}`;
+  if (transferTarget !== null) return `transfer to ${transferTarget}`;
   if (role === 'candidate') return `votes: ${granted.join(' ') || 'none yet'}`;
-  if (role === 'preCandidate') return `would: ${granted.join(' ') || 'none yet'}`;
+  if (role === 'preCandidate') return `pre-votes: ${granted.join(' ') || 'none yet'}`;
   return vote === null ? '' : `voted for ${vote}`;
 }
 

@@ -14,7 +14,7 @@ export interface Flight {
   readonly number: number;
   readonly message: Message<Command>;
   readonly fields: string;
-  /** `leaves` ends on the way. */
+  /** `leaves` means that the message is still in flight at the end of the step. */
   readonly fate: 'arrives' | 'lost' | 'leaves';
   readonly wave: number;
 }

@@ -55,7 +55,7 @@ function logRow(node: NodePicture, first: number, last: number, isSelected: bool
           class: 'cell snapshot',
           role: 'cell',
           style: `grid-column: 2 / span ${Math.min(start, last + 1) - first}`,
-          'data-tip': `a snapshot has all that was applied up to index ${snapshotIndex}`,
+          'data-tip': `a snapshot covers the entries up to index ${snapshotIndex}`,
         },
         html('b', {}, `snapshot to ${snapshotIndex}`),
       ),

@@ -33,7 +33,7 @@ export class Menu {
     return !this.#box.hidden;
   }
 
-  /** @param x and `y` are where it opens, in the window; `key` is whose focus returns */
+  /** Opens the menu at window coordinates `x` and `y`. On close, focus returns to the element with this `data-key`. */
   open(text: string, items: readonly MenuItem[], x: number, y: number, key: string | null): void {
     this.#opener = key;
     const [title = '', ...rest] = text.split('\n');

@@ -6,7 +6,7 @@ import { button, type Child, html, replace } from './dom.ts';
 import type { Act } from './node-panel.ts';
 import type { Picture, RequestPicture } from './picture.ts';
 
-/** Oldest first; the others are only counted. */
+/** Only this many of the oldest messages are listed. The rest are counted. */
 const shownMax = 60;
 
 export function renderMessageList(root: HTMLElement, picture: Picture, act: Act): void {
@@ -14,7 +14,7 @@ export function renderMessageList(root: HTMLElement, picture: Picture, act: Act)
   const more = messages.length - shownMax;
   replace(
     root,
-    html('h3', {}, messages.length === 0 ? 'Nothing is on its way' : 'On its way, oldest first'),
+    html('h3', {}, messages.length === 0 ? 'No messages in flight' : 'In flight, oldest first'),
     html(
       'ul',
       { class: 'messages' },

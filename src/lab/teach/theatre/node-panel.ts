@@ -57,11 +57,11 @@ function runningActions(node: NodePicture, picture: Picture, act: Act): Child {
     disk.pendingWrites > 0 ? does('Finish a write', `sync ${id} 1`) : null,
     disk.pendingWrites > 1 ? does('Finish all writes', `sync ${id}`) : null,
     disk.pendingSnapshots > 0 ? does('Save the snapshot', `save ${id}`) : null,
-    disk.pendingParts > 0 ? does('Read the part', `load ${id}`) : null,
+    disk.pendingParts > 0 ? does('Read the chunk', `load ${id}`) : null,
   ];
   return [
     group(
-      'Time and trouble',
+      'Time and faults',
       does('Tick', `tick ${id}`),
       role === 'leader'
         ? does('Until its heartbeat', `heartbeat ${id}`)
@@ -112,25 +112,25 @@ function clientForms(node: NodePicture, picture: Picture, act: Act): Child {
   const read = (how: string) => act(`read ${id} ${freeName(picture, 'r')}${how}`);
   return [
     group(
-      'A client asks',
+      'Client requests',
       propose,
       button('Read', () => read(''), { 'data-key': 'read', title: 'linearizable, by read index' }),
       button('Read by lease', () => read(' lease'), {
         'data-key': 'lease',
-        title: 'by the clock, if the cluster was made with leases; else by read index',
+        title: "served from the leader's lease if leases are enabled, otherwise by read index",
       }),
     ),
-    group('An operator asks', transferForm(node, picture, act), changeForm(node, picture, act)),
+    group('Administration', transferForm(node, picture, act), changeForm(node, picture, act)),
   ];
 }
 
 function transferForm({ id }: NodePicture, { nodes }: Picture, act: Act): Child {
   const others = nodes.filter((node) => node.id !== id);
-  const target = html('select', { 'aria-label': 'Hand over to', 'data-key': 'target' });
+  const target = html('select', { 'aria-label': 'Transfer leadership to', 'data-key': 'target' });
   for (const name of ['best', ...others.map((node) => node.id)]) {
     target.append(html('option', { value: name }, name === 'best' ? 'the best one' : name));
   }
-  const hand = button('Hand over to', () => act(`transfer ${id} to ${target.value}`), {
+  const hand = button('Transfer to', () => act(`transfer ${id} to ${target.value}`), {
     'data-key': 'transfer',
   });
   return html('span', { class: 'inline' }, hand, target);
@@ -140,7 +140,7 @@ function changeForm(node: NodePicture, { nodes }: Picture, act: Act): Child {
   const voters: readonly string[] = node.membership.voters;
   const learners: readonly string[] = node.membership.learners;
   const rows = nodes.map(({ id }) => {
-    const box = html('select', { 'aria-label': `${id} is to be`, 'data-key': `member ${id}` });
+    const box = html('select', { 'aria-label': `new role of ${id}`, 'data-key': `member ${id}` });
     const is = voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'out';
     for (const kind of ['voter', 'learner', 'out']) {
       box.append(html('option', { value: kind, selected: kind === is }, kind));
@@ -200,7 +200,7 @@ function facts(node: NodePicture): Child {
       `${disk.mode}, ${disk.pendingWrites === 1 ? '1 write waits' : `${disk.pendingWrites || 'no'} writes wait`}`,
     ],
     ...peers.map(({ peer, mode, matchIndex, nextIndex }): [string, string] => [
-      `knows of ${peer}`,
+      `progress of ${peer}`,
       `${mode}, match ${matchIndex}, next ${nextIndex}`,
     ]),
   ];

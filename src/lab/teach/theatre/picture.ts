@@ -62,9 +62,9 @@ export interface NodePicture {
   readonly leader: string | null;
   /** Null while the node is down or has halted. */
   readonly timer: TimerPicture | null;
-  /** The voters that have voted for a candidate, and how many it needs; one for each side when joint. */
+  /** The voters that have granted this node's vote or pre-vote request. */
   readonly granted: readonly string[];
-  /** The end of its log. */
+  /** The last `cellsMax` entries of the log. */
   readonly log: readonly CellPicture[];
   /** Where the whole log begins. */
   readonly firstIndex: number;
@@ -128,7 +128,7 @@ export const emptyPicture: Picture = {
 /** @param numberOf returns the number of a message */
 export function pictureOf(world: World, numberOf: (message: object) => number): Picture {
   const nodes = world.nodes;
-  ensure(nodes.length <= nodesMax, `the theatre has room for ${nodesMax} nodes, not more`);
+  ensure(nodes.length <= nodesMax, `the theatre supports at most ${nodesMax} nodes`);
   const free = new Set(world.network.findFree());
   return {
     nodes: nodes.map(nodePicture),

@@ -1,9 +1,6 @@
-/** Plays automatically: the steps of a scenario, and after its last one whatever happens next. */
+/** Autoplay: runs the remaining steps of a script, and then lets the cluster run by itself. */
 
-/**
- * In milliseconds: the time for a moving message, for looking at a step, and for reading a
- * letter.
- */
+/** Autoplay timing: the duration of a message animation, the pause per step, and the reading time per character. */
 export interface Pace {
   readonly waveMs: number;
   readonly stepMs: number;

@@ -6,7 +6,7 @@ import type { Picture } from './picture.ts';
 import type { Session } from './session.ts';
 import { describe } from './wording.ts';
 
-/** The text and the actions of an item. */
+/** The part of the theatre that click handlers use. */
 export interface Pointed {
   readonly session: Session;
   readonly picture: Picture;
@@ -88,7 +88,7 @@ export class Pointing {
           does(`Cut ${a} → ${b}`, `cut from ${a} to ${b}`),
           does(`Cut ${b} → ${a}`, `cut from ${b} to ${a}`),
         ];
-    const title = `The link of ${a} and ${b}\nWhat would arrive over a cut link is lost.`;
+    const title = `The link between ${a} and ${b}\nA cut link drops all messages.`;
     this.#menu.open(title, items, x, y, null);
   }
 }

@@ -20,13 +20,13 @@ export const guides: readonly Guide[] = [
   { path: 'guided/split-vote.txt', title: 'A split vote' },
   { path: 'guided/figure-7.txt', title: 'Figure 7: logs are repaired' },
   { path: 'guided/figure-8-d.txt', title: 'Figure 8 (d): copies are not enough' },
-  { path: 'guided/figure-8-e.txt', title: 'Figure 8 (e): an entry of its own' },
+  { path: 'guided/figure-8-e.txt', title: 'Figure 8 (e): an entry of the current term' },
   { path: 'guided/partition.txt', title: 'A partition' },
   { path: 'guided/slow-disk.txt', title: 'A crash with a slow disk' },
-  { path: 'guided/pre-vote.txt', title: 'A node that would disturb' },
+  { path: 'guided/pre-vote.txt', title: 'Pre-vote stops a disruptive node' },
   { path: 'guided/follower-read.txt', title: 'A read on a follower' },
   { path: 'guided/stale-lease.txt', title: 'A lease with a wrong clock' },
-  { path: 'guided/membership.txt', title: 'The members change' },
+  { path: 'guided/membership.txt', title: 'A membership change' },
 ];
 
 /** The header of a scenario. */

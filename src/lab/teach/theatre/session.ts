@@ -1,5 +1,5 @@
 /**
- * A running play. Its state is a list of lines of the scenario language, and the number of steps
+ * A theatre session. Its state is a list of lines of the scenario language, and the number of steps
  * played. Everything else follows from them, because the core is deterministic.
  *
  * A step is a command with the comments above it and the expectations below it. The pictures of
@@ -20,7 +20,7 @@ import { type PlayStep, stepsOf } from './steps.ts';
 const charactersMax = 100_000;
 const stepsMax = 2000;
 
-/** The most ticks for "until something happens". */
+/** The tick limit of the "Until something happens" button. */
 const patienceTicks = 500;
 
 /** The time limit for one move, in milliseconds, so that no script can block the page. */
@@ -45,7 +45,7 @@ export interface Frame {
   readonly events: readonly Event[];
   /** The number of each message in the events, as in pictures. */
   readonly numberOf: (message: object) => number;
-  /** By the index of the line. */
+  /** The result of each command, keyed by line index. */
   readonly results: ReadonlyMap<number, LineResult>;
   readonly breach: ScenarioViolation | null;
 }
@@ -77,11 +77,11 @@ export class Session {
   #numbers = new Numbers();
   #fault: Fault | null = null;
 
-  /** @throws ScriptFault when the script is too long. */
+  /** @throws ScriptError when the script is too long. */
   constructor(text: string) {
     ensure(
       text.length <= charactersMax,
-      `the script has ${text.length} characters, and ${charactersMax} at most`,
+      `the script has ${text.length} characters, but the limit is ${charactersMax}`,
     );
     this.#lines = parseScript('script', text).lines;
     this.#steps = stepsOf(this.#lines);
@@ -278,7 +278,7 @@ export class Session {
 
   #demandRoom(): void {
     const count = this.#steps.length;
-    ensure(count <= stepsMax, `the script has ${count} steps, and ${stepsMax} at most`);
+    ensure(count <= stepsMax, `the script has ${count} steps, but the limit is ${stepsMax}`);
   }
 }
 

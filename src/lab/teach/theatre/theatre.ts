@@ -33,7 +33,7 @@ export class Theatre implements Controlled, Pointed {
   readonly #controls: Controls;
   #session = new Session(ownCluster);
   #playbill: Playbill | null = null;
-  /** The step at which the reader left the scenario by an own action. */
+  /** The step at which the reader deviated from the scenario. */
   #leftAt: number | null = null;
   #selected: string | null = null;
   /** The picture in the cluster view. */
@@ -238,7 +238,7 @@ export class Theatre implements Controlled, Pointed {
     await this.#act(() => {
       isSomething = this.#session.waitForSomething();
     });
-    if (!isSomething) this.#say('Nothing would happen any more, however long one waits.');
+    if (!isSomething) this.#say('The cluster is idle: no node acts when time passes.');
     return isSomething;
   }
 

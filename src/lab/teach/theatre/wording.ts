@@ -12,7 +12,7 @@ export const roleNames: { readonly [role in RolePicture]: string } = {
   candidate: 'candidate',
   leader: 'leader',
   learner: 'learner',
-  outside: 'no member',
+  outside: 'non-member',
   halted: 'halted',
   down: 'down',
 };
@@ -20,32 +20,32 @@ export const roleNames: { readonly [role in RolePicture]: string } = {
 const kinds: { readonly [kind in MessageKind]: { readonly short: string; readonly long: string } } =
   {
     preVoteRequest: {
-      short: 'could I?',
-      long: 'Would you vote for me? Nothing changes by being asked. (pre-vote)',
+      short: 'pre-vote?',
+      long: 'Asks whether the receiver would grant a vote, without changing its state. (PreVote)',
     },
-    preVoteResponse: { short: 'could', long: 'The answer to a pre-vote.' },
+    preVoteResponse: { short: 'pre-vote', long: 'The answer to a pre-vote.' },
     voteRequest: { short: 'vote?', long: 'Asks for a vote in a new term. (RequestVote)' },
     voteResponse: { short: 'vote', long: 'The answer of a voter.' },
-    newerTerm: { short: 'newer', long: 'There is a newer term than yours.' },
+    newerTerm: { short: 'newer', long: 'Notifies a stale node of a newer term.' },
     appendRequest: {
       short: 'append',
-      long: 'Entries for the log of a follower, and what stands before them. (AppendEntries)',
+      long: 'Log entries for a follower, with the index and term of the preceding entry. (AppendEntries)',
     },
-    appendResponse: { short: 'ok', long: 'How far the logs agree, or that they do not.' },
-    heartbeatRequest: { short: 'beat', long: 'I lead; do you follow? (heartbeat)' },
-    heartbeatResponse: { short: 'yes', long: 'I follow you.' },
+    appendResponse: { short: 'ok', long: 'Reports the match index, or a log mismatch.' },
+    heartbeatRequest: { short: 'beat', long: 'Asks a follower to confirm the leader. (heartbeat)' },
+    heartbeatResponse: { short: 'yes', long: 'Acknowledges a heartbeat.' },
     commitHint: {
       short: 'commit',
-      long: 'I lead, and the log is committed up to here. (commit hint)',
+      long: "Announces the leader's commit index. (commit hint)",
     },
-    snapshotRequest: { short: 'snap', long: 'A part of a snapshot. (InstallSnapshot)' },
+    snapshotRequest: { short: 'snap', long: 'A chunk of a snapshot. (InstallSnapshot)' },
     snapshotResponse: {
       short: 'snap ok',
-      long: 'Which part is wanted next, or that it is complete.',
+      long: 'Requests the next chunk, or reports that the snapshot is complete.',
     },
-    readIndexRequest: { short: 'read?', long: 'At which index may I answer a read?' },
-    readIndexResponse: { short: 'read', long: 'The index for the reads of a follower.' },
-    timeoutNow: { short: 'lead!', long: 'Campaign now: I hand over to you.' },
+    readIndexRequest: { short: 'read?', long: 'Asks the leader for a read index.' },
+    readIndexResponse: { short: 'read', long: 'The index that a follower must apply before it serves its reads.' },
+    timeoutNow: { short: 'lead!', long: 'Transfers leadership: the receiver starts an election at once.' },
   };
 
 /** A name of one or two words, for an envelope. */

@@ -1,4 +1,4 @@
-/** The extras blame the right rule for each classic mistake. */
+/** The optional stages report the expected rule for each seeded mistake. */
 
 import { test } from 'node:test';
 import { mistakes } from './mistakes/index.ts';
@@ -6,5 +6,5 @@ import { assertBlamed } from './verdict.ts';
 
 for (const mistake of mistakes.filter(({ stage }) => stage > 11)) {
   const { stage, rule, name } = mistake;
-  test(`stage ${stage} blames ${rule} if ${name}`, () => assertBlamed(mistake));
+  test(`course stage ${stage} reports ${rule} if ${name}`, () => assertBlamed(mistake));
 }

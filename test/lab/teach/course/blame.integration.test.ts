@@ -1,4 +1,4 @@
-/** Stages 1 to 11 blame the right rule for each classic mistake. */
+/** Stages 1 to 11 report the expected rule for each seeded mistake. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,10 +8,10 @@ import { assertBlamed } from './verdict.ts';
 
 for (const mistake of mistakes.filter(({ stage }) => stage <= 11)) {
   const { stage, rule, name } = mistake;
-  test(`stage ${stage} blames ${rule} if ${name}`, () => assertBlamed(mistake));
+  test(`course stage ${stage} reports ${rule} if ${name}`, () => assertBlamed(mistake));
 }
 
-test('each rule of the scenes has a mistake that breaks it in the stage that teaches it', () => {
+test('every single-node rule has a seeded mistake that violates it in the stage that introduces it', () => {
   const unbroken = Object.values(rules).filter(
     ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
   );

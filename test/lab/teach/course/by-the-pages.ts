@@ -25,7 +25,7 @@ class Learner implements Node {
   role: 'follower' | 'candidate' | 'leader' = 'follower';
   leader: string | null = null;
   now = 0;
-  /** Of the next heartbeat as a leader, and otherwise of the next election. */
+  /** The deadline of the next heartbeat for a leader, and of the next election otherwise. */
   deadline = 0;
   voters = new Set<string>();
   followers = new Map<string, { next: number; match: number }>();

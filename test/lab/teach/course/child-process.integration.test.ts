@@ -1,4 +1,4 @@
-/** Whatever the learner's program does, its process ends with a message that names the cause. */
+/** The grader diagnoses a learner's process that crashes, hangs or floods its output. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -32,7 +32,7 @@ function start(script: string) {
   return { node, clock, slow };
 }
 
-test('messages are pipelined, and each gets its own output, however slowly', async () => {
+test('the grader pipelines messages to a slow process, and attributes output to the right message', async () => {
   const reads = 'read a; read b; read c; read d';
   const { node, clock, slow } = start(
     `${reads}; echo '${syncOk(1)}'; echo '${save}'; echo '${syncOk(2)}'; read e`,
@@ -46,7 +46,7 @@ test('messages are pipelined, and each gets its own output, however slowly', asy
 
 const atOnce: readonly (readonly [string, string, RegExp])[] = [
   ['a crash', 'echo boom >&2; exit 3', /status 3[\s\S]*stderr:\n {2}boom/],
-  ['a crash that leaves a child with its pipes', 'sleep 9999 & exit 1', /status 1/],
+  ['a crash whose child process keeps the pipes open', 'sleep 9999 & exit 1', /status 1/],
   ['a flood of messages', `yes '${save}'`, /more than 10000 messages/],
   ['a flood of stderr', 'yes >&2', /32 MB on stderr/],
   ['an endless line', 'cat /dev/zero', /a newline after at most 4 MB/],
@@ -55,12 +55,12 @@ const atOnce: readonly (readonly [string, string, RegExp])[] = [
 ];
 
 for (const [name, script, said] of atOnce) {
-  test(`${name} is named without a wait`, async () => {
+  test(`the grader reports ${name} without waiting for the hang timeout`, async () => {
     await assert.rejects(start(script).node.deliver([init]), said);
   });
 }
 
-test('large messages add up to a flood', async () => {
+test('the grader fails a process whose total stdout exceeds 128 MB', async () => {
   const { node } = start(
     `big=$(printf '%1000000s'); i=0; while read a; read b; do echo "$big"'${save}'; echo '${syncOk(0).replace('0', `'$((i+=1))'`)}'; done`,
   );
@@ -69,7 +69,7 @@ test('large messages add up to a flood', async () => {
   }, /128 MB on stdout/);
 });
 
-test('a message after sync_ok is taken for one of a timer or thread', async () => {
+test('the grader attributes output after sync_ok to a timer or thread', async () => {
   const { node } = start(`read a; printf '%s\\n' '${syncOk(1)}' '${save}'; cat >/dev/null`);
   await node.deliver([init]);
   await assert.rejects(node.deliver([tick]), /time-is-a-message/);
@@ -83,7 +83,7 @@ const hangs: readonly (readonly [string, string, number, RegExp])[] = [
 ];
 
 for (const [name, script, seconds, said] of hangs) {
-  test(`${name} is named after the time for a hang`, async () => {
+  test(`the grader diagnoses ${name} after the hang timeout`, async () => {
     const { node, clock } = start(script);
     const delivered = node.deliver([init]);
     while (clock.runNext(seconds * 1000));
@@ -91,7 +91,7 @@ for (const [name, script, seconds, said] of hangs) {
   });
 }
 
-test('a node that reads a real clock is told from one that does nothing', async () => {
+test('the grader distinguishes a node that uses wall-clock time from an idle node', async () => {
   const judge = async (readsClock: boolean) => {
     const clock = new VirtualClock();
     const program: Program = {
@@ -108,7 +108,7 @@ test('a node that reads a real clock is told from one that does nothing', async 
   assert.equal(await judge(false), undefined);
 });
 
-test('a process is started ahead, serves as the next node, and ends with the program', async () => {
+test('the grader spawns a spare process, uses it for the next node, and kills it on stop', async () => {
   const pids: number[] = [];
   let onStart = (): void => {};
   const program = new ChildProgram({

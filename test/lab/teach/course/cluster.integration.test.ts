@@ -19,7 +19,7 @@ const voteAgain: Replacement = ['!isFree || ', ''];
 
 for (const [rule, mistake] of wrongInCluster) {
   const isSlow = !/^(log-matching|linearizability|keep-running)$/.test(rule);
-  deepUnless(!isSlow)(`a program that breaks ${rule} gets a short story that repeats`, async () => {
+  deepUnless(!isSlow)(`stage 12 reports a violation of ${rule} with a short, reproducible trace`, async () => {
     const failure = await wholeCluster().check(shortRaft([mistake]));
     assert.equal(failure?.mistake.rule.name, rule);
     assert.match(failure.situation, /--seed \d+ repeats it/);
@@ -27,18 +27,18 @@ for (const [rule, mistake] of wrongInCluster) {
   });
 }
 
-test('a program whose chance ignores the seed is told that its run does not repeat', async () => {
+test('stage 12 reports a failure as not reproducible if the program ignores its seed', async () => {
   const ownChance: Replacement[] = [
     ['const heartbeatMs', 'let draws = 0;\nconst heartbeatMs'],
     [timeout, '300 + ((++draws * 137) % 293)'],
   ];
   const failure = await wholeCluster().check(shortRaft([voteAgain, ...ownChance]));
   assert.equal(failure?.mistake.rule.name, 'no-second-vote');
-  assert.match(failure.situation, /does not repeat/);
+  assert.match(failure.situation, /not reproducible/);
 });
 
 for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
-  deepUnless(/merge|second/.test(name))(`compaction breaks ${rule} if ${name}`, async () => {
+  deepUnless(/merge|second/.test(name))(`the cluster test with compaction reports ${rule} if ${name}`, async () => {
     const program = shortRaft([...withSnapshots, mistake]);
     const failure = await checkCluster(program, { seeds: seedsOfExtras, compacts: true });
     assert.equal(failure?.mistake.rule.name, rule);
@@ -85,11 +85,11 @@ for (const [name, design] of Object.entries(rightSnapshots)) {
   });
 }
 
-/** What a mistake may name, and the step that then must show it. */
+/** Patterns in a violation message, each with the pattern of the trace step that must accompany it. */
 const names: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
   [/the (read|write|cas) of (c\d+)/g, (type, client) => `${client} → n\\d +${type} `],
   [/the answer to the \w+ of (c\d+)/g, (client) => `→ ${client} `],
-  [/(?:for|the last, of) (c\d+)/g, (client) => `${client} → `],
+  [/(?:for|the last request, from) (c\d+)/g, (client) => `${client} → `],
   [
     /(?:It returned|have held|(?<!false),| or) (\d+)[;.,]/g,
     (value) => `write .*value=${value}$|to=${value}$`,
@@ -108,14 +108,14 @@ const names: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
     /from (n\d) in term (\d+).* then for (n\d)/g,
     (n, t, to) => `${n} → ${to} .*term=${t}\\b|${n} → .*RequestVote #.*term=${t}\\b`,
   ],
-  [/from (n\d).* after its restart/g, (node) => `${node} starts again`],
+  [/from (n\d).* after its restart/g, (node) => `${node} restarts`],
 ];
 
 function entry(index: string, term: string): string {
   return `term ${term} at index ${index}:|Index=${index} (prevLog|lastIncluded)Term=${term}\\b`;
 }
 
-test('the terminal shows each request, entry and message that a mistake names', async () => {
+test('the printed failure trace includes every request, entry and message that the violation mentions', async () => {
   const showing = { columns: 10_000, hints: 0, again: '', diagram: null };
   let checked = 0;
   for (const failure of await clusterFailures()) {

@@ -12,7 +12,7 @@ import { type Replacement, shortRaft } from './short-raft.ts';
 import { ownTerms, variants } from './variants.ts';
 
 const numberings: Record<string, readonly Replacement[]> = {
-  'counts its terms': [],
+  'increments its term by one': [],
   'skips terms': [
     ...ownTerms,
     ["'PreVote', term: this.currentTerm + 1", "'PreVote', term: this.nextTerm()"],
@@ -32,7 +32,7 @@ for (const [name, numbering] of Object.entries(numberings)) {
 }
 
 for (const [name, variant] of Object.entries(snapshotVariants)) {
-  test(`Snapshots: a program passes with ${name}`, async () => {
+  test(`the snapshot stage accepts a correct variant: ${name}`, async () => {
     const failure = await snapshots.check(shortRaft([...withSnapshots, ...variant]));
     assert.equal(failure?.mistake.message, undefined, failure?.situation);
   });
@@ -67,12 +67,12 @@ const extras = [
 ];
 
 for (const { stage, solution, first } of extras) {
-  test(`${stage.title}: the short Raft is told what to build`, async () => {
+  test(`${stage.title}: a solution without the feature fails with ${first}`, async () => {
     assert.equal((await stage.check(shortRaft()))?.mistake.rule.name, first);
   });
 
   for (const [name, design] of Object.entries(designs)) {
-    test(`${stage.title}: the ${name} design passes without the other extra`, async () => {
+    test(`${stage.title}: the "${name}" variant passes without implementing the other optional stage`, async () => {
       const failure = await stage.check(shortRaft([...solution, ...design]));
       assert.equal(failure?.mistake.message, undefined, failure?.situation);
     });

@@ -29,7 +29,7 @@ before(async () => {
 
 const textOf = (rows: readonly Row[]): string => rows.map((it) => it.words.join(' ')).join('\n');
 
-test('each node that a step or a text names has a lane', () => {
+test('the failure diagram has a lane for every node that the failure mentions', () => {
   assert.ok(failures.some((failure) => lanesOf(failure).includes('n5')));
   for (const failure of failures) {
     const text = `${failure.situation}\n${failure.mistake.message}\n${textOf(rowsOf(failure))}`;
@@ -39,7 +39,7 @@ test('each node that a step or a text names has a lane', () => {
   }
 });
 
-test('the lanes of a large cluster are in numerical order', () => {
+test('the failure diagram orders node lanes numerically', () => {
   const failure = { ...(failures[0] ?? assert.fail()), situation: 'n20 and n10 ask n2.' };
   const lanes = lanesOf(failure).filter((lane) => /^n(2|10|20)$/.test(lane));
   assert.deepEqual(lanes, ['n2', 'n10', 'n20']);
@@ -49,7 +49,7 @@ test('the lanes of a large cluster are in numerical order', () => {
 function said({ step, words: [, route, what] }: Row, node: string): string | null {
   if (step === null) return null;
   if (what === `the grader crashes ${node}`) return 'down';
-  if (what.startsWith(`${node} starts again`)) return 'starts';
+  if (what.startsWith(`${node} restarts`)) return 'starts';
   const led = new RegExp(`${node}(?: now|, which)? leads term (\\d+)`).exec(what);
   if (led !== null) return `leader ${led[1]}`;
   const [, type, term] = /^([A-Z]\w+) .*?\bterm=(\d+)/.exec(what) ?? [];
@@ -60,7 +60,7 @@ function said({ step, words: [, route, what] }: Row, node: string): string | nul
   return `${{ RequestVote: 'candidate', PreVote: 'pre-candidate' }[type] ?? 'leader'} ${term}`;
 }
 
-test('a lane has the role and term that its steps show, and no other', () => {
+test('the failure diagram draws only roles and terms that the trace reveals', () => {
   for (const failure of failures) {
     const rows = rowsOf(failure);
     for (const node of lanesOf(failure)) {
@@ -83,7 +83,7 @@ test('a lane has the role and term that its steps show, and no other', () => {
   }
 });
 
-test('the arrows of a lane are in chronological order', () => {
+test("the failure diagram draws each lane's messages in chronological order", () => {
   let late = 0;
   for (const failure of failures) {
     const rows = rowsOf(failure);
@@ -129,7 +129,7 @@ const overlaps = `(() => {
     .map((b) => a.node.data + ' | ' + b.node.data));
 })()`;
 
-test('no text of a diagram covers another', { skip: withoutChromium }, async (t) => {
+test('labels in the failure diagram do not overlap', { skip: withoutChromium }, async (t) => {
   const browser = Chromium.launch();
   t.after(() => browser.close());
   const file = join(temporaryDirectory(), 'diagram.html');

@@ -1,6 +1,6 @@
 /**
- * The sentences under "What to build" that demand nothing: headings, reasons, permissions and advice. Each is quoted in
- * full, so that no demand can be added to it unnoticed.
+ * The sentences under "What to build" that state no requirement: headings, reasons, permissions and advice. Each is
+ * quoted in full, so that a requirement cannot be added to it unnoticed.
  */
 export const remarks: readonly string[] = [
   'As leader:',

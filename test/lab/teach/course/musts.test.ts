@@ -1,5 +1,5 @@
 /**
- * Every demand of a page has a check. Each sentence under "What to build" is quoted by a mistake that
+ * Every requirement on a page has a check. Each sentence under "What to build" is quoted by a mistake that
  * breaks it, and blame*.integration.test.ts show that the grader finds that mistake.
  */
 
@@ -20,13 +20,13 @@ const isQuoted = (sentence: string): boolean =>
   mistakes.some(({ breaks }) => sentence.includes(breaks));
 
 for (const page of pages) {
-  test(`each sentence of ${page} has a mistake that breaks it, or is a remark`, () => {
+  test(`every requirement in ${page} is covered by a seeded mistake`, () => {
     const unchecked = sentencesOf(page).filter((it) => !isQuoted(it) && !remarks.includes(it));
     assert.deepEqual(unchecked, []);
   });
 }
 
-test('each mistake quotes exactly one sentence', () => {
+test('every seeded mistake quotes exactly one sentence of the course pages', () => {
   const astray = mistakes.filter(
     ({ breaks }) => sentences.filter((it) => it.includes(breaks)).length !== 1,
   );
@@ -36,14 +36,14 @@ test('each mistake quotes exactly one sentence', () => {
   );
 });
 
-test('each remark is on a page, and no mistake quotes it', () => {
+test('every sentence listed as a non-requirement is on a course page, and no seeded mistake quotes it', () => {
   assert.deepEqual(
     remarks.filter((it) => !sentences.includes(it) || isQuoted(it)),
     [],
   );
 });
 
-test('each rule of page 12 has a program that breaks it in the cluster', () => {
+test('every cluster rule of stage 12 is covered by a seeded mistake', () => {
   const unbroken = Object.values(clusterRules)
     .map(({ name }) => name)
     .filter((name) => !wrongInCluster.some(([rule]) => rule === name));

@@ -33,7 +33,7 @@ deepTest('the solution in Python passes all stages and the extras', missing ?? {
 });
 
 deepTest(
-  'a cluster that fails because of wrong pre-votes reports their rule',
+  'course check reports the pre-vote rule when a pre-vote bug fails the cluster stage',
   missing ?? {},
   async () => {
     const directory = temporaryDirectory();

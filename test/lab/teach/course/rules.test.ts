@@ -34,7 +34,7 @@ for (const { number, page } of stages) {
   });
 }
 
-test('each rule links to a section that exists', () => {
+test('every course rule links to an existing documentation section', () => {
   const broken = [...rules, ...Object.values(wireRules)].filter(({ guide }) => {
     const [path = '', anchor] = guide.split('#');
     return !sectionsOf(read(path)).some(({ title }) => anchorOf(title) === anchor);

@@ -10,7 +10,7 @@ import { keepRunning } from '../../../../src/lab/check/wire/wire-rules.ts';
 import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
 import { repositoryFile } from '../../../support/process.ts';
 
-/** A text that stands exactly once in the source, and what takes its place. */
+/** A string that occurs exactly once in the source, and its replacement. */
 export type Replacement = readonly [find: string, replace: string];
 
 export const before = (find: string, added: string): Replacement => [find, `${added}\n${find}`];

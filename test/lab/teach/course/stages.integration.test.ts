@@ -29,12 +29,12 @@ for (const [name, replacements] of Object.entries(variants)) {
 }
 
 for (const { number } of ofOneNode) {
-  test(`pages 0 to ${number} are enough for stages 0 to ${number}, and for no more`, async () => {
+  test(`a solution built from course pages 0 to ${number} passes exactly stages 0 to ${number}`, async () => {
     const start = number === 11 ? 'passes' : `stage ${number + 1},`;
     await assertVerdict(byThePages(number), ofOneNode, start);
   });
 }
 
-deepTest('pages 0 to 11 are enough for stage 12', async () => {
+deepTest('a solution built from course pages 0 to 11 passes stage 12', async () => {
   assert.equal(await verdict(byThePages(11), [wholeCluster()]), 'passes');
 });

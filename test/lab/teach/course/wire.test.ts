@@ -1,4 +1,4 @@
-/** The form of a node's lines: what is accepted, and how a beginner's mistake is named. */
+/** Tests which output lines the wire validator accepts, and how it diagnoses common errors. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -68,7 +68,7 @@ const mistakes: readonly (readonly [line: string, said: RegExp])[] = [
   [line({ type: 'write_ok', in_reply_to: 1, term: 0 }, 'c1'), /Maelstrom refuses/],
 ];
 
-test("a beginner's mistake in a line is named", () => {
+test('the wire validator diagnoses common formatting errors', () => {
   for (const [text, said] of mistakes) {
     const isNamed = (error: unknown): boolean =>
       error instanceof Mistake && said.test(error.message);
@@ -76,7 +76,7 @@ test("a beginner's mistake in a line is named", () => {
   }
 });
 
-test('unusual lines that are right are accepted', () => {
+test('the wire validator accepts unusual but valid messages', () => {
   for (const text of [
     `${line(vote)}\r`,
     line({ ...vote, in_reply_to: undefined }, 'n3'),

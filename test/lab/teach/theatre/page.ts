@@ -1,4 +1,4 @@
-/** The page that is committed: what it is made of, and where it is. */
+/** The path and the generator of the committed theatre page. */
 
 import { renderTheatre } from '../../../../src/lab/teach/theatre-page/theatre.ts';
 import { readScenarios } from '../../../scenarios/collection.ts';
@@ -6,7 +6,7 @@ import { repositoryFile } from '../../../support/process.ts';
 
 export const theatreFile: string = repositoryFile('docs/learn/theatre/index.html');
 
-/** The page as the sources give it. */
+/** Generates the page from the current sources. */
 export function makeTheatre(): string {
   const scenarios = readScenarios().map(({ path, lines }) => ({
     path,

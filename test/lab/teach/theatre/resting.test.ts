@@ -15,7 +15,7 @@ const kinds = [
 ] as const;
 
 for (const count of [3, 4, 5]) {
-  test(`${count} nodes on a telephone: no message covers a node or its name`, () => {
+  test(`theatre messages cover no node or label with ${count} nodes on a phone screen`, () => {
     const ids = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const geometry = arrange(ids, phone.width, phone.height);
     for (const [from, to] of ids.flatMap((a) => ids.map((b) => [a, b] as const))) {

@@ -1,4 +1,4 @@
-/** The session: everything follows from its lines and its cursor. */
+/** Tests the theatre session, whose state is determined by its script and cursor. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -26,12 +26,12 @@ function roles({ frame }: Session): string {
   return frame.picture.nodes.map(({ id, role, term }) => `${id} ${role} ${term}`).join(', ');
 }
 
-/** What the engine makes of the same lines in one go. */
+/** The trace that the scenario engine produces for the whole script. */
 function tracedByEngine(text: string): string {
   return playScenario(parseScript('script', text)).text;
 }
 
-test('every scenario of the collection plays to its end, with the trace that its file has', () => {
+test('a theatre session reproduces the recorded trace of every scenario', () => {
   const scenarios = readScenarios();
   assert.ok(scenarios.length > 300);
   for (const { path, text, lines } of scenarios.filter((_, at) => isDeep || at % 8 === 0)) {
@@ -43,7 +43,7 @@ test('every scenario of the collection plays to its end, with the trace that its
   }
 });
 
-test('a step back shows what was seen, and a step on shows it again', () => {
+test('stepping back and forward in a theatre session restores the same frames', () => {
   const session = played(election);
   const pictures = [5, 4, 3, 2, 1].map((step) => {
     session.moveTo(step);
@@ -59,7 +59,7 @@ test('a step back shows what was seen, and a step on shows it again', () => {
   }
 });
 
-test('what is done in the past replaces what came after it', () => {
+test('an action after stepping back discards the later steps of a theatre session', () => {
   const session = played(election);
   session.moveTo(3);
   assert.match(roles(session), /n1 leader 1/);
@@ -72,7 +72,7 @@ test('what is done in the past replaces what came after it', () => {
   assert.equal(session.trace, tracedByEngine(session.text));
 });
 
-test('what cannot be carried out changes nothing, and is said', () => {
+test('an invalid action reports an error and leaves the theatre session unchanged', () => {
   const session = played(election);
   for (const cursor of [4, 5]) {
     session.moveTo(cursor);
@@ -90,7 +90,7 @@ test('what cannot be carried out changes nothing, and is said', () => {
   assert.equal(session.trace, tracedByEngine(session.text));
 });
 
-test('a script with a fault is played up to it, and the fault has its line', () => {
+test('a theatre session plays a script up to its first error, and reports the line', () => {
   const session = new Session('cluster n1 n2\n\n# Now:\ntick\ndeliver nonsense\ntick\n');
   session.moveTo(Number.POSITIVE_INFINITY);
   assert.equal(session.cursor, 2);
@@ -101,7 +101,7 @@ test('a script with a fault is played up to it, and the fault has its line', () 
   assert.equal(session.fault, null);
 });
 
-test('a script that is too long, or has too many nodes or steps, is refused', () => {
+test('a theatre session rejects scripts that exceed the size, node or step limit', () => {
   assert.throws(() => new Session(`# ${'x'.repeat(100_001)}`), /100003 characters/);
   assert.throws(() => new Session('tick\n'.repeat(2001)), /2001 steps, and 2000 at most/);
   const crowd = new Session(`cluster ${Array.from({ length: 10 }, (_, at) => `n${at}`).join(' ')}`);
@@ -109,7 +109,7 @@ test('a script that is too long, or has too many nodes or steps, is refused', ()
   assert.match(crowd.fault?.reason ?? '', /room for 9 nodes/);
 });
 
-test('a node says of an index why it is not committed, also in the past', () => {
+test('a theatre session explains why an index is uncommitted, including at earlier steps', () => {
   const session = played(`${election}crash n2 n3\npropose n1 y\n`);
   assert.match(session.explain('n1', 3).join('\n'), /index 3 .*is not committed\n.*1 of 3 voters/);
   assert.deepEqual(session.explain('n2', 1), []);
@@ -120,7 +120,7 @@ test('a node says of an index why it is not committed, also in the past', () => 
   assert.equal(session.trace, tracedByEngine(session.text), 'looking has changed nothing');
 });
 
-test('waiting for something to happen is one line, with the ticks that it took', () => {
+test('waiting for the next event adds a single tick command to the theatre script', () => {
   const session = played('cluster n1 n2 n3\n');
   assert.ok(session.waitForSomething());
   assert.match(session.text, /^cluster n1 n2 n3\ntick \d+\n$/);
@@ -133,7 +133,7 @@ test('waiting for something to happen is one line, with the ticks that it took',
   assert.equal(silent.text, 'cluster n1\ncrash n1\n');
 });
 
-test('a rule that is broken is seen, and nothing is played after it', () => {
+test('a theatre session reports an invariant violation, and plays no further steps', () => {
   const session = new Session(
     [
       'cluster n1 n2 n3 leaseReads=true',
@@ -157,7 +157,7 @@ test('a rule that is broken is seen, and nothing is played after it', () => {
   assert.equal(session.text, text);
 });
 
-test('comments tell a step; what only looks, is quiet or sets up belongs to the step before', () => {
+test('a comment starts a theatre step, while inspection, quiet and setup commands join the previous step', () => {
   const { lines } = parseScript(
     'it',
     [
@@ -193,7 +193,7 @@ test('comments tell a step; what only looks, is quiet or sets up belongs to the 
   assert.deepEqual(epilogueOf(lines), ['The end.']);
 });
 
-test('a command means the message that was clicked, also among others like it', () => {
+test('the command generated for a clicked message identifies it among similar messages', () => {
   const session = played('cluster n1 n2 n3\nelect n1\npropose n1 a\npropose n1 b\npropose n1 c\n');
   const { messages } = session.frame.picture;
   const toN2 = messages.filter(({ to }) => to === 'n2');
@@ -208,7 +208,7 @@ test('a command means the message that was clicked, also among others like it', 
   }
 });
 
-test('links that separate two groups are a partition; others are cut one by one', () => {
+test('cutting links generates a partition command if it separates two groups, and cut commands otherwise', () => {
   const ids = ['n1', 'n2', 'n3'];
   const around = [['n1', 'n2'] as const, ['n1', 'n3'] as const];
   assert.deepEqual(cutLinks(around, true, ids), ['partition n1 | n2 n3']);
@@ -216,7 +216,7 @@ test('links that separate two groups are a partition; others are cut one by one'
   assert.deepEqual(cutLinks([['n2', 'n3']], false, ids), ['cut n2 n3']);
 });
 
-test('messages fly in waves: what answers another flies after it, and a tick after a tick', () => {
+test('the theatre animates responses after their requests, and ticks in order', () => {
   const session = played('cluster n1 n2\ntimeout n1\nsettle\n');
   const waves = flightsOf(session.frame).map(
     ({ message, wave, fate }) => `${wave} ${message.kind} ${fate}`,

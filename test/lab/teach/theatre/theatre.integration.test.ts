@@ -29,7 +29,7 @@ after(async () => {
   if (skip === false) await browser.close();
 });
 
-/** Opens the theatre, without movement unless it is wanted, and closes it after the visit. */
+/** Opens the theatre, by default without animation, and closes it after the callback. */
 async function visit(
   fragment: string,
   act: (page: Page) => Promise<void>,
@@ -73,7 +73,7 @@ const shownTrace = (page: Page): Promise<string> =>
     `[...document.querySelectorAll('#script .row')].map((row) => row.textContent + '\\n').join('')`,
   );
 
-/** All that is drawn and said. */
+/** The rendered content of all views. */
 const shownState = (page: Page): Promise<string> =>
   page.evaluate(
     `['#cluster-view', '#logs', '#card', '#script', '#messages', '#judge', '#count']
@@ -83,7 +83,7 @@ const shownState = (page: Page): Promise<string> =>
 const nodeLabel = (page: Page, id: string): Promise<string> =>
   page.evaluate(`document.querySelector('[data-node="${id}"]').getAttribute('aria-label')`);
 
-/** The script that the page hands out. */
+/** The script that the page exports. */
 async function exported(page: Page): Promise<string> {
   await page.click('#do-share');
   const text = await page.evaluate<string>(`document.querySelector('dialog textarea').value`);
@@ -94,7 +94,7 @@ async function exported(page: Page): Promise<string> {
 
 const buttonOf = (label: string): string => `[data-key="${label}"]`;
 
-test('the theatre opens on the first scenario, and asks to begin', { skip }, () =>
+test('the theatre opens on the first scenario with a Begin button', { skip }, () =>
   visit('', async (page) => {
     assert.equal(
       await page.evaluate(`document.querySelector('#card h2').textContent`),
@@ -112,7 +112,7 @@ test('the theatre opens on the first scenario, and asks to begin', { skip }, () 
 
 for (const [at, { path, title }] of guides.entries()) {
   deepUnless(at < 2)(
-    `${title}: plays to its end with the trace of its file, and says what it has shown`,
+    `the theatre plays "${title}" with its recorded trace, and shows the summary`,
     { skip },
     () =>
       visit(`scenario=${path}`, async (page) => {
@@ -155,7 +155,7 @@ deepTest(
     }),
 );
 
-test('messages travel, and who goes on does not wait for them', { skip }, () =>
+test('the theatre animates messages, and the next step does not wait for the animation', { skip }, () =>
   visit(
     'scenario=guided/election.txt&step=3',
     async (page) => {
@@ -191,7 +191,7 @@ test('messages travel, and who goes on does not wait for them', { skip }, () =>
   ),
 );
 
-test('free play: a leader by ticking, a crash, another leader, a log repaired', { skip }, () =>
+test('free play in the theatre supports an election, a crash, a failover and a log repair', { skip }, () =>
   visit('script=cluster n1 n2 n3 seed=2', async (page) => {
     const elect = async () => {
       for (let round = 0; round < 30; round++) {
@@ -239,7 +239,7 @@ test('free play: a leader by ticking, a crash, another leader, a log repaired', 
   }),
 );
 
-test('a stroke with the mouse splits the network', { skip }, () =>
+test('dragging the mouse across the theatre partitions the network', { skip }, () =>
   visit('script=cluster n1 n2 n3 n4 n5', async (page) => {
     const { left, right, y } = await page.evaluate<{
       left: number;
@@ -267,7 +267,7 @@ test('a stroke with the mouse splits the network', { skip }, () =>
   }),
 );
 
-test('a finger cuts with the scissors, and scrolls without them', { skip }, () =>
+test('a touch drag in the theatre cuts links only while the Cut tool is selected', { skip }, () =>
   visit(
     'script=cluster n1 n2 n3',
     async (page) => {
@@ -299,7 +299,7 @@ test('a finger cuts with the scissors, and scrolls without them', { skip }, () =
   ),
 );
 
-test('a click on an entry says why it is not committed, and so does a key', { skip }, () =>
+test('selecting a log entry by mouse or keyboard explains why it is uncommitted', { skip }, () =>
   visit('scenario=guided/figure-8-d.txt&step=10', async (page) => {
     const entry = '[data-log="n1"] [data-index="2"]';
     const isFocused = `document.activeElement === document.querySelector('${entry}')`;
@@ -320,7 +320,7 @@ test('a click on an entry says why it is not committed, and so does a key', { sk
   }),
 );
 
-deepTest('without a mouse: a message is dropped, a link cut, and the network split', { skip }, () =>
+deepTest('the theatre supports dropping messages, cutting links and partitioning by keyboard', { skip }, () =>
   visit('script=cluster n1 n2 n3\ntimeout n1', async (page) => {
     await page.evaluate(`document.querySelector('.envelope').focus()`);
     await press(page, 'Enter');
@@ -347,7 +347,7 @@ deepTest('without a mouse: a message is dropped, a link cut, and the network spl
   }),
 );
 
-test('a pasted script with a fault says which line, and plays up to it', { skip }, () =>
+test('the theatre plays a pasted script up to its first error, and reports the line', { skip }, () =>
   visit('', async (page) => {
     await page.click('#do-share');
     const script = ['cluster n1 n2 n3', 'tick 3', 'deliver nonsense', 'tick', ''].join('\n');
@@ -362,7 +362,7 @@ test('a pasted script with a fault says which line, and plays up to it', { skip 
   }),
 );
 
-deepTest('a link restores a situation, and later actions can be undone', { skip }, () =>
+deepTest('a theatre link restores the state, and later actions can be undone', { skip }, () =>
   visit('scenario=guided/partition.txt&step=5', async (page) => {
     assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
     await page.click('#do-tick');
@@ -372,7 +372,7 @@ deepTest('a link restores a situation, and later actions can be undone', { skip 
   }),
 );
 
-deepTest('any scenario of the collection is found by its words', { skip }, () =>
+deepTest('the theatre finds scenarios by keyword search', { skip }, () =>
   visit('', async (page) => {
     await page.click('#do-choose');
     await page.evaluate(`(() => {
@@ -387,7 +387,7 @@ deepTest('any scenario of the collection is found by its words', { skip }, () =>
   }),
 );
 
-deepTest('on a phone nothing is cut off, in any scenario', { skip }, () =>
+deepTest('theatre scenarios fit a phone screen without clipping', { skip }, () =>
   visit(
     '',
     async (page) => {

@@ -4,9 +4,9 @@ import type { Line } from '../../../check/wire/journal.ts';
 import { type Place, requestOf } from '../../../check/wire/lines.ts';
 
 export class CatchUp {
-  /** By link and `msg_id`: the furthest end of the requests that have arrived. */
+  /** The last log position of each delivered AppendEntries, keyed by link and `msg_id`. */
   readonly #requests = new Map<string, Place>();
-  /** By node and term: the highest index that it has accepted, or sent as the leader. */
+  /** The highest index that each node has accepted, or sent as leader, in each term. */
   readonly #reached = new Map<string, Map<number, number>>();
 
   sent(line: Line): void {

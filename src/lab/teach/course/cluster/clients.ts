@@ -1,4 +1,4 @@
-/** The clients of a run, and the verdict on their answers. Each sends one request, and waits for ever. */
+/** Simulates clients, and checks their history for linearizability. Each sends one request and never times out. */
 
 import type { Json } from '../../../../machine/json.ts';
 import { isDefiniteCode } from '../../../../maelstrom/errors.ts';
@@ -54,13 +54,13 @@ export class Clients {
     return call;
   }
 
-  /** @throws Breach when the line is no answer to the client's request */
+  /** @throws ViolationWithEvidence if the message is not a valid response to the client's request */
   answer(line: Line): void {
     const { src, dest, body } = line.message;
     const call = this.#calls.get(dest);
     line.arrivesMs = line.atMs;
     if (call === undefined) {
-      const came = `${src} sent ${body.type} to ${dest}, which has asked nothing`;
+      const came = `${src} sent ${body.type} to ${dest}, which sent no request`;
       throw new Breach(new Mistake(rules.answer, 'answers only to requests', came), [line]);
     }
     // A client reads only the first answer.
@@ -87,7 +87,7 @@ export class Clients {
     const { operation, possible, refused } = key.counterexample;
     const { history } = minimize(key.history, key.counterexample, strictly);
     const expected = `answers for key ${history.key} that one copy of the store could have given`;
-    const came = `the answer to the ${operation.f} of c${operation.process} fits no order of the requests. ${whyNot(operation, possible)}`;
+    const came = `the answer to the ${operation.f} of c${operation.process} is inconsistent with every order of the requests. ${whyNot(operation, possible)}`;
     const callsOf = (operations: readonly Operation[]): Call[] =>
       operations.flatMap(({ process }) => this.#calls.get(`c${process}`) ?? []);
     const seen = operation.f === 'read' && operation.outcome === 'ok' ? [operation.value] : [];
@@ -105,7 +105,7 @@ export class Clients {
     throw new Breach(new Mistake(rules.linearizable, expected, came), evidence);
   }
 
-  /** For each value the last request that writes it to this key, or else to another. */
+  /** Finds the last request that wrote each value, preferring writes to `key`. */
   #writersOf(values: readonly Value[], key: Value | undefined): Call[] {
     return values.flatMap((value) => {
       const writers = [...this.#calls.values()].filter(({ command }) => {
@@ -130,7 +130,9 @@ export class Clients {
     });
   }
 
-  /** The request, the first message with its entry if it writes, and the answer. */
+  /**
+   * The messages of a call: the request, the first AppendEntries that carries it (unless it is a read), and the reply.
+   */
   #wayOf({ command, request, answer }: Call): Line[] {
     const text = showCommand(command);
     const carries = (line: Line): boolean =>

@@ -1,7 +1,6 @@
 /**
- * The learner's nodes on the laboratory's network. Time passes in steps of one tick. In each step
- * all nodes take their turns side by side, and then their output is handled in a fixed order. So
- * the speed of the machine changes nothing.
+ * Runs the learner's nodes on a simulated network. On each tick, all nodes process their input concurrently, and their
+ * output is then handled in a fixed order. The result therefore does not depend on the machine's speed.
  */
 
 import { createRandom, nextInteger } from '../../../../raft/index.ts';
@@ -27,13 +26,13 @@ import { Member, tickMs } from './member.ts';
 import type { Command, Weather } from './plan.ts';
 import { Recording } from './recording.ts';
 
-/** A line in the network. It takes the link of the node that wrote it, even with a client as `src`. */
+/** A message in flight. It uses the sending node's link, even if its `src` is a client. */
 interface Parcel {
   readonly type: string;
   readonly line: Line;
 }
 
-/** Duplicates never outweigh losses: they would multiply in a program that answers each result. */
+/** Duplication never exceeds loss, or traffic would grow without bound if a program sends a request per response. */
 const mixed = { loss: 0.1, duplication: 0.1, isReordering: true, spikeChance: 0, spikeMs: 0 };
 
 const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturbance | null]>> = {
@@ -51,10 +50,10 @@ const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturba
 const maxLines = 200_000;
 const maxCharacters = 100_000_000;
 
-/** Messages that multiply reach this limit long before those of the run. */
+/** Detects a message storm long before the per-run limits do. */
 const maxLinesPerTick = 2000;
 
-/** The start of a process takes about as long as this many lines. */
+/** Spawning a process takes about as long as handling this many messages. */
 const workPerStart = 300;
 
 export class Cluster {
@@ -64,7 +63,7 @@ export class Cluster {
   readonly watch: Watch;
   readonly recording: Recording;
   readonly catchUp: CatchUp = new CatchUp();
-  /** When a node first wrote to another: about the program's election timeout. */
+  /** The time of the first message between nodes, which approximates the program's election timeout. */
   firstMessageMs: number | null = null;
   /** The number of InstallSnapshot messages so far. */
   snapshotsSent = 0;
@@ -112,7 +111,7 @@ export class Cluster {
   }
 
   /**
-   * Lets time pass until the condition holds, but at most this long.
+   * Advances virtual time until `isDone` returns true, for at most `ms`.
    *
    * @throws Breach
    */
@@ -227,7 +226,7 @@ export class Cluster {
       for (const message of output) {
         this.#handle(member, message);
         if (this.#trap?.line !== message.body.type) continue;
-        this.remark(`${member.name} has just written ${this.#trap.line}, and gets no further`);
+        this.remark(`${member.name} is stopped right after sending ${this.#trap.line}`);
         await this.crash(member.name, this.#trap.downMs);
         this.#trap = null;
         break;
@@ -252,7 +251,7 @@ export class Cluster {
       return { member, output };
     } catch (error) {
       if (!(error instanceof Mistake)) throw error;
-      // A hang or a flood takes seconds of real time, so no run may follow it.
+      // A hang or a flood costs seconds of wall-clock time, so exhaust the work budget to prevent shrinking.
       if ([answerSync, flushOutput, noFlood].includes(error.rule))
         this.work = Number.POSITIVE_INFINITY;
       this.remark(`${name} fails`);

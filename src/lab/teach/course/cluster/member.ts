@@ -33,10 +33,10 @@ export class Member {
   }
 
   /**
-   * Starts the process if there is none, and gives it the time and then its messages. After a
-   * pause it gets every tick that it has missed, because a program may count them.
+   * Starts the process if necessary, and delivers its ticks and then its messages. After a pause it receives every
+   * missed tick, because a program may count ticks.
    *
-   * @returns the lines that it has written, and the number that it has read
+   * @returns the node's output, and the number of input messages
    * @throws Mistake as `deliver` does
    */
   async turn(nowMs: number): Promise<{ readonly output: Message[]; readonly read: number }> {

@@ -1,6 +1,6 @@
 /**
- * The plan of a run: faults, requests and waits, one after the other. Steps name nodes by their role
- * and wait for elections. So a plan fits fast and slow programs, and keeps its sense without some steps.
+ * Generates the sequence of faults, requests and waits for a run. Steps select nodes by role and wait for elections, so
+ * a plan suits both fast and slow programs, and stays meaningful when shrinking removes steps.
  */
 
 import type { Json } from '../../../../machine/json.ts';
@@ -31,7 +31,7 @@ export type Step =
   /** The next node that writes a line of this type crashes right after it. */
   | { readonly kind: 'trap'; readonly line: string; readonly downMs: number }
   | { readonly kind: 'compact'; readonly targets: readonly Target[] }
-  /** Waits until a snapshot is under way, but only for a moment. */
+  /** Waits briefly for an InstallSnapshot to be sent. */
   | { readonly kind: 'snapshot' }
   /** Ends all faults, makes the node at this position the leader, and reads its whole map. */
   | { readonly kind: 'inspect'; readonly position: number };
@@ -43,7 +43,7 @@ export interface Plan {
   readonly steps: readonly Step[];
 }
 
-/** Keys that a careless snapshot merges, and values that it drops or changes. */
+/** Keys that collide, and values that are lost or changed, if a snapshot is serialized naively. */
 const oddKeys: readonly Json[] = [1, '1', true, [1], 2];
 const oddValues: readonly Json[] = [0, false, null, '', [1, '1']];
 
@@ -79,9 +79,9 @@ const snapshot: Step = { kind: 'snapshot' };
 const compact = (...targets: Target[]): Step => ({ kind: 'compact', targets });
 const inspect = (position: number): Step => ({ kind: 'inspect', position });
 
-/** Faults that matter only together. They also outlast their episode, and so meet the next ones. */
+/** Combinations of faults that expose bugs. Faults may outlast their episode, and overlap with the next one. */
 const episodes: readonly ((draw: Draw) => Step[])[] = [
-  // A leader that is cut off still has clients, while the others go on.
+  // An isolated leader keeps receiving requests while the majority elects another.
   (draw) => [
     draw.isolateLeader(),
     ...draw.requests('leader'),
@@ -91,7 +91,7 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
     ...draw.requests('former'),
     ...draw.maybe(heal, draw.wait(200)),
   ],
-  // Leaders change before their entries have spread, as in Figures 7 and 8.
+  // Leaders change before their entries are replicated, as in Figures 7 and 8.
   (draw) =>
     [1, 2, 3].flatMap(() => [
       ...draw.maybe(draw.wait(80)),
@@ -99,7 +99,7 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
       ...draw.maybe(...draw.requests('leader')),
       election,
     ]),
-  // A follower falls behind, another node may crash, and then the leader goes.
+  // A follower falls behind, another node may crash, and then the leader is isolated.
   (draw) => [
     ...draw.maybe(heal, draw.weather('calm'), draw.wait(200)),
     { kind: 'isolate', targets: draw.minority(draw.follower()) },
@@ -222,7 +222,9 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
   ],
 ];
 
-/** Writes the odd values, so that each node gets them from a snapshot that it takes, installs or restarts with. */
+/**
+ * Writes the edge-case values, so that on each node they pass through a snapshot that it takes, installs or restores.
+ */
 function spreadOddValues(draw: Draw): Step[] {
   const shift = draw.below(oddValues.length);
   const writes = oddKeys.map((key, at): Step => {
@@ -301,7 +303,7 @@ class Draw {
     return compact(...this.oneOf<Target[]>([['leader'], ['leader', 'leader'], [follower], all]));
   }
 
-  /** One to three requests in quick succession; without a target, each to any node. */
+  /** One to three requests in quick succession. Without a target, each goes to a random node. */
   requests(target?: Target): Step[] {
     return Array.from({ length: 1 + this.below(3) }).flatMap((): Step[] => [
       this.request(target ?? this.oneOf(['leader', this.follower()])),

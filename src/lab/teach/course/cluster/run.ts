@@ -1,4 +1,4 @@
-/** Runs a plan, then ends all faults and demands that the cluster serves its clients. */
+/** Runs a plan, then heals all faults and checks that the cluster serves clients again. */
 
 import type { Json } from '../../../../machine/json.ts';
 import { createRandom } from '../../../../raft/index.ts';
@@ -15,7 +15,7 @@ import { tickMs } from './member.ts';
 import type { Command, Plan, Step, Target } from './plan.ts';
 
 export interface FailedRun {
-  /** Without the steps that the run did not reach. */
+  /** The plan, truncated at the failing step. */
   readonly plan: Plan;
   readonly mistake: Mistake;
   readonly story: readonly Happening[];
@@ -154,12 +154,12 @@ async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   }
   await expectCopies(cluster);
   const heir = nodeOf(cluster, 0);
-  cluster.remark('as in every run, the last leader is stopped, and the others must go on');
+  cluster.remark('as in every run, the last leader is stopped, and the others must keep serving clients');
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
   for (const ask of [write, ...keys.map(read)]) await serve(cluster, heir, ask);
 }
 
-/** Ten slow elections, and a log that is repaired entry by entry, one with each heartbeat. */
+/** The liveness timeout. It allows ten slow elections, plus repairing the log at one entry per heartbeat. */
 function patienceMs(cluster: Cluster): number {
   return 10 * 2000 + 500 * cluster.clients.count;
 }
@@ -170,7 +170,7 @@ async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command>
   const endMs = cluster.nowMs + limitMs;
   const calls: Call[] = [];
   const isServed = (): boolean => calls.some(hasResult);
-  // Each request may lengthen the log, so they come ever more slowly.
+  // Back off, because each retry may add a log entry.
   for (let waitMs = 100; cluster.nowMs < endMs && !isServed(); waitMs *= 1.5) {
     calls.push(cluster.ask(node, ask(cluster.clients.count + 1)));
     await cluster.pass(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
@@ -180,7 +180,7 @@ async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command>
   if (served !== undefined) return served.command;
   const refused = calls.filter(({ answer }) => answer !== null).length;
   const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network between them is reliable`;
-  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer. The steps show the last, of c${cluster.clients.count}`;
+  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer. The trace shows the last request, from c${cluster.clients.count}`;
   const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
   const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
   throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);

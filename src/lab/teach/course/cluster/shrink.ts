@@ -7,7 +7,7 @@ import { deltaDebug } from '../../../../common/delta-debug.ts';
 import type { Plan, Step } from './plan.ts';
 import type { FailedRun, Outcome } from './run.ts';
 
-/** The kinds of steps that often can all go at once. */
+/** Step kinds that can often be removed entirely. */
 const kinds: readonly Step['kind'][] = [
   'inspect',
   'compact',
@@ -19,7 +19,7 @@ const kinds: readonly Step['kind'][] = [
   'request',
 ];
 
-/** @param maxWork no further run begins once the runs have cost this much */
+/** @param maxWork the work budget; no new run starts after it is spent */
 export async function shrink(
   failure: FailedRun,
   run: (plan: Plan) => Promise<Outcome>,

@@ -20,13 +20,13 @@ export interface Runs {
   readonly compacts: boolean;
 }
 
-/** Some fifteen seconds for a Python program. */
+/** These seeds take about fifteen seconds for a Python program. */
 const defaultSeeds: Seeds = { from: 1, to: 12 };
 
 /** The seeds for the cluster at the end of an extra. They take five seconds, and differ from those of stage 12. */
 export const seedsOfExtras: Seeds = { from: 17, to: 20 };
 
-/** Little more than a passing check costs. Work is counted, not timed, so that the result repeats. */
+/** The budget for shrinking, slightly above the cost of a passing check. It counts messages, to be deterministic. */
 const maxShrinkingWork = 100_000;
 
 /** Stage 12, with one run for each of these seeds. */
@@ -43,7 +43,7 @@ export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
   };
 }
 
-/** The cluster of stage 12, for a stage whose seeds no flag changes. */
+/** Runs the cluster test of stage 12 with fixed seeds, for use by other stages. */
 export function checkCluster(program: Program, runs: Runs): Promise<Failure | null> {
   return firstFailure(program, runs, () => 'Each check of this stage repeats it.');
 }
@@ -78,7 +78,7 @@ async function explain(
     `Seed ${plan.seed} has ${sizeOf(planned)}; the smallest failing run that was found has ${sizeOf(plan)}.`,
     isDeepStrictEqual(again.failure?.story, story)
       ? repeats
-      : 'This run has happened, but it does not repeat: your program depends on something besides its input, such as chance that ignores `seed`.',
+      : 'This failure is not reproducible: your program depends on something besides its input, such as randomness that ignores `seed`.',
   ];
   const compacts = plan.steps.some(({ kind }) => kind === 'compact');
   return {
@@ -92,7 +92,7 @@ async function explain(
 /** Gives a mistake a hint about snapshots, which the cluster's own hints do not cover. */
 function ofSnapshots({ rule, expected, came }: Mistake): Mistake {
   const hint =
-    'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the shortened log, its last index and term, and the map, which must keep each key and value as it came.';
+    'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the shortened log, its last index and term, and the map, which must preserve each key and value exactly.';
   return new Mistake({ ...rule, hints: [hint, ...rule.hints] }, expected, came);
 }
 

@@ -35,7 +35,7 @@ const commands = [
   [read(1), read(1.5), write([1, 2], 'é'), read(['1', '2']), read([1, 2])],
 ];
 
-/** Sends the commands one after the other, and adds them to those that are done. */
+/** Sends the commands sequentially, checks each result, and appends each command to `done`. */
 async function expectAnswers(
   scene: Scene,
   next: readonly Body[],

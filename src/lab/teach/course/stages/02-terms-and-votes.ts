@@ -67,7 +67,7 @@ async function tellsCandidatesApart(scene: Scene): Promise<void> {
   }
 }
 
-/** The watchers object to a vote, so only the answer is left to ask for. */
+/** Checks only that the node responds, because the watchers already fail a wrongly granted vote. */
 async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<void> {
   if ((await askForVote(scene, peer, term)) === null) noAnswer(scene, peer, 'RequestVote');
 }

@@ -30,7 +30,7 @@ const minSpreadMs = 60;
 async function nextTimeoutMs(scene: Scene): Promise<number> {
   const lastMs = scene.terms.campaigns.at(-1)?.atMs ?? 0;
   const timeoutMs = (await nodeCampaigns(scene)).atMs - lastMs;
-  // Two requests that each wait for a timer of 100 ms can be that close.
+  // Allow 100 ms: a node may buffer its output that long, which can shorten the observed interval.
   if (timeoutMs >= 100) return timeoutMs;
   return scene.judge.fail(
     rules.electionTimeout,
@@ -42,7 +42,7 @@ async function nextTimeoutMs(scene: Scene): Promise<number> {
 async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
   scene.situation('n1 hears no leader, and nobody answers its requests.');
   const timeouts: number[] = [];
-  // The first timeout may differ only because of the start.
+  // Skip the first timeout, which startup may distort.
   const spreadMs = (): number => Math.max(...timeouts.slice(1)) - Math.min(...timeouts.slice(1));
   while (timeouts.length < 16 || spreadMs() < minSpreadMs) {
     if (timeouts.length === maxElections) {
@@ -94,7 +94,7 @@ async function campaignsWhileRefusing(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   for (const [lag, why] of [
     [0, 'in which n1 has voted for n2'],
-    [1, 'that is over'],
+    [1, 'that has ended'],
   ] as const) {
     scene.situation(`No leader is heard. n3 keeps asking for a vote in a term ${why}.`);
     const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
@@ -104,7 +104,7 @@ async function campaignsWhileRefusing(scene: Scene): Promise<void> {
 
 async function yieldsToLaterTerms(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 campaigns. A refusal tells it of a later term, and then a vote arrives.');
+  scene.situation('n1 campaigns. It receives a refusal with a later term, and then a vote arrives.');
   const { term } = await nodeCampaigns(scene);
   await scene.deliver(voteOf(n2, false, term + 5), voteOf(n3));
   await scene.pass(dueMs);

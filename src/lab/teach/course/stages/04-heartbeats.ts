@@ -56,7 +56,7 @@ async function keepsVoteForLong(scene: Scene): Promise<void> {
 }
 
 async function bearsRareHeartbeats(scene: Scene): Promise<void> {
-  scene.situation(`n2 leads, and only one heartbeat in ${shortestTimeoutMs} ms reaches n1.`);
+  scene.situation(`n2 leads, and only one heartbeat every ${shortestTimeoutMs} ms reaches n1.`);
   scene.judge.suspect(rules.electionTimeout, rules.heartbeatRestartsTimer);
   const n2 = crown(scene, scene.peer(2), []);
   for (let count = 0; count < 30; count++) {
@@ -75,8 +75,8 @@ async function refusesDeposedLeader(scene: Scene): Promise<void> {
 }
 
 /**
- * Whether the same votes elect the program as a candidate, and not as a follower. If so, a node that
- * wins is still a candidate. No peer could send these votes, so they only choose the rule to blame.
+ * Tests whether the program counts votes only as a candidate. If so, a wrong win means that it failed to step down. No
+ * real peer could send these votes, so the result only selects which rule to report.
  */
 async function checksItsRole(program: Program): Promise<boolean> {
   let isElected = false;
@@ -190,7 +190,7 @@ async function stepsDown(scene: Scene): Promise<void> {
   await probe(scene, crown(scene, n3, scene.log.known));
   await nodeCampaigns(scene);
 
-  scene.situation('n1 leads. Only the results of n2 tell it of a later term.');
+  scene.situation('n1 is the leader. It can learn of a later term only from the responses of n2.');
   heal(scene);
   await elect(scene);
   n2.term = scene.term + 3;

@@ -22,7 +22,7 @@ import { cas, write } from './scene/store.ts';
 import { longestTimeoutMs } from './scene/timing.ts';
 
 async function storesEntries(scene: Scene): Promise<void> {
-  scene.situation('n2 leads, and sends n1 its log in pieces. Heartbeats ask what n1 has.');
+  scene.situation('n2 is the leader, and sends its log to n1 in several requests. Heartbeats probe which entries n1 has.');
   const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, 2, 2, 2]));
   n2.add(null);
   await probe(scene, n2, scene.at(1));
@@ -83,7 +83,7 @@ async function comparesTerms(scene: Scene): Promise<void> {
   await append(scene, n3, scene.at(5), scene.at(6));
   await probe(scene, n3, scene.at(4));
   scene.say(
-    `The term at index ${scene.at(3)} differs, too, and this time that of n1 is the later one.`,
+    `The term at index ${scene.at(3)} differs, too, and this time n1 has the later term.`,
   );
   await probe(scene, n3, scene.at(3));
 

@@ -1,4 +1,4 @@
-/** Stage 6: logs that differ, with Figure 7 from both sides. */
+/** Stage 6: divergent logs. The node plays both the leader and the followers of Figure 7. */
 
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
@@ -40,7 +40,7 @@ async function deletesSuffix(scene: Scene): Promise<void> {
   ] as const) {
     const conflict = scene.at(agreeing + 1);
     scene.situation(
-      `n1 has entries of a deposed leader. The new leader n3 has another entry ${conflict}.`,
+      `n1 has entries of a deposed leader. The new leader n3 has a different entry at index ${conflict}.`,
     );
     const term = scene.term + 1;
     const old = [term, term, term, term];
@@ -86,7 +86,7 @@ async function keepsWhatAgrees(scene: Scene): Promise<void> {
     ['An earlier heartbeat of the leader arrives late.', 2, 2],
     ['The very first request of the leader arrives late.', 0, 1],
     ['The very first heartbeat of the leader arrives late.', 0, 0],
-    ['A request arrives too early, and n1 has to refuse it.', 5, 6],
+    ['A request arrives before the entries that precede it, so n1 must refuse it.', 5, 6],
   ] as const;
   for (const [situation, after, upTo] of requests) {
     scene.situation(situation);
@@ -114,7 +114,7 @@ async function ignoresDeposedLeader(scene: Scene): Promise<void> {
 async function keepsLogInNewTerm(scene: Scene): Promise<void> {
   const log = scene.log.known;
   for (const after of [scene.at(1), scene.at(0)]) {
-    scene.situation('A new leader has all entries of n1. Its first request ends before the last.');
+    scene.situation('A new leader has all entries of n1. Its first request stops short of the last entry.');
     const n2 = crown(scene, scene.peer(2), log);
     scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
     await append(scene, n2, after, scene.at(1));
@@ -132,7 +132,7 @@ async function keepsLogForLong(scene: Scene): Promise<void> {
 
 async function isRepaired(scene: Scene): Promise<void> {
   for (const [name, terms] of followersOfFigure7) {
-    // Higher terms let one process play all six.
+    // Offset the terms, so that one process can play all six followers.
     const base = 10 * Math.ceil((scene.term + 1) / 10);
     const raised = (log: readonly number[]): number[] => log.map((term) => base + term);
     scene.situation(`n1 is follower (${name}) of Figure 7, with all terms raised by ${base}.`);
@@ -141,7 +141,7 @@ async function isRepaired(scene: Scene): Promise<void> {
     const leader = crown(scene, scene.peer(3), scene.logOf(raised([...leaderOfFigure7, 8])));
     let after = scene.at(leaderOfFigure7.length);
     while (after > 0 && !(await probe(scene, leader, after))) after--;
-    // The request begins with an entry that agrees, as after a leader's long step back.
+    // Start the request with a matching entry, as if the leader had backtracked too far.
     await append(scene, leader, Math.max(after - 1, 0));
     await probe(scene, leader);
     leader.add(write(1, base));

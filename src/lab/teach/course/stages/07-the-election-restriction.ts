@@ -26,7 +26,7 @@ async function comparesLogs(scene: Scene): Promise<void> {
   for (const { own, worse, better } of comparisonsOf(scene)) {
     scene.situation('n1 follows n2, which then crashes.');
     await giveLog(scene, scene.peer(2), own);
-    // Now it no longer believes in a leader, so only the log can make it refuse.
+    // Once the node has timed out, leader stickiness no longer applies, so only the log can cause a refusal.
     await nodeCampaigns(scene);
     for (const log of [...worse, ...better]) {
       n3.log = log;
@@ -40,7 +40,7 @@ async function comparesLogs(scene: Scene): Promise<void> {
 }
 
 async function keepsItsVote(scene: Scene): Promise<void> {
-  scene.situation('n3 campaigns with an old log, and n2 in the same term with a good one.');
+  scene.situation('n3 campaigns with an outdated log. Then n2 campaigns in the same term with an up-to-date log.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n3.log = scene.logOf([1, 1]);
   const term = await rivalCampaigns(scene, n3);

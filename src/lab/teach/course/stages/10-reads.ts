@@ -1,4 +1,4 @@
-/** Stage 10: reads. The watchers know what each may return, however the node finds it out. */
+/** Stage 10: reads. The watchers check the returned values, whichever read mechanism the node uses. */
 
 import type { Message } from '../../../check/wire/mistake.ts';
 import type { Stage } from '../stage.ts';
@@ -53,7 +53,7 @@ async function answersEachReadInTurn(scene: Scene): Promise<void> {
   await elect(scene);
   // A leader may ignore all results but that of its latest request. The first round detects such a leader.
   for (const isFollowed of [false, true]) {
-    scene.situation('n1 leads. n2 confirms a read, but a second read arrives before its results.');
+    scene.situation('n1 is the leader. n2 confirms its leadership for one read, but a second read arrives before the responses of n2 do.');
     heal(scene);
     await settle(scene);
     cut(scene, [scene.peer(3)]);
@@ -112,8 +112,8 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     await giveLog(scene, n2, [...scene.log.known, ...entries]);
     commit(scene, n2);
     cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
-    // n3 refuses because it is behind: first while n1 has committed nothing, then after it has.
-    // At last it agrees, but gets no entries.
+    // In the first two rounds, n3 lags and refuses: once before n1 has committed anything, and once after. In the last
+    // round its log matches, but it receives only heartbeats.
     if (value === 5) n3.log = [...n2.log];
     n3.link = 'only votes';
     await elect(scene, [n3]);
@@ -136,7 +136,7 @@ interface Twists {
   readonly late?: readonly Message[];
 }
 
-/** The result of a peer that has got the request only in this later term. */
+/** Turns a response into the refusal that a peer would send if it had received the request in `term`. */
 function asRefusal(result: Message, term: number): Message {
   const { type, in_reply_to } = result.body;
   return { ...result, body: { type, in_reply_to, term, success: false } };
@@ -223,7 +223,7 @@ export const reads: Stage = stageOf(
   { number: 10, title: 'Reads', page: '10-reads.md', isExtra: false },
   [
     ...readChecks,
-    // Each comes first once, because a leader may take a shortcut only while nothing else waits.
+    // Test each command in a new process, because a leader may have a fast path for when no other request is pending.
     ...[read(1), cas(1, 2, 3), cas(2, 2, 3), write(1, 1)].map((command) => tempting(command)),
     tempting(read(1), { client: 'n2' }),
     tempting(read(2), { pending: read(3) }),

@@ -1,4 +1,4 @@
-/** Stage 11: the node is killed right after a promise, and must keep it. */
+/** Stage 11: the node is killed right after it votes or acknowledges, and must have persisted that state. */
 
 import type { Message, Rule } from '../../../check/wire/mistake.ts';
 import type { Stage } from '../stage.ts';
@@ -34,7 +34,7 @@ const ofCommitment = [...ofMap, rules.followerCommit, rules.commitOwnTerm, rules
 
 const isSave = ({ dest }: Message): boolean => dest === 'disk';
 
-/** Restarts the node. What it has forgotten now is the fault of its saving. */
+/** Restarts the node, and attributes any later sign of lost state to the persistence rules. */
 async function restart(scene: Scene): Promise<void> {
   await scene.restart();
   const cause = (rule: Rule): Rule => (scene.savedTooLate ? rules.saveBeforeSending : rule);
@@ -42,14 +42,14 @@ async function restart(scene: Scene): Promise<void> {
   scene.judge.suspect(cause(rules.saveVote), ...ofVote);
   scene.judge.suspect(cause(rules.saveLog), ...ofLog);
   scene.judge.suspect(rules.restartAsFollower, rules.leaderStepsDown, rules.stepDown);
-  const late = scene.savedTooLate ? ' The crash has cut off a later save.' : '';
+  const late = scene.savedTooLate ? ' The crash happened before a later save.' : '';
   scene.say(
     `The new process gets ${JSON.stringify(scene.saved).slice(0, 300)} as \`saved\`.${late}`,
   );
 }
 
 async function keepsTerm(scene: Scene): Promise<void> {
-  scene.situation('n1 crashes after it has answered a leader. Then a deposed leader is heard.');
+  scene.situation('n1 crashes after it has answered a leader. Then a deposed leader sends a heartbeat.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = 2;
   n3.term = 3;
@@ -116,7 +116,7 @@ async function savesVoteWithTerm(scene: Scene): Promise<void> {
   n3.log = (await giveLog(scene, n2, scene.logOf([1]))).log;
   for (const [cause, enter] of laterTerms) {
     scene.situation(
-      `n1 has voted for n2. It crashes at its first save for a later term, at ${cause}.`,
+      `n1 has voted for n2. It crashes at its first save for a later term, which is triggered by ${cause}.`,
     );
     const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
     scene.crashAfter(isSave);
@@ -261,7 +261,7 @@ async function leaderKeepsEntries(scene: Scene): Promise<void> {
 }
 
 async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, reaches only n2, and crashes when it first tells of a commit.');
+  scene.situation('n1 leads, reaches only n2, and crashes when it first announces a commit.');
   const n2 = scene.peer(2);
   cut(scene, [scene.peer(3)]);
   scene.crashAfter(({ body }) => Number(body['leaderCommit']) > scene.at(0));
@@ -280,7 +280,7 @@ async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
 
 async function rebuildsItsMap(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 restarts with a log whose last entry is not committed, and is replaced. Then it leads.',
+    'n1 restarts with an uncommitted last entry, which a new leader replaces. Then n1 becomes leader.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   // Applied once, these leave 4 in the key 1. Applied twice, they leave 5.

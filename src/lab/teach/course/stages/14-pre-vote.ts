@@ -1,4 +1,6 @@
-/** Extra 14: a node asks before it raises its term, and the question disturbs nobody. */
+/**
+ * Optional stage 14: a node runs a pre-vote before raising its term, and a PreVote changes no state on its receiver.
+ */
 
 import { checkCluster } from '../cluster/stage.ts';
 import type { Program } from '../program.ts';

@@ -1,6 +1,6 @@
 /**
- * The mistakes that prove the grader, in one file for each page, in the order of its sentences.
- * `shortRaftSource(replacements)` is the text of each.
+ * Seeded mistakes that test the grader: one file per stage page, in the order of the page's sentences.
+ * `shortRaftSource(replacements)` returns the source of each.
  */
 
 import { singleNode } from './01-a-single-node.ts';

@@ -1,4 +1,4 @@
-/** The mutants are what their names say, and the lists of harmless ones fit the solutions. */
+/** Tests mutant generation, and that the lists of harmless mutants match the solutions. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ function assertListFits(solution: Solution): void {
   assert.deepEqual(misfits(harmless(solution), solution.mutants(sourceOf(solution))), []);
 }
 
-test('in TypeScript, conditions, operands, operators, constants and statements are changed', () => {
+test('the TypeScript mutator changes conditions, operands, operators, constants and statements', () => {
   const source = "function f(a: 'x') {\n  if (a < 2 && b === 'x') return Math.min(-a, true);\n}\n";
   assert.deepEqual(changes(typescript, source), [
     "a < 2 && b === 'x' → true",
@@ -40,7 +40,7 @@ test('in TypeScript, conditions, operands, operators, constants and statements a
   ]);
 });
 
-integrationTest('in Python, the same constructs are changed, but no docstring', () => {
+integrationTest('the Python mutator changes conditions, operators, constants and statements, but not docstrings', () => {
   const source =
     'import a\ndef f():\n    """§"""\n    while (a) >= 1 or b == "x":\n        a += max(-a, True)\n';
   assert.deepEqual(changes(python, source), [
@@ -65,7 +65,7 @@ integrationTest('in Python, the same constructs are changed, but no docstring', 
   ]);
 });
 
-test('a name survives moved lines and changed comments, and equal lines are numbered', () => {
+test('mutant names ignore line numbers and comments, and number identical lines', () => {
   for (const [above, beside] of [
     ['', ''],
     ['\n// Twice.\n', ' // once'],

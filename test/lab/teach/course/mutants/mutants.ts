@@ -96,7 +96,7 @@ function replacements(kind: Site['kind'], text: string, spelling: Spelling): rea
     case 'number':
       return [Number(text) + 1, Number(text) - 1, 0].map(String);
     case 'string':
-      // A string with a space is a text for people.
+      // Skip strings with spaces, which are human-readable messages.
       return text.includes(' ') ? [] : ['"other"', ...replacements('word', text, spelling)];
     case 'condition':
       return [spelling.true, spelling.false, `(${spelling.not}(${text}))`];

@@ -68,7 +68,7 @@ async function search(solution: Solution): Promise<void> {
     process.exitCode = 1;
   };
   for (const name of misfits(listed, all)) {
-    complain(`${listOf(solution)} has this twice, or it is no mutant:`, name);
+    complain(`${listOf(solution)} lists a duplicate or unknown mutant:`, name);
   }
 
   const memory = repositoryFile(`store/course-mutants/${solution.file}.json`);

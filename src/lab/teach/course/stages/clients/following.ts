@@ -62,7 +62,7 @@ export async function forwards(scene: Scene): Promise<void> {
 
 export async function keepsClientsApart(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 follows n2. Clients use the same msg_id, and the answers of n2 come in reverse.',
+    'n1 follows n2. Clients use the same msg_id, and the answers of n2 arrive in reverse order.',
   );
   const n2 = scene.peer(2);
   const calls = [
@@ -114,7 +114,7 @@ export async function relaysRefusal(scene: Scene): Promise<void> {
 }
 
 export async function passesOnForPeers(scene: Scene): Promise<void> {
-  scene.situation('n1 follows n2. n3 takes n1 for the leader, and forwards a write to it.');
+  scene.situation('n1 follows n2. n3 believes that n1 is the leader, and forwards a write to it.');
   const n2 = scene.peer(2);
   const call = await scene.call(write(3, 2), 'n3');
   await keepLeading(scene, n2, dueMs);
@@ -126,7 +126,7 @@ export async function passesOnForPeers(scene: Scene): Promise<void> {
 export async function knowsItsLeader(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation(
-    'n1 has to refuse the first heartbeat of the new leader n2. One of the deposed n3 follows. A client writes.',
+    'n1 has to refuse the first heartbeat of the new leader n2. A heartbeat from the deposed leader n3 follows. A client writes.',
   );
   await giveLog(scene, n3, scene.past);
   crown(scene, n2, n3.log).add(null);
@@ -150,7 +150,7 @@ export async function forgetsItsLeader(scene: Scene): Promise<void> {
   await rivalCampaigns(scene, n3);
   await expectNoLeader(scene, 5);
 
-  scene.situation('n1 has led, and a result tells it of a later term. Clients write.');
+  scene.situation('n1 was the leader, and learns of a later term from a response. Clients write.');
   await keepLeading(scene, n2, dueMs);
   await elect(scene);
   await settle(scene);
@@ -173,7 +173,7 @@ export async function keepsTimerForClients(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
   await campaignsDespite(scene, ask, rules.clientsKeepTimer);
 
-  scene.situation('n1 has forwarded writes that got lost. Now it leads, and must not have them.');
+  scene.situation('n1 has forwarded writes that were lost. Now it becomes leader, and its log must not contain them.');
   scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry, rules.applyInOrder);
   heal(scene);
   await elect(scene);

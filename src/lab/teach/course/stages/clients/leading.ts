@@ -35,7 +35,7 @@ export async function servesFollowers(scene: Scene): Promise<void> {
   await expectResults(scene, calls, rules.serveForwarded);
 }
 
-/** n1 leads, and appends a write that only these peers get. Returns the log before it. */
+/** Elects n1, and has it append a write that only `peers` receive. Returns the call, and the log before the write. */
 async function appendAlone(
   scene: Scene,
   command: Body,
@@ -132,7 +132,7 @@ export async function losesToItsTwin(scene: Scene): Promise<void> {
   await settle(scene);
   const log = scene.log.known;
   cut(scene, scene.peers);
-  // The watchers know a call by its command, so they must not see this one.
+  // The watchers identify a call by its command, so this duplicate must bypass them.
   const body = { ...cas(2, 3, 4), msg_id: 1 };
   scene.log.commands.set(show(body), 1);
   await scene.deliver({ src: n2.name, dest: scene.judge.id, body });
@@ -145,7 +145,7 @@ export async function losesToItsTwin(scene: Scene): Promise<void> {
 }
 
 export async function appendsEqualCommands(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and n2 forwards an equal cas of two clients.');
+  scene.situation('n1 leads, and n2 forwards identical cas requests from two clients.');
   const n2 = scene.peer(2);
   await elect(scene);
   await expectResult(scene, write(1, 1), rules.advanceCommit);

@@ -25,7 +25,7 @@ export async function commitsWithMajority(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(`n1 leads a cluster of ${size}, and reaches just enough followers.`);
   const n2 = scene.peer(2);
-  // With 3 nodes it has shown that it waits for a result.
+  // The 3-node case has already shown that the node waits for responses, so suspect its quorum size.
   if (size !== 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   await elect(scene);
   await settle(scene);
@@ -44,7 +44,7 @@ export function leaderCommitFor({ last }: Peer): number {
 export async function countsStaggeredFollowers(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(
-    `n1 leads ${size} nodes. A minority stays at one of the first entries, and the results of n2 lag one entry behind.`,
+    `n1 leads ${size} nodes. A minority stops receiving entries early on, and the results of n2 lag one entry behind.`,
   );
   const n2 = scene.peer(2);
   await elect(scene);

@@ -41,7 +41,7 @@ export async function figure8WithLongLog(scene: Scene): Promise<void> {
 }
 
 export async function figure8WithOneEntry(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and n2 has its only uncommitted entry, which is of the term before.');
+  scene.situation('n1 is the leader. Its only uncommitted entry is from the previous term, and n2 has it too.');
   const log = [...scene.log.known, { term: scene.term + 1, command: write(2, 1) }];
   await giveLog(scene, scene.peer(2), log);
   cut(scene, [scene.peer(3)]);
@@ -51,7 +51,7 @@ export async function figure8WithOneEntry(scene: Scene): Promise<void> {
 }
 
 export async function figure8WithNewEntry(scene: Scene): Promise<void> {
-  scene.situation('A majority has the entries of an earlier term, but only n1 has one of its own.');
+  scene.situation('A majority has the entries from an earlier term, but only n1 has an entry from the current term.');
   const n2 = await giveLog(scene, scene.peer(2), scene.logOf([1, 2]));
   n2.isSlow = true;
   await elect(scene, [scene.peer(3)]);

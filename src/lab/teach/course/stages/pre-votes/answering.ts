@@ -36,7 +36,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await repeat(scene, () => probe(scene, n2));
   const heardMs = scene.nowMs;
   await probe(scene, n2);
-  // A node that answers late may also decide late.
+  // Wait only if the node replied at once. A node that buffers messages may evaluate the PreVote later.
   if (scene.nowMs === heardMs) await scene.pass(shortestTimeoutMs - tickMs);
   await expectAnswer(
     scene,

@@ -125,7 +125,7 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
     await expectPreVotes(scene, term, rules.learnTermFromRefusal);
   };
   scene.situation(
-    'n1 has voted. The other nodes are in the very term that it asks for, and refuse.',
+    'n1 has voted. The other nodes are already in the term that its PreVote proposes, and refuse it.',
   );
   silence(scene);
   const term = await expectPreVotes(scene, scene.term, rules.askBeforeCampaigning);
@@ -153,13 +153,13 @@ export async function refusesClients(scene: Scene): Promise<void> {
 export async function needsMajority(scene: Scene): Promise<void> {
   const { judge, peers, terms } = scene;
   scene.situation(
-    `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat of an earlier term come before the last one.`,
+    `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat of an earlier term arrive before the deciding pre-vote.`,
   );
   silence(scene);
   const [n2, last] = [scene.peer(2), scene.peer(judge.size)];
   const startMs = scene.nowMs;
   await giveLog(scene, n2, []);
-  // A node that answers late may also ask late, when little of its timeout is left.
+  // A node that delays its output may send PreVote shortly before its next timeout, so wait less.
   const gapMs = scene.nowMs === startMs ? dueMs : 2 * tickMs;
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   const refusal = refusalOf(last, n2.term);

@@ -6,7 +6,7 @@ import type { Peer } from '../scene/peer.ts';
 import { answerTo, type Scene } from '../scene/scene.ts';
 import { longestTimeoutMs } from '../scene/timing.ts';
 
-/** The node must begin no election while this happens. */
+/** Fails if the node starts an election while `act` runs. */
 export async function expectNoElection(
   scene: Scene,
   rule: Rule,

@@ -11,7 +11,7 @@ export const answerClients: StageRule = {
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
     'Does every path end with an answer to the sender, also for a key that has no value?',
-    'A cluster of one gets no message from any peer. It has to win its election and commit its entries without one.',
+    'A single-node cluster receives no peer messages. It must win its election and commit entries without any.',
   ],
 };
 
@@ -23,21 +23,21 @@ export const answerOnce: StageRule = {
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
-    'Does your code go on after it has sent an error?',
-    'Forget a waiting request when you answer it.',
+    'Does your handler continue after sending an error?',
+    'Remove a request from the pending requests when you reply to it.',
   ],
 };
 
 export const keyValueStore: StageRule = {
   name: 'key-value-store',
   stage: 1,
-  text: '`read`, `write` and `cas` work on one map. A key without a value gives error 20, and a `cas` from another value error 22.',
+  text: '`read`, `write` and `cas` operate on one map. A missing key returns error 20, and a `cas` whose `from` does not match returns error 22.',
   harm: 'Clients read values that nobody wrote, or lose an update.',
   paper: '§2',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
     'Check first whether the key has a value. 0, "", false and null are values.',
-    'Compare keys and values by content: 1 is neither "1" nor true, and two lists with the same items are equal. Their JSON text does that.',
+    'Compare keys and values by content: 1 is neither "1" nor true, and two lists with the same items are equal. Comparing their JSON encodings achieves this.',
     'A `cas` that fails changes nothing. One that succeeds stores `to`.',
   ],
 };
@@ -50,9 +50,9 @@ export const answerAfterCommit: StageRule = {
   paper: '§5.3',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
-    'Keep the request, by the index of its entry, and answer when you apply that index.',
-    'A `cas` is decided there, too, and not when it arrives.',
-    'If you answer there already, you commit too early: count only what a follower has acknowledged.',
+    'Store the request under the index of its entry, and reply when you apply that index.',
+    'Evaluate a `cas` when you apply it, not when it arrives.',
+    'If you already reply on apply, you commit too early: count only entries that a follower has acknowledged.',
   ],
 };
 
@@ -65,7 +65,7 @@ export const applyInOrder: StageRule = {
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
     '`commitIndex` may jump over many entries. Apply all at once, in a loop, also those for which no client waits, and skip no-ops.',
-    'Change the map nowhere else, and not when you append. Entry `lastApplied` is already applied.',
+    'Change the map only when you apply an entry, not when you append it. The entry at `lastApplied` has already been applied.',
   ],
 };
 
@@ -77,22 +77,22 @@ export const forwardToLeader: StageRule = {
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
-    'Remember `leaderId` of each AppendEntries whose term you accept, also if its entries do not fit.',
+    'Remember `leaderId` of each AppendEntries whose term you accept, even if it fails the consistency check.',
     'Forget the leader whenever your term changes.',
-    'Send the same body on, with a `msg_id` of your own. Do not append the command, and do not answer it yourself.',
+    'Forward the same body, with a `msg_id` of your own. Do not append the command, and do not answer it yourself.',
   ],
 };
 
 export const relayAnswers: StageRule = {
   name: 'relay-answers',
   stage: 9,
-  text: 'A follower passes each answer of the leader, also an error, to the client that has asked.',
+  text: 'A follower relays each reply from the leader, including errors, to the original client.',
   harm: "A client gets no answer, or that of another client's request.",
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
     'Different clients use the same `msg_id`s, and answers may come in any order.',
-    "Remember the client and its `msg_id` under the `msg_id` of your copy. Put the client's back as `in_reply_to`.",
+    "Store the client and its `msg_id` under the `msg_id` of the forwarded request. Use the client's `msg_id` as `in_reply_to` when you relay the reply.",
   ],
 };
 
@@ -104,9 +104,9 @@ export const serveForwarded: StageRule = {
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
-    'A request of a client may come from a peer.',
-    'Such a request has no term. Tell messages apart by their type, and not by their sender.',
-    'Several requests of one peer may wait at the same time, also equal ones.',
+    'A client request may arrive from a peer that forwarded it.',
+    'A forwarded request has no term. Dispatch on the message type, not on the sender.',
+    'Several requests from one peer may be pending at once, and their commands may be identical.',
   ],
 };
 
@@ -119,7 +119,7 @@ export const answerWithoutLeader: StageRule = {
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
   hints: [
     'What does your code do with a request while `leaderId` is empty?',
-    'If you keep requests, hand them on when you hear a leader, and when you become one.',
+    'If you queue requests, process the queue when you learn of a leader or become the leader.',
   ],
 };
 
@@ -159,19 +159,19 @@ export const definiteMeansNever: StageRule = {
   hints: [
     'Once a command has left your node, another leader may commit it, even if you have deleted your copy.',
     'When you are deposed, or a forwarded request times out, send error 13 or nothing.',
-    'Pass an error of the leader on with its code. Forget a request that you have refused.',
+    "Relay the leader's error code unchanged. Discard a request once you have refused it.",
   ],
 };
 
 export const submitOnce: StageRule = {
   name: 'submit-once',
   stage: 9,
-  text: 'A node hands a command to the cluster once.',
+  text: 'A node forwards or appends each command at most once.',
   harm: 'The command is applied twice, and the second time overwrites a later write.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
   hints: [
-    'No answer does not mean that nothing has happened.',
+    'A command may have been executed even though no reply arrived.',
     'Do not forward a request that you have already forwarded or appended, not even to a new leader.',
   ],
 };
@@ -185,7 +185,7 @@ export const answerReads: StageRule = {
   guide: 'guide/05-reads.md#read-index',
   hints: [
     'What does this read wait for, and what makes that happen?',
-    "A read index needs a committed entry of your term. Without a client's write, only a no-op gives you one.",
+    'A read index requires a committed entry from your term. If no client writes, you must append a no-op to get one.',
   ],
 };
 
@@ -210,7 +210,7 @@ export const noFollowerReads: StageRule = {
   paper: '§8',
   guide: 'guide/05-reads.md#what-a-read-must-see',
   hints: [
-    'The leader needs only a majority. You may not be a part of it.',
+    'The leader commits with any majority, so this follower may be missing committed writes.',
     'Forward a read like a write, also if your map has no such key.',
   ],
 };
@@ -218,28 +218,28 @@ export const noFollowerReads: StageRule = {
 export const confirmLeadership: StageRule = {
   name: 'confirm-leadership',
   stage: 10,
-  text: 'A leader answers from its map only after a majority has confirmed that it still led when the request came.',
+  text: 'A leader serves a read from its map only after a majority confirms that it was still the leader when the read arrived.',
   harm: 'A deposed leader that is cut off returns old values, while the new leader acknowledges writes.',
   paper: '§8',
   guide: 'guide/05-reads.md#wrong-way-1-a-node-that-believes-it-leads-answers-at-once',
   hints: [
-    'Nothing tells a leader that it was deposed. The simplest cure is to put reads through the log.',
+    'A partitioned leader does not know that it was deposed. The simplest fix is to put reads through the log.',
     'Otherwise count each follower once, and only for a request that you sent after the read came. "No such key", a failed `cas` and a write that changes nothing must wait, too.',
-    'Each read needs its own confirmation, also if an earlier one still waits. When you step down, refuse those that wait.',
+    'Each read needs its own confirmation, even if an earlier read is still pending. When you step down, refuse all pending reads.',
   ],
 };
 
 export const protectTheLease: StageRule = {
   name: 'protect-the-lease',
   stage: 10,
-  text: 'A leader relies on an earlier answer of a follower only as long as that follower gives no vote.',
+  text: "A leader's lease must not outlast the period in which its followers refuse to vote.",
   harm: 'The followers elect a new leader while the lease runs. The old leader returns old values.',
   paper: '§8',
   guide: 'guide/09-time.md#leases-where-a-clock-is-trusted',
   hints: [
     'A node that is cut off may campaign at any time. What keeps your followers from voting for it?',
-    'With a lease, a node must ignore RequestVote for that long after it has heard a leader, and after a restart.',
-    'With a read index, count only requests that you sent after the read came. An equal `now` does not show that.',
+    'With a lease, a node must ignore RequestVote for the lease duration after it has heard a leader, and after a restart.',
+    'With a read index, count only requests that you sent after the read came. An equal `now` does not prove that order.',
   ],
 };
 
@@ -252,6 +252,6 @@ export const newLeaderReads: StageRule = {
   guide: 'guide/05-reads.md#wrong-way-2-a-new-leader-answers-at-once',
   hints: [
     'You have every committed entry. Do you know which of your entries are committed?',
-    'Put reads through the log, or keep them until your no-op is committed, and all up to it is applied.',
+    'Put reads through the log, or queue them until your no-op is committed and applied.',
   ],
 };

@@ -5,8 +5,8 @@ import type { StageRule } from './rule.ts';
 export const saveTerm: StageRule = {
   name: 'save-term',
   stage: 11,
-  text: 'A node saves its term whenever that changes, and has it again after a restart.',
-  harm: 'It accepts a deposed leader, which overwrites acknowledged writes.',
+  text: 'A node saves its term whenever it changes, and restores it after a restart.',
+  harm: 'The node accepts a deposed leader, which overwrites acknowledged writes.',
   paper: '§5.1',
   guide: 'guide/08-durability.md#three-promises',
   hints: [
@@ -18,8 +18,8 @@ export const saveTerm: StageRule = {
 export const saveVote: StageRule = {
   name: 'save-vote',
   stage: 11,
-  text: 'A node saves its vote, also one for itself, and has it again after a restart.',
-  harm: "It votes twice in a term. Two leaders then overwrite each other's writes.",
+  text: 'A node saves its vote, including a vote for itself, and restores it after a restart.',
+  harm: "The node votes twice in a term. Two leaders then overwrite each other's writes.",
   paper: '§5.2',
   guide: 'guide/08-durability.md#a-vote',
   hints: [
@@ -31,7 +31,7 @@ export const saveVote: StageRule = {
 export const saveLog: StageRule = {
   name: 'save-log',
   stage: 11,
-  text: 'A node saves every change of its log, as follower and as leader, and has the log again after a restart.',
+  text: 'A node saves every change of its log, as follower and as leader, and restores the log after a restart.',
   harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
   paper: '§5.3',
   guide: 'guide/08-durability.md#three-promises',
@@ -49,7 +49,7 @@ export const saveBeforeSending: StageRule = {
   paper: '§5.2',
   guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
   hints: [
-    'The grader kills the process right after a line. Which of your lines comes first?',
+    'The grader may kill the process after any output line. Do you write the `save` or the message first?',
     'If you save at the end of a handler, hold its messages back until then.',
   ],
 };
@@ -57,7 +57,7 @@ export const saveBeforeSending: StageRule = {
 export const saveTogether: StageRule = {
   name: 'save-together',
   stage: 11,
-  text: 'Every `save` leaves a state on disk in which the node keeps all its promises.',
+  text: 'Every `save` leaves a consistent state on disk, from which the node can safely restart.',
   harm: 'A crash between two saves makes the node vote twice, or lose an acknowledged write.',
   paper: '§5.2',
   guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
@@ -71,8 +71,8 @@ export const saveTogether: StageRule = {
 export const restartAsFollower: StageRule = {
   name: 'restart-as-follower',
   stage: 11,
-  text: 'A restarted node begins as a follower, with a whole election timeout.',
-  harm: 'Each restart deposes a healthy leader, or the node leads on with entries that it has sent and lost.',
+  text: 'A restarted node begins as a follower, with a full election timeout.',
+  harm: 'Each restart deposes a healthy leader, or the node resumes leading after losing entries that it had already sent.',
   paper: '§5.2',
   guide: 'guide/08-durability.md#what-need-not-wait',
   hints: [
@@ -97,7 +97,7 @@ export const rebuildState: StageRule = {
 export const freshMessageIds: StageRule = {
   name: 'fresh-message-ids',
   stage: 11,
-  text: 'A restarted node does not take an answer to the old process for an answer to its own request.',
+  text: 'A restarted node does not mistake a reply to its previous process for a reply to a new request.',
   harm: "A client gets the result of another client's request, and relies on a write that has not happened.",
   paper: '§8',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',

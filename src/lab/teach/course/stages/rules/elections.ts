@@ -24,7 +24,7 @@ export const adoptHigherTerm: StageRule = {
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
     'Compare the terms before you look at anything else in the message.',
-    'Take the term of the message as it is: it may be several terms ahead. Build the answer after that.',
+    'Copy the term from the message instead of incrementing yours: it may be several terms ahead. Then build the response.',
   ],
 };
 
@@ -32,12 +32,12 @@ export const refuseStaleTerm: StageRule = {
   name: 'refuse-stale-term',
   stage: 2,
   text: 'A node refuses its vote to a candidate of an earlier term.',
-  harm: "The node has forgotten its vote of that term. A second one can elect a second leader, and the two overwrite each other's writes.",
+  harm: "The node has forgotten its vote of that term. A second vote can elect a second leader, and the two overwrite each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
-    "Three cases differ: the request's term is later than yours, equal, or earlier.",
-    'An earlier term is refused even if your vote is free, or if you have voted for this candidate.',
+    "Handle three cases: the request's term is later than yours, equal, or earlier.",
+    'Refuse a request from an earlier term even if you have not voted, or have voted for this candidate.',
   ],
 };
 
@@ -45,7 +45,7 @@ export const termsNeverDecrease: StageRule = {
   name: 'terms-never-decrease',
   stage: 2,
   text: "Every message carries the sender's current term, and that never decreases.",
-  harm: "A node that is behind never learns it, or a node votes again in an old term. Two leaders then lose each other's writes.",
+  harm: "A stale node never learns the current term, or a node votes again in an old term. Two leaders then lose each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -76,7 +76,7 @@ export const oneVotePerTerm: StageRule = {
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
     'Do you record the vote when you grant it, and look at the record before you grant one?',
-    'Only a later term frees the vote. A message of the same term does not, and neither does a change of role, or time.',
+    'Only a later term clears `votedFor`. A message from the same term, a role change or elapsed time must not clear it.',
     'Compare the whole names: n2 is not n20.',
   ],
 };
@@ -84,12 +84,12 @@ export const oneVotePerTerm: StageRule = {
 export const repeatVote: StageRule = {
   name: 'repeat-vote',
   stage: 2,
-  text: "A candidate that has a node's vote gets it again when it asks again in that term.",
+  text: 'A node grants its vote again if the same candidate repeats its request in the same term.',
   harm: 'One lost answer can cost a whole election, while clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
-    'The first answer may have been lost. Is a second vote for the same candidate a second vote?',
+    'The first response may have been lost. Granting the same candidate again is safe, because it is still one vote.',
     'Read step 2 of RequestVote in Figure 2: it accepts two values of `votedFor`.',
   ],
 };
@@ -97,7 +97,7 @@ export const repeatVote: StageRule = {
 export const newTermNewVote: StageRule = {
   name: 'new-term-new-vote',
   stage: 2,
-  text: "A vote holds for one term. In a later term the node's vote is free again.",
+  text: 'A vote applies to one term. In a later term, the node can vote again.',
   harm: 'After one split vote nobody can win again, and no client is served.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
@@ -124,7 +124,7 @@ export const campaignInNewTerm: StageRule = {
   name: 'campaign-in-new-term',
   stage: 3,
   text: 'Each election has a new term, later than any that the candidate has been in.',
-  harm: 'The votes of the old term are spent, so the election fails, or makes a second leader of that term.',
+  harm: 'Nodes have already voted in the old term, so the election fails or produces a second leader for that term.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -136,7 +136,7 @@ export const campaignInNewTerm: StageRule = {
 export const askEveryone: StageRule = {
   name: 'ask-everyone',
   stage: 3,
-  text: 'A candidate sends RequestVote, in its own name, to every other node.',
+  text: 'A candidate sends RequestVote to every other node, with its own ID as `candidateId`.',
   harm: 'If the few that it asks are down, a healthy majority elects nobody, and clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
@@ -181,7 +181,7 @@ export const winByMajority: StageRule = {
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
     'Work out your threshold for 3, 4 and 5 nodes. It must be 2, 3 and 3, with your own vote.',
-    'Count against all nodes, not against the peers or those that have answered. A refusal is no vote.',
+    'Compute the majority from the cluster size, not from the number of peers or responses. Count only granted votes.',
   ],
 };
 
@@ -204,7 +204,7 @@ export const countCurrentVotes: StageRule = {
   guide: 'guide/02-terms-and-elections.md#2-a-vote-that-comes-late',
   hints: [
     'A result may arrive after its election is over. How can you tell?',
-    "Compare the result's term with yours, and begin each election with no vote but your own.",
+    "Compare the result's term with yours, and begin each election with only your own vote.",
     'Look at your role, too: a follower counts no votes. A candidate that hears the leader of its term is a follower from then on.',
   ],
 };
@@ -226,7 +226,7 @@ export const stepDown: StageRule = {
   name: 'step-down',
   stage: 3,
   text: 'A candidate that sees a later term, in a request or in a result, becomes a follower.',
-  harm: 'It leads a term that is over, or one that it has not won, and overwrites the writes of the real leader.',
+  harm: "The node acts as leader of a stale term, or of a term that it did not win, and overwrites the real leader's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -239,7 +239,7 @@ export const voteRestartsTimer: StageRule = {
   name: 'vote-restarts-timer',
   stage: 3,
   text: 'A node restarts its election timer when it grants a vote.',
-  harm: 'It campaigns against the node that it has just elected, and clients wait for another election.',
+  harm: 'The node campaigns against the node that it has just elected, and clients wait for another election.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -257,28 +257,28 @@ export const refusalKeepsTimer: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     'List the places that restart your timer. Is one of them reached before you know whether you accept the message?',
-    'A follower restarts it for a vote that it grants, and for the leader of its term. A later term alone is no reason.',
-    'A restart counts from `now`. If you add to the old deadline, many restarts push it far away.',
+    'A follower resets the timer only when it grants a vote or hears from the current leader. Seeing a later term is not enough.',
+    'Compute the new deadline from `now`. If you add to the old deadline, repeated resets push it far into the future.',
   ],
 };
 
 export const sendHeartbeats: StageRule = {
   name: 'send-heartbeats',
   stage: 4,
-  text: 'A leader sends AppendEntries to every follower at least every 100 ms, also when it has nothing to say.',
-  harm: 'Followers take the silence for a crash and begin elections, while clients wait.',
+  text: 'A leader sends AppendEntries to every follower at least every 100 ms, even when it has no new entries.',
+  harm: 'Followers assume that the leader has crashed and start elections, while clients wait.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
-    'A leader needs a deadline of its own, which is much shorter than the election timeout.',
-    'Set it again after each round, and send also to a follower that does not answer.',
+    'A leader needs a separate heartbeat timer, much shorter than the election timeout.',
+    'Reset the heartbeat timer after each round, and keep sending to followers that do not respond.',
   ],
 };
 
 export const leaderKeepsLeading: StageRule = {
   name: 'leader-keeps-leading',
   stage: 4,
-  text: 'A leader that reaches a majority keeps its office until it sees a later term.',
+  text: 'A leader that reaches a majority remains leader until it sees a later term.',
   harm: 'A healthy cluster holds election after election, and requests fail in each.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
@@ -292,7 +292,7 @@ export const acceptLeader: StageRule = {
   name: 'accept-leader',
   stage: 4,
   text: 'A node accepts the leader of its own or a later term, whomever it has voted for.',
-  harm: 'The leader cannot use this follower. With a few of them, no write is committed.',
+  harm: 'The leader cannot replicate to this follower. If several followers do this, no write can be committed.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -304,7 +304,7 @@ export const acceptLeader: StageRule = {
 export const heartbeatRestartsTimer: StageRule = {
   name: 'heartbeat-restarts-timer',
   stage: 4,
-  text: 'Every AppendEntries of the current leader restarts the election timer, even one that the log makes the node refuse.',
+  text: 'Every AppendEntries of the current leader restarts the election timer, even if it fails the consistency check.',
   harm: 'The node deposes a healthy leader, and clients wait for an election.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
@@ -318,7 +318,7 @@ export const refuseStaleLeader: StageRule = {
   name: 'refuse-stale-leader',
   stage: 4,
   text: 'A node refuses AppendEntries of an earlier term, and changes nothing because of it.',
-  harm: 'A deposed leader that is accepted overwrites acknowledged writes. One that changes your role stops an election or a leader, and clients wait.',
+  harm: "Accepting a deposed leader's request overwrites acknowledged writes. Stepping down for it interrupts an election or a healthy leader, and clients wait.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -331,7 +331,7 @@ export const candidateYields: StageRule = {
   name: 'candidate-yields',
   stage: 4,
   text: 'A candidate that hears the leader of its own term becomes a follower.',
-  harm: 'The node acts as if its term had no leader. It refuses the winner or campaigns on, while its clients wait.',
+  harm: 'The node acts as if its term had no leader. It refuses the winner or keeps campaigning, while its clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -349,7 +349,7 @@ export const leaderStepsDown: StageRule = {
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
     'Look at the term of every result, before you look at `success`.',
-    'A later term changes the role, too. Does your heartbeat look at the role?',
+    'A later term also changes the role. Do you check the role before sending heartbeats?',
     'Your election deadline is from before you won. Restart the timer when you step down.',
   ],
 };

@@ -26,15 +26,15 @@ export const keepKeysAndValues: StageRule = {
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
-    'The names in a JSON object are strings. What becomes of the keys 7 and "7" there?',
-    'Use the JSON text of each key as its name, or a list of pairs. Keep 0, "", false and null.',
+    'JSON object keys are always strings. What happens to the keys 7 and "7" when you serialize the map?',
+    'Use the JSON encoding of each key as the property name, or store a list of pairs. Preserve 0, "", false and null.',
   ],
 };
 
 export const sendSnapshot: StageRule = {
   name: 'send-snapshot',
   stage: 13,
-  text: 'A leader sends InstallSnapshot to a follower that needs a deleted entry, until a result comes. Then it sends the entries behind it.',
+  text: 'A leader sends InstallSnapshot to a follower that needs a compacted entry, and retries until it gets a response. Then it sends the entries after the snapshot.',
   harm: 'The follower never catches up, so one more failure stops the cluster.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#sending-a-snapshot',
@@ -60,14 +60,14 @@ export const installSnapshot: StageRule = {
 export const keepChunksApart: StageRule = {
   name: 'keep-chunks-apart',
   stage: 13,
-  text: 'A follower installs a snapshot only from all of its chunks, each once, and from no chunk of another snapshot.',
-  harm: 'The follower crashes, or has a map that no log explains. When it leads, clients read old values, or none.',
+  text: 'A follower installs a snapshot only when it has every chunk. It ignores duplicates, and never mixes chunks of different snapshots.',
+  harm: 'The follower crashes, or its map is corrupted. When it becomes leader, clients read stale or missing values.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#sending-a-snapshot',
   hints: [
     'A chunk may be lost, late or duplicated. Does this one fit those that you have?',
     'Remember `term` and `lastIncludedIndex` with the chunks that you collect. Compare both, and the `offset`, with each new chunk.',
-    'A leader that compacts during a transfer goes on with the old data, or begins again at `offset` 0.',
+    'A leader that compacts during a transfer must either finish sending the old snapshot, or restart at `offset` 0.',
   ],
 };
 
@@ -78,18 +78,18 @@ export const refuseStaleSnapshot: StageRule = {
   harm: 'A deposed leader deletes entries that the current leader has counted.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
-  hints: ['Treat the term as that of an AppendEntries.'],
+  hints: ['Check the term exactly as you do for AppendEntries.'],
 };
 
 export const snapshotHasTerm: StageRule = {
   name: 'snapshot-has-term',
   stage: 13,
   text: 'InstallSnapshot and its result change terms, roles and the election timer as AppendEntries and its result do.',
-  harm: 'A follower that catches up deposes its leader, or a deposed leader goes on.',
+  harm: 'A follower that is catching up deposes its leader, or a deposed leader fails to step down.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'Do these two messages pass the code that adopts a later term?',
+    'Do InstallSnapshot and InstallSnapshotResult reach the code that adopts a later term?',
     'Become a follower and restart the timer before you look at the index: a late copy comes from the leader, too.',
   ],
 };
@@ -97,7 +97,7 @@ export const snapshotHasTerm: StageRule = {
 export const deleteConflictingLog: StageRule = {
   name: 'delete-conflicting-log',
   stage: 13,
-  text: "A follower deletes its whole log, unless that has the snapshot's last entry, with the same term.",
+  text: "When it installs a snapshot, a follower discards its whole log unless the log contains the snapshot's last index with the same term.",
   harm: 'Entries of a deposed leader stay behind the snapshot. When the node leads, it commits them.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
@@ -110,12 +110,12 @@ export const deleteConflictingLog: StageRule = {
 export const ignoreLateSnapshot: StageRule = {
   name: 'ignore-late-snapshot',
   stage: 13,
-  text: 'A snapshot whose last index a node has committed already changes nothing.',
+  text: 'A node ignores a snapshot whose last index it has already committed.',
   harm: 'The map goes back in time, and lacks writes that clients have seen.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'A snapshot may be later than your own, and still earlier than your map.',
+    'An incoming snapshot may be newer than your own snapshot, but older than your applied state.',
     'Compare `lastIncludedIndex` with `commitIndex` before you install it.',
     'After a restart, and when you install a snapshot, `commitIndex` begins at its index.',
   ],
@@ -124,12 +124,12 @@ export const ignoreLateSnapshot: StageRule = {
 export const keepLaterEntries: StageRule = {
   name: 'keep-later-entries',
   stage: 13,
-  text: 'A follower keeps the entries behind a snapshot whose last entry it has, and a late message takes nothing back.',
+  text: "If a follower has a snapshot's last entry, it keeps the entries after it. A delayed message never removes entries.",
   harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'Your log may reach beyond a snapshot that arrives, and a late AppendEntries may begin inside your own.',
+    'Your log may extend beyond an incoming snapshot, and a delayed AppendEntries may start inside your own snapshot.',
     'Compare `lastIncludedIndex` with `commitIndex`, and then with your log. Skip the entries that your snapshot covers.',
   ],
 };
@@ -137,7 +137,7 @@ export const keepLaterEntries: StageRule = {
 export const indexesGoOn: StageRule = {
   name: 'indexes-go-on',
   stage: 13,
-  text: 'Indexes go on counting behind a snapshot. Its index and term stand in for the last deleted entry.',
+  text: "Compaction does not change log indexes. The snapshot's index and term are used in place of the last deleted entry.",
   harm: 'A node with an old log wins an election, or entries land at a wrong index. Writes get lost.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#a-state-instead-of-a-history',
@@ -152,7 +152,7 @@ export const indexesGoOn: StageRule = {
 export const saveSnapshot: StageRule = {
   name: 'save-snapshot',
   stage: 13,
-  text: 'A node saves a snapshot with the shortened log before it answers, and begins there after a restart.',
+  text: 'A node saves a snapshot with the shortened log before it answers, and restores both after a restart.',
   harm: 'The writes in the snapshot are lost in a crash.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
@@ -166,11 +166,11 @@ export const askBeforeCampaigning: StageRule = {
   name: 'ask-before-campaigning',
   stage: 14,
   text: 'When its timer runs out, a node keeps its term and its vote, and sends every peer a PreVote for the term of its next election.',
-  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that gives up its vote can elect a second leader.',
+  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that clears its vote can elect a second leader.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
-    'Send PreVote where you began an election, also when an election times out.',
+    'Send PreVote wherever you used to start an election, including after an election times out.',
     'It has the fields of RequestVote, with the term in which you would campaign, such as `currentTerm` + 1.',
   ],
 };
@@ -178,22 +178,22 @@ export const askBeforeCampaigning: StageRule = {
 export const countPreVotes: StageRule = {
   name: 'count-pre-votes',
   stage: 14,
-  text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard a leader since. A pre-vote is no vote.',
+  text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard a leader since. A pre-vote does not count as a vote.',
   harm: 'A minority deposes a healthy leader, or no leader is elected.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
-    'Keep a set of the nodes that have granted, apart from your votes.',
+    'Track granted pre-votes in a separate set from votes.',
     'Forget the set when you hear a leader, or when your term changes.',
-    'While you ask, you are no candidate. A late vote of your last election counts for nothing.',
-    'Restart the timer when you ask, and keep counting until it runs out.',
+    'During the pre-vote you are not a candidate. Ignore delayed votes from your previous election.',
+    'Reset the election timer when you send PreVote, and count grants until it expires.',
   ],
 };
 
 export const countCurrentPreVotes: StageRule = {
   name: 'count-current-pre-votes',
   stage: 14,
-  text: 'A node counts only the grants for the term that it asks for now.',
+  text: 'A node counts only pre-votes for the term that it currently proposes.',
   harm: 'Old grants let a node raise its term, and depose a healthy leader.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
@@ -207,12 +207,12 @@ export const learnTermFromRefusal: StageRule = {
   name: 'learn-term-from-refusal',
   stage: 14,
   text: 'A node adopts a later term from a refused pre-vote.',
-  harm: 'The only node that could win asks for a term that is over, and clients wait for ever.',
+  harm: 'The only node that could win keeps proposing a stale term, and no leader is ever elected.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
-    'Only a result that grants has a term that nobody adopts.',
-    'Your vote in the new term is free, also while you ask for pre-votes.',
+    'A granted PreVoteResult echoes the proposed term, which you must not adopt. A refusal carries a real term.',
+    'Adopting the new term clears `votedFor`, even during a pre-vote.',
   ],
 };
 
@@ -238,7 +238,7 @@ export const protectTheLeader: StageRule = {
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Remember when you last heard a leader.',
-    'A leader hears no leader, so it needs a condition of its own.',
+    'A leader receives no heartbeats, so check for the leader role separately.',
   ],
 };
 
@@ -246,11 +246,11 @@ export const preVoteChangesNothing: StageRule = {
   name: 'pre-vote-changes-nothing',
   stage: 14,
   text: 'A PreVote changes neither the term, nor the vote, nor the timer of its receiver.',
-  harm: 'The question alone deposes a leader, or delays an election.',
+  harm: 'A mere PreVote deposes a leader, or delays an election.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Look at the code that adopts a higher term from every message.',
-    'Do not share the part of RequestVote that gives the vote.',
+    'Do not reuse the part of your RequestVote handler that records the vote.',
   ],
 };

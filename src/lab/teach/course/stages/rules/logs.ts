@@ -18,8 +18,8 @@ export const consistencyCheck: StageRule = {
 export const storeEntries: StageRule = {
   name: 'store-entries',
   stage: 5,
-  text: 'A follower stores the entries that it accepts, behind `prevLogIndex`, and accepts a request that matches its log.',
-  harm: 'The leader counts a copy that does not exist, or cannot make one. A write gets lost, or is never answered.',
+  text: 'A follower accepts a request that matches its log, and stores the entries after `prevLogIndex`.',
+  harm: 'The leader counts a copy that does not exist, or cannot replicate the entry. A write gets lost, or is never answered.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
@@ -32,12 +32,12 @@ export const storeOnce: StageRule = {
   name: 'store-once',
   stage: 5,
   text: 'A follower does not append an entry that it already has.',
-  harm: 'The command stands at two indexes on this node, so it is applied twice, and the nodes differ.',
+  harm: 'The command is stored at two indexes on this node, so it is applied twice, and the nodes differ.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'A request may arrive twice, or overlap an earlier one.',
-    'The place of an entry follows from `prevLogIndex`, and not from the length of your log.',
+    "An entry's index is determined by `prevLogIndex`, not by the length of your log.",
   ],
 };
 
@@ -50,14 +50,14 @@ export const replicateCommands: StageRule = {
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
     "An entry is `{term, command}`, with your current term and the body of the client's request.",
-    'Send each follower the entries from its `nextIndex` on, and move that when it reports success.',
+    'Send each follower the entries starting at its `nextIndex`, and advance `nextIndex` when it reports success.',
   ],
 };
 
 export const describeOwnLog: StageRule = {
   name: 'describe-own-log',
   stage: 5,
-  text: "`prevLogIndex` and `prevLogTerm` name the leader's entry just before `entries`.",
+  text: "`prevLogIndex` and `prevLogTerm` identify the leader's entry just before `entries`.",
   harm: 'Followers refuse for ever, or store commands at wrong indexes. Clients wait, or see different data on different nodes.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
@@ -71,7 +71,7 @@ export const leaderAppendOnly: StageRule = {
   name: 'leader-append-only',
   stage: 6,
   text: 'A leader never changes or deletes an entry of its log, and sends each as it was stored.',
-  harm: 'One index and term stand for two commands, so the consistency check misses a difference, and the nodes diverge.',
+  harm: 'Two different commands have the same index and term, so the consistency check misses a difference, and the nodes diverge.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-log-matching-property',
   hints: [
@@ -84,19 +84,19 @@ export const resendLostEntries: StageRule = {
   name: 'resend-lost-entries',
   stage: 5,
   text: 'A leader sends entries again until the follower has acknowledged them.',
-  harm: 'One lost message leaves a follower behind for ever. After a few, no write is committed.',
+  harm: 'One lost message leaves a follower behind permanently. After a few losses, no write can be committed.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'What do you send this follower at the next heartbeat, if no result has come?',
-    'Move `nextIndex` behind the entries of the request that succeeded, not to the end of your log. If you move it when you send, a refusal must move it back.',
+    'Advance `nextIndex` past the entries of the successful request, not to the end of your log. If you advance it when sending, a refusal must move it back.',
   ],
 };
 
 export const moveBehindRequest: StageRule = {
   name: 'move-behind-request',
   stage: 5,
-  text: 'A success puts `nextIndex` behind the entries of its request, however often the follower acknowledges them.',
+  text: 'A successful response sets `nextIndex` to just after the entries of its request, even if they are acknowledged more than once.',
   harm: 'The leader skips entries that the follower lacks. If it counts them as copied, it acknowledges a write that can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
@@ -141,7 +141,7 @@ export const deleteConflicts: StageRule = {
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     'Compare the term of each entry of the request with that of your entry at the same index. Any other term is a conflict, whatever the commands are.',
-    'At the first difference, cut the log there. Overwriting is not enough: the old entries behind the new ones must go, too.',
+    'Truncate the log at the first conflict. Overwriting is not enough: old entries after the new ones must be deleted too.',
   ],
 };
 
@@ -154,19 +154,19 @@ export const deleteOnlyConflicts: StageRule = {
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'A short request or a heartbeat may arrive after a longer one.',
-    'Do not cut the log at `prevLogIndex`, or at the end of the request. Cut only where two terms differ, and not when you step down.',
+    'Do not cut the log at `prevLogIndex`, or at the end of the request. Truncate only where two terms differ, and not when you step down.',
   ],
 };
 
 export const honestMatchIndex: StageRule = {
   name: 'honest-match-index',
   stage: 6,
-  text: 'If a result has `matchIndex`, that is the index at which the request ends.',
+  text: 'If a response includes `matchIndex`, it equals `prevLogIndex` plus the number of entries in the request.',
   harm: 'If it is too high, the leader counts a copy that does not exist, and a write can get lost. If it is too low, clients wait for a commit.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
-    'Your log may go on with entries of a deposed leader.',
+    'Your log may have further entries from a deposed leader.',
     'A request proves agreement only up to its own last entry.',
   ],
 };
@@ -179,9 +179,9 @@ export const backUp: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#where-to-begin',
   hints: [
-    'A refusal in your own term is about the log. What changes in your next request to this follower?',
+    'A refusal in your own term means that the logs do not match. What changes in your next request to this follower?',
     'Each follower has its own `nextIndex`. It must be able to reach 1, and go no lower.',
-    'If `matchIndex` is its lower limit: that is 0 each time you win, and only a success raises it.',
+    'If you bound `nextIndex` by `matchIndex`, reset `matchIndex` to 0 whenever you win, and raise it only on success.',
   ],
 };
 
@@ -189,20 +189,20 @@ export const surviveLateResults: StageRule = {
   name: 'survive-late-results',
   stage: 6,
   text: 'A leader brings every follower up to date, even if results come twice, late or out of order.',
-  harm: 'The leader loses track of a follower, which never catches up. With a few of them, no write is committed.',
+  harm: 'The leader loses track of a follower, which never catches up. If this happens to several followers, no write is committed.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'What does your handler do if it gets the same result twice?',
-    'Set `nextIndex` from the request that a success answers, and do not add to it. No refusal takes it below 1.',
+    'On success, compute `nextIndex` from the matching request instead of incrementing it. Never decrease it below 1.',
   ],
 };
 
 export const ignoreOldResults: StageRule = {
   name: 'ignore-old-results',
   stage: 6,
-  text: 'A result for a request of an earlier term says nothing about the present term, even if it carries that term.',
-  harm: 'The node crashes, or acts on a log or an election that is gone. Clients wait, or lose writes.',
+  text: 'A node ignores a response to a request from an earlier term, even if the response carries the current term.',
+  harm: 'The node crashes, or acts on outdated information about a log or an election. Clients wait, or lose writes.',
   paper: '§5.1',
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
@@ -228,7 +228,7 @@ export const electionRestriction: StageRule = {
 export const voteForUpToDate: StageRule = {
   name: 'vote-for-up-to-date',
   stage: 7,
-  text: 'A node grants its free vote to a candidate whose log is at least as up to date as its own.',
+  text: 'A node that has not voted yet grants its vote to a candidate whose log is at least as up to date as its own.',
   harm: 'The only nodes that could win are refused, and no client is served.',
   paper: '§5.4.1',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
@@ -245,7 +245,7 @@ export const refusalKeepsVote: StageRule = {
   harm: 'A candidate that cannot win spoils the election for one that can, and clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
-  hints: ['When do you set `votedFor`?', 'Set it only after both conditions have held.'],
+  hints: ['When do you set `votedFor`?', 'Set it only when you grant the vote, after the log check.'],
 };
 
 export const commitByMajority: StageRule = {
@@ -284,7 +284,7 @@ export const countCurrentResults: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
-    'What is left of your last time as leader when you win again?',
+    'Which state from your previous leadership remains when you win again?',
     'Set every `matchIndex` to 0 when you win, and ignore results of earlier terms.',
   ],
 };
@@ -292,7 +292,7 @@ export const countCurrentResults: StageRule = {
 export const commitOwnTerm: StageRule = {
   name: 'commit-own-term',
   stage: 8,
-  text: 'A leader commits by counting copies only an entry of its own term. Earlier entries are committed with it.',
+  text: 'A leader counts replicas only to commit entries from its own term. Earlier entries are committed indirectly.',
   harm: 'A node with a later last term can still win and overwrite the entry, after clients have seen its effect.',
   paper: '§5.4.2',
   guide: 'guide/04-commitment.md#figure-8-acted-out',
@@ -310,7 +310,7 @@ export const advanceCommit: StageRule = {
   paper: '§5.3',
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
-    'Count yourself, and do not wait for all followers. An entry of an earlier term on the way is no reason to stop.',
+    'Count yourself, and do not wait for all followers. When you search for an index to commit, skip over entries from earlier terms.',
     'After each success, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
     'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
     'If it fails only from index 10 on, you compare or sort indexes as texts.',
@@ -321,11 +321,11 @@ export const commitNeverFalls: StageRule = {
   name: 'commit-never-falls',
   stage: 8,
   text: '`commitIndex` never goes down while a process runs.',
-  harm: 'The node takes committed entries for open ones. It applies them again, or lets a late snapshot undo them.',
+  harm: 'The node treats committed entries as uncommitted. It applies them again, or lets a delayed snapshot undo them.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
-    'A late request or result gives a lower index than the one that you have.',
+    'A delayed request or response may carry a lower index than your current one.',
     'Look at each place that sets `commitIndex` or `matchIndex`. Can it set a lower value?',
   ],
 };
@@ -333,13 +333,13 @@ export const commitNeverFalls: StageRule = {
 export const followerCommit: StageRule = {
   name: 'follower-commit',
   stage: 8,
-  text: 'A follower applies the committed entries, and no others: up to `leaderCommit`, but not beyond what a successful request has checked.',
+  text: 'A follower applies the committed entries, and no others: up to `leaderCommit`, but not beyond the last entry covered by the accepted request.',
   harm: 'If it applies wrong entries, clients see wrong data when it leads. If it applies too few, it must catch up first, and clients wait.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#2-believe-the-heartbeat',
   hints: [
     "The leader's entry at an index is committed. Is yours the same entry?",
     'The limit is `prevLogIndex` plus the number of entries, not the length of your log. A request that you refuse commits nothing.',
-    'A late request gives a lower index. Neither `commitIndex` nor `lastApplied` goes down for it.',
+    'A delayed request may yield a lower index. Never decrease `commitIndex` or `lastApplied`.',
   ],
 };

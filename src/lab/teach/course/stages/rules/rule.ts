@@ -1,6 +1,6 @@
 import type { Rule } from '../../../../check/wire/mistake.ts';
 
-/** A rule that the grader watches from the stage on that teaches it. */
+/** A rule that the grader enforces in `stage` and all later stages. */
 export interface StageRule extends Rule {
   readonly stage: number;
 }

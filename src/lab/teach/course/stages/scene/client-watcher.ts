@@ -1,4 +1,4 @@
-/** Watches in every check that what the node tells its clients is true. */
+/** Verifies every response that the node sends to a client. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -7,16 +7,16 @@ import type { LogWatcher } from './log-watcher.ts';
 import type { Body } from './messages.ts';
 import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';
 
-/** A client's request, and what has become of it. */
+/** A client request and its progress. */
 export interface Call {
   readonly request: Message;
   /** The number of entries that were acknowledged to some client when the call began. */
   readonly after: number;
   /** The copies that the node has sent to peers. */
   readonly forwards: Message[];
-  /** How many of them a played leader has handled. */
+  /** The number of forwarded copies that a simulated leader has handled. */
   served: number;
-  /** What that leader has answered. */
+  /** The simulated leader's response. */
   result: Body | null;
   answer: Body | null;
 }
@@ -98,7 +98,7 @@ export class ClientWatcher {
       );
     }
     call.answer = answer;
-    // A single node shows no log, so its checks judge its answers.
+    // A single node never reveals its log, so the test case itself checks the results.
     if (meaningOf(answer) !== 'result' || this.#judge.size === 1) return;
     const { committed } = this.#log;
     const came = `${src} got ${show(answer)}`;
@@ -117,7 +117,9 @@ export class ClientWatcher {
     }
   }
 
-  /** An answer that changes nothing needs no entry, but must be true at some time of the call. */
+  /**
+   * Checks a read or a failed cas. It needs no log entry, but its result must be valid at some point during the call.
+   */
   #observed({ request: { body: command }, after }: Call, answer: Body, came: string): void {
     const { committed } = this.#log;
     const results = Array.from({ length: committed.length + 1 }, (_, count) =>

@@ -1,6 +1,6 @@
 /**
- * Repeats checks under harder conditions. An *edge* is a case that runs first in its process. It gives the node an
- * initial log, called its *past*, or starts a disturbance that continues during the other cases.
+ * Repeats checks under harder conditions. A *setup* is a case that runs first in its process. It gives the node an
+ * initial log, or starts a disturbance that continues during the other cases.
  */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
@@ -12,12 +12,15 @@ import type { Case, Check } from './stage-of.ts';
 import { cas, write } from './store.ts';
 import { heartbeatMs } from './timing.ts';
 
-/** Prepends these edges to each check. */
+/** Prepends these setups to each check. */
 export function atEdge(edges: readonly Case[], checks: readonly Check[]): Check[] {
   return checks.map((check) => ({ ...check, cases: [...edges, ...check.cases] }));
 }
 
-/** A plain key, keys that a careless encoding merges, and values that it drops. No case writes these. */
+/**
+ * An initial log with keys that collide, and values that are lost, under naive serialization. No case writes these
+ * keys.
+ */
 export const pastLog: readonly Entry[] = [
   write('name', 'Ada'),
   write(7, { a: [] }),
@@ -45,7 +48,7 @@ export async function longLog(scene: Scene): Promise<void> {
   tell(scene, `Its log begins with ${pastLog.length} committed entries of term 1.`);
 }
 
-/** The cases, in a cluster in which some names begin or end like others. */
+/** Runs the cases in a cluster where some node IDs share a prefix or suffix. */
 export function withAlikeNames(...cases: Case[]): Check {
   const tellNames: Case = async (scene) =>
     tell(scene, 'The nodes are n1 to n21, so some names are alike: n1 and n10, or n2 and n20.');
@@ -112,7 +115,7 @@ export async function preVotes(scene: Scene): Promise<void> {
 }
 
 /**
- * Blames the edge for a mistake, because the program has passed the same cases without it.
+ * Attributes violations to the feature that a setup exercises, because the same cases passed without it.
  *
  * @param causes rules with their symptoms. The first rule that lists a symptom is blamed
  */

@@ -1,4 +1,4 @@
-/** What checks do in elections: peers ask the node for votes, and give it theirs. */
+/** Test helpers for elections: simulated peers request votes from the node, and vote for it. */
 
 import type { Message, Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -10,7 +10,7 @@ import { dueMs, heartbeatMs, longestTimeoutMs, maxLeaseMs, shortestTimeoutMs } f
 
 type Vote = BodyOf<'RequestVoteResult'>;
 
-/** The peer's request for a vote or a pre-vote, for its log. */
+/** Builds a RequestVote or PreVote from the peer's log. */
 export function candidacy(type: 'RequestVote' | 'PreVote', peer: Peer, term: number): Body {
   return {
     type,
@@ -21,7 +21,7 @@ export function candidacy(type: 'RequestVote' | 'PreVote', peer: Peer, term: num
   };
 }
 
-/** The peer asks for a vote. The watchers judge a vote that is granted. */
+/** Sends a RequestVote from the peer. The watchers check whether a granted vote is legal. */
 export async function askForVote(scene: Scene, peer: Peer, term: number): Promise<Vote | null> {
   const answer = await scene.ask(peer, candidacy('RequestVote', peer, term));
   return answer !== null && is(answer, 'RequestVoteResult') ? answer : null;
@@ -68,7 +68,7 @@ export async function rivalCampaigns(scene: Scene, peer: Peer, mustGrant?: Rule)
   }
 }
 
-/** The peer asks in a term in which the node has a free vote, or has given it to this peer. */
+/** Requests a vote that the node must grant: it has not voted in this term, or has voted for this peer. */
 export async function expectVote(
   scene: Scene,
   peer: Peer,
@@ -147,7 +147,7 @@ export async function elect(
   }
 }
 
-/** Does something every 50 ms, until the condition holds or any election timeout has passed. */
+/** Runs `act` every 50 ms, until the condition holds or the longest election timeout has passed. */
 export async function repeat(
   scene: Scene,
   act: () => Promise<unknown>,
@@ -179,7 +179,7 @@ export async function campaignsDespite(
   );
 }
 
-/** The node has just been told of this later term. It must campaign in one that is later still. */
+/** Expects the node, which has just learned of `term`, to campaign in a higher term. */
 export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): Promise<Campaign> {
   const campaign = await nodeCampaigns(scene);
   if (campaign.term > term) return campaign;
@@ -200,7 +200,7 @@ export async function leadForLong(scene: Scene): Promise<void> {
   scene.say(`${scene.judge.id} has led for more than 2 s.`);
 }
 
-/** The node was deposed at this time. It must wait for a whole election timeout. */
+/** Expects the node to wait a full election timeout after `deposedMs` before it campaigns. */
 export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise<void> {
   const { campaigns, offered } = scene.terms;
   const { atMs } =
@@ -214,7 +214,7 @@ export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise
   );
 }
 
-/** The votes of a majority have just reached the node. A slow one may have timed out before. */
+/** Expects the node to become leader after receiving a majority of votes, unless it has already timed out. */
 export async function expectVictory(scene: Scene, campaign: Campaign): Promise<void> {
   await scene.until(() => campaign.ledMs !== null, dueMs);
   if (campaign.ledMs === null && scene.terms.campaigns.at(-1) === campaign) {
@@ -225,7 +225,7 @@ export async function expectVictory(scene: Scene, campaign: Campaign): Promise<v
 function noVictory({ judge }: Scene, campaign: Campaign): never {
   return judge.fail(
     rules.announceVictory,
-    `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, with its own`,
+    `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, including its own`,
     'none came',
   );
 }
@@ -243,7 +243,7 @@ export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): P
     scene.judge.fail(
       rule,
       `no vote for n2 in term ${term}, because n3 has asked first`,
-      'n1 refused n3 and granted n2: it has the new term with the old vote',
+      'n1 refused n3 and granted n2: it kept its old vote in the new term',
     );
   }
 }

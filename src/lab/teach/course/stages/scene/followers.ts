@@ -1,4 +1,4 @@
-/** What checks do with clients and followers, while the node leads. */
+/** Test helpers that simulate clients and followers while the node is the leader. */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -12,7 +12,7 @@ import { dueMs, longestTimeoutMs, patienceMs, retryMs } from './timing.ts';
 /** The limit on requests to one idle follower within `dueMs`. A leader that sends at every tick stays far below. */
 const maxIdleRequests = 100;
 
-/** A client asks until the condition holds. It tries again if it is refused, as a new leader may do. */
+/** Sends a client request, and waits for the condition. Retries if the request is refused, as a new leader may do. */
 async function insist(
   scene: Scene,
   command: Body,
@@ -28,7 +28,7 @@ async function insist(
   }
 }
 
-/** Enough time to walk back through the node's log, and forward again. */
+/** A timeout long enough to backtrack through the node's whole log, and replicate it again. */
 function patienceOf(scene: Scene): number {
   return patienceMs(2 * scene.log.entries.length + 4);
 }
@@ -48,8 +48,8 @@ export async function expectResult(
 }
 
 /**
- * Waits for the results of calls that are under way. A refused one has no result, and neither has
- * one that a slow leader gives up and then commits.
+ * Waits for the results of pending calls. It also accepts a definite error, or an indefinite error for a command that
+ * is then committed.
  */
 export async function expectResults(
   scene: Scene,
@@ -133,7 +133,7 @@ export async function expectRest(scene: Scene, peer: Peer): Promise<void> {
   scene.onSent = () => {};
 }
 
-/** Lets a new leader finish its first round. The story leaves that out. */
+/** Lets a new leader finish its first round of replication, and omits that from the trace. */
 export async function settle(scene: Scene): Promise<void> {
   const start = scene.story.length;
   await scene.pass(2 * dueMs);

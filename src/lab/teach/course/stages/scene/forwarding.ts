@@ -1,4 +1,4 @@
-/** What checks do with the requests that the node forwards to a played leader. */
+/** Test helpers for requests that the node forwards to a simulated leader. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -90,7 +90,7 @@ export async function expectNoLeader(scene: Scene, key: number): Promise<void> {
   await keepLeading(scene, n2, longestTimeoutMs, () => ignored() === undefined);
   const command = ignored()?.request.body;
   if (command !== undefined) {
-    const expected = `error 11 for ${show(command)}, or that request for n2`;
+    const expected = `error 11 for ${show(command)}, or that the request is forwarded to n2`;
     judge.fail(rules.answerWithoutLeader, expected, 'neither came');
   }
   await keepLeading(scene, n2, dueMs);

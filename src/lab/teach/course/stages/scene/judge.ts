@@ -1,17 +1,17 @@
-/** What all watchers of a scene share: the cluster, the time, and the choice of the rule to blame. */
+/** State shared by a scene's watchers: the cluster size, the virtual time, and the choice of which rule to report. */
 
 import { Mistake, type Rule } from '../../../../check/wire/mistake.ts';
 import type { StageRule } from '../rules/rule.ts';
 
 export class Judge {
   nowMs = 0;
-  /** The only peer that matters for the mistake, if there is one. */
+  /** The peer involved in the violation, if there is only one. The trace omits messages of the others. */
   about: string | null = null;
   /** The learner's node. */
   readonly id: string;
   readonly size: number;
   readonly majority: number;
-  /** Finds the cause of a symptom in all cases of the check, as `suspect` does in one. */
+  /** Maps a violated rule to its likely cause for the whole check. `suspect` does the same for one case. */
   causeOf: (symptom: Rule) => Rule = (symptom) => symptom;
   readonly #stage: number;
   readonly #suspects = new Map<Rule, Rule>();
@@ -23,18 +23,18 @@ export class Judge {
     this.majority = Math.floor(size / 2) + 1;
   }
 
-  /** Ends the check. */
+  /** Fails the check by throwing a violation. */
   fail(rule: Rule, expected: string, came: string, about: string | null = null): never {
     this.about = about;
     throw new Mistake(this.causeOf(this.#suspects.get(rule) ?? rule), expected, came);
   }
 
-  /** Ends the check, unless a later stage teaches the rule. */
+  /** Fails the check, unless the rule is introduced only in a later stage. */
   object(rule: StageRule, expected: string, came: string, about: string | null = null): void {
     if (rule.stage <= this.#stage) this.fail(rule, expected, came, about);
   }
 
-  /** Blames `cause` for these symptoms, because the node has shown in plainer cases that it knows them. */
+  /** Reports violations of `symptoms` as `cause`, because the node has already obeyed those rules in simpler cases. */
   suspect(cause: Rule, ...symptoms: readonly Rule[]): void {
     for (const symptom of symptoms) this.#suspects.set(symptom, cause);
   }

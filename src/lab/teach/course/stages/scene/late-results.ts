@@ -1,4 +1,4 @@
-/** Results for the node's requests arrive in a later term, in each form that the wire allows. */
+/** Delivers responses to the node's requests in a later term, in every variant that the wire format allows. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import { indexFromOne, keepRunning } from '../../../../check/wire/wire-rules.ts';
@@ -24,7 +24,7 @@ interface Form {
   readonly hasOptionalFields: boolean;
 }
 
-/** One for each of the peers n2 to n7. */
+/** One response variant for each of the peers n2 to n7. */
 const forms: readonly Form[] = (['accepted', 'refused', 'stale'] as const).flatMap((verdict) =>
   [false, true].map((hasOptionalFields) => ({ verdict, hasOptionalFields })),
 );

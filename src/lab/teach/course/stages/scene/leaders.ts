@@ -1,4 +1,4 @@
-/** What checks do with a peer that leads, while the node follows. */
+/** Test helpers that simulate a leader while the node is a follower. */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -109,12 +109,14 @@ export function probe(
   return append(scene, leader, index, index);
 }
 
-/** The peer leads a new term, and gives the node this log. The story keeps only a remark of that. */
+/**
+ * Makes the peer the leader of a new term, and replicates this log to the node. The trace summarizes this in one line.
+ */
 export async function giveLog(scene: Scene, peer: Peer, log: readonly Entry[]): Promise<Peer> {
   const start = scene.story.length;
   await append(scene, crown(scene, peer, log), scene.at(0));
   scene.story.rewind(start);
-  const gift = log.length > 0 ? `has given it the log ${showLog(log)}` : 'has told it so';
+  const gift = log.length > 0 ? `has sent it the log ${showLog(log)}` : 'has sent it a heartbeat';
   scene.say(`${scene.judge.id} follows ${peer.name}, which leads term ${peer.term} and ${gift}.`);
   return peer;
 }

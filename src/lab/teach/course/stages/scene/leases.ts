@@ -27,7 +27,7 @@ async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
 }
 
 /**
- * n1 is replaced as soon as a voter like itself would allow, and must not answer from its map then.
+ * Replaces the leader n1 as early as its own voting behaviour would allow. It must then stop serving local reads.
  *
  * @param isRestarted whether the voter is restarted after it has answered its leader
  */

@@ -1,4 +1,4 @@
-/** Works out the node's log from its messages, and watches what it says of it in every check. */
+/** Infers the node's log from its messages, and checks that later messages are consistent with it. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -18,7 +18,9 @@ import type { Asked, TermWatcher } from './term-watcher.ts';
 /** The maximum number of entries that a leader may append before it sends one. */
 const maxUnseenEntries = 1000;
 
-/** An entry of the node. What it has appended as a leader is unknown until it sends it. */
+/**
+ * An entry in the node's log. The fields of an entry that it appended as leader are unknown until it sends the entry.
+ */
 interface Slot {
   readonly term: number | null;
   readonly command?: Command;
@@ -30,7 +32,7 @@ export class LogWatcher {
   committed: readonly Entry[] = [];
   /** The highest index that a leader has told the node to commit. */
   told = 0;
-  /** The node's snapshot ends at this index at the latest. */
+  /** An upper bound on the last index of the node's snapshot. */
   compacted = 0;
   /** How many clients have sent each command, keyed by `show(command)`. */
   readonly commands: Map<string, number> = new Map();
@@ -155,7 +157,7 @@ export class LogWatcher {
     );
   }
 
-  /** Whether the node can have an entry of this term at this index. From now on, it has. */
+  /** Returns whether the node could have an entry with this index and term. If so, records that entry. */
   #fits(index: number, term: number): boolean {
     const { entries } = this;
     if (index === 0) return term === 0;

@@ -1,4 +1,4 @@
-/** The bodies of docs/learn/course/wire.md. `NodeProcess` has checked the form of what a node sends. */
+/** Types of the message bodies in docs/learn/course/wire.md. `NodeProcess` has already validated their format. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 
@@ -55,7 +55,7 @@ export function is<Type extends keyof Fields>(
   return body?.type === type;
 }
 
-/** The sender's current term, or null if the message does not tell it. */
+/** The sender's current term, or null if the message does not reveal it. */
 export function termOf(body: Body): number | null {
   if (is(body, 'PreVote') || (is(body, 'PreVoteResult') && body.voteGranted)) return null;
   return typeof body['term'] === 'number' ? body['term'] : null;

@@ -1,4 +1,4 @@
-/** A node that the grader plays. By itself it is only a follower; a check tells it all else. */
+/** A peer that the grader simulates. It acts as a follower by default; test cases script any other behaviour. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import {
@@ -17,11 +17,11 @@ export class Peer {
   readonly name: string;
   term = 0;
   log: Entry[] = [];
-  /** What it has committed as a leader. */
+  /** The peer's commit index when it acts as leader. */
   commitIndex = 0;
   /** Which of the node's messages arrive. */
   link: 'up' | 'down' | 'only heartbeats' | 'only votes' = 'up';
-  /** The peer grants every vote in later terms. In others, the check answers `RequestVote`, or nobody does. */
+  /** The peer automatically grants votes in terms above this one. In other terms, only the test case responds. */
   votesAfterTerm: number = Number.POSITIVE_INFINITY;
   /** Whether its results go to `held`, until the check delivers them. */
   isSlow = false;

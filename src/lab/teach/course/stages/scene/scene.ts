@@ -1,4 +1,4 @@
-/** One node of the learner's program, and the network, the clock and the disk around it. */
+/** A scene is a test fixture: one node of the learner's program, with simulated peers, network, clock and disk. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Message } from '../../../../check/wire/mistake.ts';
@@ -14,17 +14,17 @@ import { Story } from './story.ts';
 import { type Asked, TermWatcher } from './term-watcher.ts';
 import { dueMs, heartbeatMs, longWaitMs, tickMs } from './timing.ts';
 
-/** The network loses what a node sends to one peer in one tick beyond this. That bounds the work. */
+/** Messages to one peer beyond this limit per tick are dropped, to bound the grader's work. */
 const maxMessagesPerTick = 24;
 
 /** The chunks of a snapshot may all come at once. */
 const maxChunksPerTick = 1000;
 
-/** Stories show the disk from this stage on. */
+/** Failure traces include `save` messages from this stage on. */
 const stageOfDisk = 11;
 
 export interface Setting {
-  /** Rules of later stages are not watched. */
+  /** The current stage. Rules of later stages are not enforced. */
   readonly stage: number;
   /** The size of the cluster. The peers are n2, n3 and so on. */
   readonly nodes: number;
@@ -44,15 +44,15 @@ export class Scene {
   isUp = false;
   /** The node's disk. */
   saved: object = {};
-  /** Whether the last crash has cut off a `save` that would have changed the disk. */
+  /** Whether the last crash discarded a `save` that would have changed the disk. */
   savedTooLate = false;
-  /** Sees each line of the node, after the watchers. */
+  /** Called for each message that the node sends, after the watchers have checked it. */
   onSent: (message: Message) => void = () => {};
-  /** Runs before each delivery but `init`. An edge uses it to disturb the node. */
+  /** Runs before each delivery except `init`. Setups use it to disturb the node. */
   beforeDelivery: () => Promise<void> = async () => {};
   /** The committed entries with which every log of this scene begins. */
   past: readonly Entry[] = [];
-  /** What an edge adds to each situation. */
+  /** Sentences that setups add to the description of each case. */
   circumstances: readonly string[] = [];
   readonly #setting: Setting;
   #situation = 'The node has just started.';
@@ -61,7 +61,7 @@ export class Scene {
   #startMs = 0;
   #lastId = 0;
   #crashesAfter: ((message: Message) => boolean) | null = null;
-  /** What arrives before the next tick. */
+  /** Messages to deliver before the next tick. */
   readonly #underWay: Message[] = [];
   readonly #sentInTick = new Map<string, number>();
   readonly #asked = new Map<unknown, Asked & { readonly src: string; answer?: Body }>();
@@ -95,7 +95,7 @@ export class Scene {
     return peer;
   }
 
-  /** The index of the entry with this number, counted from the end of `past`. */
+  /** Converts a position after the initial log into a log index. */
   at(number: number): number {
     return this.past.length + number;
   }
@@ -105,7 +105,7 @@ export class Scene {
     return [...this.past, ...logOf(terms)];
   }
 
-  /** Starts the node, plays a check, and returns how the node has failed it, or null. */
+  /** Starts the node and runs a check. Returns the failure, or null if it passes. */
   async play(check: (scene: Scene) => Promise<void>): Promise<Failure | null> {
     try {
       await this.#start();
@@ -123,7 +123,7 @@ export class Scene {
     }
   }
 
-  /** Begins a case, with a story and suspects of its own. */
+  /** Starts a test case with this description. Clears the trace and the suspected causes. */
   situation(text: string): void {
     this.#situation = text;
     this.story.rewind(0);
@@ -212,7 +212,7 @@ export class Scene {
     await this.deliver(...this.#underWay.splice(0));
   }
 
-  /** Kills the node right after the first line that fits. What it writes later is lost. */
+  /** Kills the node right after its first matching message. Later output is discarded. */
   crashAfter(fits: (message: Message) => boolean): void {
     this.#crashesAfter = fits;
   }

@@ -1,4 +1,4 @@
-/** Makes a stage of checks, each of which gets a new process. */
+/** Builds a stage from checks, each of which runs in a new process. */
 
 import type { Program } from '../../program.ts';
 import type { Failure, Stage } from '../../stage.ts';

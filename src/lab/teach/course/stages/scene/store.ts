@@ -1,4 +1,4 @@
-/** The state machine of the course: the right answer to each command, and words for both. */
+/** A reference model of the course's state machine, and formatting of commands and results. */
 
 import type { Body, Command, Entry } from './messages.ts';
 
@@ -17,7 +17,7 @@ export function isCommand({ type }: Body): boolean {
   return type === 'read' || type === 'write' || type === 'cas';
 }
 
-/** A command or an answer without its further fields. Equal texts mean the same. */
+/** Formats a command or response without its extra fields, so that the strings can be compared. */
 export function show(body: Command): string {
   if (body === null) return 'no-op';
   const key = json(body['key']);
@@ -37,7 +37,7 @@ export function show(body: Command): string {
   }
 }
 
-/** What an answer says: the command's result, that it will never happen, or nothing. */
+/** Classifies a response as a result, a definite error (`refusal`), or an indefinite error (`unknown`). */
 export function meaningOf(answer: Body): 'result' | 'refusal' | 'unknown' {
   const code = Number(answer['code']);
   if (answer.type !== 'error' || code === 20 || code === 22) return 'result';

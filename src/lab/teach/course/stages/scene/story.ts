@@ -1,13 +1,13 @@
-/** Records a check, and picks the few happenings that explain a mistake. */
+/** Records the events of a check, and selects the few that explain a violation. */
 
 import type { Happening, Message } from '../../../../check/wire/mistake.ts';
 import { isCommand, show } from './store.ts';
 
-/** How many messages a long story keeps of its beginning, and of its end. */
+/** A long trace keeps this many messages from its beginning and its end. */
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;
-/** Of identical requests, such as several `read(1)`, a story always keeps this many of the last. */
+/** A trace keeps at most this many of the identical requests that a violation mentions, such as several `read(1)`. */
 const maxAlike = 3;
 
 interface Line {
@@ -22,7 +22,7 @@ export class Story {
   readonly #requests: { readonly happening: Happening; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
-  /** A place to `rewind` to. */
+  /** The current position, for use with `rewind`. */
   get length(): number {
     return this.#lines.length;
   }
@@ -39,7 +39,7 @@ export class Story {
     if (happening.kind === 'message' && isCommand(happening.message.body)) {
       this.#requests.push({ happening, text: show(happening.message.body) });
     }
-    // News repeats nothing: after a remark, the next message on each link is told.
+    // After a remark, crash or restart, show the next message on each link even if it is a repeat.
     if (happening.kind !== 'message') this.#lastOnLink.clear();
     if (this.#lines.length > maxLines) this.#lines.splice(maxLines / 4, maxLines / 2);
   }
@@ -57,7 +57,7 @@ export class Story {
   }
 
   /**
-   * The story without routine, in which each message takes a millisecond.
+   * Returns the trace without repeated messages. Each message is drawn as taking one millisecond.
    *
    * @param others peers whose messages do not matter
    * @param verdict the story shows each request that this text names
@@ -65,7 +65,7 @@ export class Story {
   tell(others: readonly string[], verdict: string): Happening[] {
     const matters = ({ src, dest }: Message): boolean =>
       !others.includes(src) && !others.includes(dest);
-    // The end is told even if it is routine: a request, and its answer.
+    // Always keep the final request and its response, even if they are repeats.
     const beforeLast = this.#lines.at(-2)?.happening;
     const isResult =
       beforeLast?.kind === 'message' && beforeLast.message.body.type.endsWith('Result');

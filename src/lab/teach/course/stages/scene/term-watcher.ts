@@ -11,7 +11,7 @@ import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './timing.ts';
 export interface Asked {
   readonly body: Body;
   readonly atMs: number;
-  /** The latest term that the node had shown by then. */
+  /** The highest term that the node had sent when the request arrived. */
   readonly term: number;
 }
 
@@ -55,7 +55,7 @@ export class TermWatcher {
     return leads ? this.shown : null;
   }
 
-  /** Whether the node may still believe in a leader, and refuse all candidates for its sake. */
+  /** Whether leader stickiness may still make the node refuse all candidates. */
   get isLoyal(): boolean {
     const heardMs = this.#heardLeaderMs;
     return heardMs !== null && this.#judge.nowMs < heardMs + longestTimeoutMs;
@@ -130,7 +130,7 @@ export class TermWatcher {
       );
     }
     if (isVote) this.#voted(term, peer);
-    // A vote need not end a pre-vote for the next term, whose timeout has passed before.
+    // The node may continue a pre-vote for the next term after voting, because its timer had already expired.
     if (isVote && this.#proposed > term) this.#restart = null;
     else if (isVote || (isFromLeader && term === askedTerm)) {
       const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;
@@ -194,7 +194,7 @@ export class TermWatcher {
     if (last?.term !== term) {
       const cause = hasLed ? rules.leaderStepsDown : rules.countCurrentVotes;
       const rule = last === undefined ? rules.winByMajority : cause;
-      judge.object(rule, `no ${type} in a term in which ${id} was no candidate`, came);
+      judge.object(rule, `no ${type} in a term in which ${id} was not a candidate`, came);
       return;
     }
     if (last.endedMs !== null && (last.wonMs === null || nowMs - last.endedMs > dueMs)) {

@@ -1,4 +1,4 @@
-/** A follower must install one whole snapshot, whatever happens to the chunks on their way. */
+/** Checks that a follower assembles a snapshot correctly when chunks are lost, duplicated or mixed. */
 
 import { keepRunning } from '../../../../check/wire/wire-rules.ts';
 import type { Program } from '../../program.ts';
@@ -64,7 +64,7 @@ async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
   return { first, second, keys, interrupted: interrupted.slice(0, end + 1) };
 }
 
-/** What may arrive before the leader sends a snapshot again, each with its description. */
+/** Faulty chunk sequences to deliver before the leader resends the snapshot, each with a description. */
 function arrivalsOf({ first, second, interrupted }: Pair): [string, readonly Body[]][] {
   const [old, next] = [first.chunks, second.chunks];
   const half = Math.floor(Math.min(old.length, next.length) / 2);
@@ -81,7 +81,7 @@ function arrivalsOf({ first, second, interrupted }: Pair): [string, readonly Bod
       'a snapshot with late chunks of an earlier one in its middle',
       [...head, ...old.slice(half, -1), ...tail.slice(-1)],
     ],
-    ['what your leader has sent when it compacted again after the first chunk', interrupted],
+    ['the chunks that your leader sent when it compacted again after the first chunk', interrupted],
   ];
 }
 

@@ -240,7 +240,7 @@ async function takeSnapshotOf(scene: Scene, log: readonly Entry[]): Promise<Snap
   const snapshot = await snapshotOf(scene.program, log);
   if (!('mistake' in snapshot)) return snapshot;
   scene.say(
-    `Another process of your program was to take a snapshot of ${showLog(log)}, and to send it.`,
+    `Another process of your program was asked to take a snapshot of ${showLog(log)}, and to send it.`,
   );
   throw snapshot.mistake;
 }
@@ -327,8 +327,8 @@ export const installings: readonly Installing[] = [
   keepsLaterEntries,
   appendsAcrossSnapshot,
   installsOver('is one entry shorter', rules.installSnapshot, (log, end) => log.slice(0, end - 1)),
-  installsOver('agrees, and goes on', rules.keepLaterEntries, (log) => log),
-  installsOver('conflicts, and goes on', rules.deleteConflictingLog, (_, end) =>
+  installsOver('matches the snapshot, and is longer', rules.keepLaterEntries, (log) => log),
+  installsOver('conflicts with the snapshot, and is longer', rules.deleteConflictingLog, (_, end) =>
     conflicting(end + 1),
   ),
   installsOverItsMap,

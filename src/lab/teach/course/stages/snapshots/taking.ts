@@ -161,7 +161,7 @@ export async function confirmsNoReadLate(scene: Scene): Promise<void> {
 
 export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads, with a snapshot up to index 10. n3 has 9 entries, n4 has another entry 9, and n5 has none.',
+    'n1 leads, with a snapshot up to index 10. n3 has 9 entries, n4 has a different entry at index 9, and n5 has none.',
   );
   const [n2, n3, n4, n5] = [scene.peer(2), scene.peer(3), scene.peer(4), scene.peer(5)];
   scene.judge.suspect(rules.indexesGoOn, ...ofLog);

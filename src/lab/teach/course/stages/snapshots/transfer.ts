@@ -16,7 +16,7 @@ import { Scene } from '../scene/scene.ts';
 import { keysOf, read, write } from '../scene/store.ts';
 import { ofMap } from '../scene/symptoms.ts';
 
-/** What the node has sent as a leader: its requests, and the entries that they stand for. */
+/** A snapshot captured from the node: its InstallSnapshot requests, and the entries that it covers. */
 export interface Snapshot {
   chunks: readonly Body[];
   log: readonly Entry[];
@@ -39,7 +39,7 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
         scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
       }
       firstMs = scene.nowMs;
-      scene.say(`This snapshot gets lost${lossMs > 0 ? `, and so do all for ${lossMs} ms` : ''}.`);
+      scene.say(`This snapshot gets lost${lossMs > 0 ? `, and so do all retries for ${lossMs} ms` : ''}.`);
     } else if (offset === 0 && scene.nowMs >= firstMs + lossMs) isLost = false;
     if (isLost) return null;
     chunks.set(offset, request);
@@ -92,7 +92,7 @@ export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: 
   );
 }
 
-/** The requests of the snapshot, in the peer's name and term. */
+/** The snapshot's requests, rewritten with the peer's ID and term. */
 export function chunksFrom(leader: Peer, { chunks }: Snapshot): Body[] {
   return chunks.map((chunk) => ({ ...chunk, term: leader.term, leaderId: leader.name }));
 }
@@ -103,7 +103,7 @@ export async function install(scene: Scene, leader: Peer, snapshot: Snapshot): P
   }
 }
 
-/** The node leads, and must know every write of the committed log. */
+/** Elects the node, and checks by reads that its map reflects the committed log. */
 export async function expectMap(scene: Scene, rule: Rule): Promise<void> {
   for (const peer of scene.peers) peer.log = scene.log.known;
   await elect(scene);

@@ -20,7 +20,7 @@ from wire import Wire, run
 
 ELECTION_MS = 300  # the shortest election timeout; the longest is twice that
 HEARTBEAT_MS = 50
-QUORUM_MS = 2 * ELECTION_MS  # a leader resigns after this long without a majority
+QUORUM_MS = 2 * ELECTION_MS  # a leader steps down after this long without a majority
 QUEUE_MS = 500  # how long a request waits for a leader; a client of Maelstrom gives up after 1 s
 BATCH = 64  # entries in one AppendEntries
 REMEMBERED = 1000  # unanswered requests that are kept; an answer to an older one is ignored
@@ -227,7 +227,7 @@ class Node:
 
 
 class Role:
-    """A role lasts for one term at most, so nothing that it knows is of an earlier term."""
+    """A role lasts for one term at most, so it never holds state from an earlier term."""
 
     leader = None  # the leader's name, if known; only then is serve(request) called
 
@@ -326,7 +326,7 @@ Sent = namedtuple("Sent", "prev last round")
 
 
 class Progress:
-    """What a leader knows of one follower."""
+    """A follower's replication progress, as tracked by the leader."""
 
     def __init__(self, next_index, now):
         self.next = next_index  # optimistic: it moves on when entries are sent

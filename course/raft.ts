@@ -3,7 +3,7 @@
  * Understandable Consensus Algorithm" (Ongaro and Ousterhout). § marks the paper's sections.
  *
  * The nodes elect a leader. The leader appends each request of a client to its log, and copies the
- * log to the followers. An entry is committed when no later leader can lack it. Every node applies
+ * log to the followers. An entry is committed once every later leader is sure to have it. Every node applies
  * the committed entries in order, so all go through the same states, and the leader answers.
  *
  * This file solves stages 1 to 12 of docs/learn/course. `bin/short-raft` runs it.
@@ -11,7 +11,7 @@
 
 import { type Message, type Node, run, type Wire } from './skeletons/typescript/wire.ts';
 
-/** A follower waits from once to twice this long for a leader, before it starts an election. */
+/** A follower waits between one and two times this long for a leader, before it starts an election. */
 const electionTimeoutMs = 300;
 const heartbeatMs = 50;
 const maxEntriesPerMessage = 64;
@@ -128,7 +128,7 @@ class Raft implements Node {
 
     for (const [offset, entry] of entries.entries()) {
       const index = prevLogIndex + 1 + offset;
-      // Keep what agrees: a late request must not remove entries that came after it.
+      // Keep matching entries: a late request must not remove entries that came after it.
       if (this.termAt(index) === entry.term) continue;
       // 3. Delete a conflicting entry and all that follow it.
       this.log.length = index - 1;
@@ -319,7 +319,7 @@ class Raft implements Node {
       this.broadcast();
       this.advanceCommitIndex(); // A single node is a majority.
     } else if (this.leaderId !== null) {
-      // Forward once. If no answer comes, the command may have happened all the same.
+      // Forward once. If no answer comes, the command may still have been executed.
       this.forwarded.set(this.wire.send(this.leaderId, command), request);
     } else {
       this.wire.reply(request, { type: 'error', code: 11, text: 'no leader is known' });

@@ -1,4 +1,4 @@
-// Input and output of a node, as docs/learn/course/wire.md describes them. Nothing here is Raft.
+// Input and output of a node, as docs/learn/course/wire.md describes them. Contains no Raft logic.
 
 package main
 
@@ -13,7 +13,7 @@ import (
 // Node is your node. Only one call runs at a time, so it needs no locks.
 type Node interface {
 	OnMessage(message Message)
-	// OnTick is called every 10 ms, with the milliseconds since the node was made.
+	// OnTick is called every 10 ms, with the milliseconds since the node was created.
 	OnTick(now int)
 }
 
@@ -32,7 +32,7 @@ type Message struct {
 // Decode reads the body into a struct or a map.
 func (m Message) Decode(into any) { must(json.Unmarshal(m.Body, into)) }
 
-// Wire is what your node knows of the world, and what it can do.
+// Wire is your node's interface to the network, the disk and randomness.
 type Wire struct {
 	ID      string   // the name of this node, such as "n1"
 	Peers   []string // the names of the other nodes
@@ -57,7 +57,7 @@ func (w *Wire) Reply(request Message, body any) {
 	w.emit(request.Src, with(body, "in_reply_to", request.MsgID))
 }
 
-// Save puts the fields of a struct or a map on disk, all or none. Other saved fields stay.
+// Save persists the fields of a struct or a map atomically. Other saved fields are unchanged.
 func (w *Wire) Save(state any) {
 	if w.hasDisk {
 		w.emit("disk", Body{"type": "save", "state": state})

@@ -15,7 +15,7 @@ class Raft {
     console.error(`${this.wire.id} does not handle ${message.body.type} yet`);
   }
 
-  /** Called every 10 ms, with the milliseconds since the node was made. */
+  /** Called every 10 ms, with the milliseconds since the node was created. */
   onTick(now) {
     this.now = now;
   }

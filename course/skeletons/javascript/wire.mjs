@@ -1,8 +1,8 @@
-/** Input and output of a node, as docs/learn/course/wire.md describes them. Nothing here is Raft. */
+/** Input and output of a node, as docs/learn/course/wire.md describes them. Contains no Raft logic. */
 
 import { createInterface } from 'node:readline';
 
-/** What your node knows of the world, and what it can do. */
+/** Your node's interface to the network, the disk and randomness. */
 export class Wire {
   #hasDisk;
   #counter;
@@ -13,7 +13,7 @@ export class Wire {
     this.id = init.node_id;
     /** The names of the other nodes. */
     this.peers = init.node_ids.filter((name) => name !== this.id);
-    /** What the node has saved before it was restarted; `{}` at first. */
+    /** The state saved before the last restart; `{}` at first. */
     this.saved = init.saved ?? {};
     this.#hasDisk = init.virtual_time;
     this.#counter = (init.seed ?? Math.random() * 2 ** 31) | 0;
@@ -41,7 +41,7 @@ export class Wire {
     this.#emit(request.src, { ...body, in_reply_to: request.body.msg_id });
   }
 
-  /** Puts the fields of this object on disk, all or none. Other saved fields stay. */
+  /** Persists the fields of this object atomically. Other saved fields are unchanged. */
   save(state) {
     if (this.#hasDisk) this.#emit('disk', { type: 'save', state });
   }
@@ -55,7 +55,7 @@ export class Wire {
 export function run(create) {
   let wire = null;
   let node = null;
-  /** Of real time; null while ticks come as messages. */
+  /** The wall-clock start time, or null if ticks arrive as messages. */
   let start = null;
   let lastTick = 0;
   const catchUp = () => {

@@ -17,7 +17,7 @@ class Raft:
         print(f"{self.wire.id} does not handle {body['type']} yet", file=sys.stderr)
 
     def on_tick(self, now):
-        """Called every 10 ms, with the milliseconds since the node was made."""
+        """Called every 10 ms, with the milliseconds since the node was created."""
         self.now = now
 
 

@@ -1,4 +1,4 @@
-"""Input and output of a node, as docs/learn/course/wire.md describes them. Nothing here is Raft."""
+"""Input and output of a node, as docs/learn/course/wire.md describes them. Contains no Raft logic."""
 
 import json
 import os
@@ -9,13 +9,13 @@ import time
 
 
 class Wire:
-    """What your node knows of the world, and what it can do."""
+    """Your node's interface to the network, the disk and randomness."""
 
     def __init__(self, init):
         # The name of this node, such as "n1", and the names of the others.
         self.id = init["node_id"]
         self.peers = [name for name in init["node_ids"] if name != self.id]
-        # What the node has saved before it was restarted; {} at first.
+        # The state saved before the last restart; {} at first.
         self.saved = init.get("saved", {})
         self._has_disk = init.get("virtual_time", False)
         self._random = random.Random(init.get("seed"))
@@ -39,7 +39,7 @@ class Wire:
         self._emit(request["src"], body)
 
     def save(self, state):
-        """Puts the fields of this dict on disk, all or none. Other saved fields stay."""
+        """Persists the fields of this dict atomically. Other saved fields are unchanged."""
         if self._has_disk:
             self._emit("disk", {"type": "save", "state": state})
 
@@ -50,7 +50,7 @@ class Wire:
 def run(create):
     """Runs the node that create(wire) returns, until stdin ends. Only one call runs at a time."""
     wire = node = None
-    start = None  # of real time; None while ticks come as messages
+    start = None  # the wall-clock start time, or None if ticks arrive as messages
     last_tick = 0
     for line in _lines():
         if start is not None:

@@ -1,8 +1,8 @@
-/** Input and output of a node, as docs/learn/course/wire.md describes them. Nothing here is Raft. */
+/** Input and output of a node, as docs/learn/course/wire.md describes them. Contains no Raft logic. */
 
 import { createInterface } from 'node:readline';
 
-/** What every body has. Describe your own bodies as a union of types that extend it. */
+/** The fields common to all message bodies. Describe your own bodies as a union of types that extend it. */
 export interface Body {
   readonly type: string;
   readonly msg_id?: number;
@@ -15,13 +15,13 @@ export interface Message<B extends Body = Body> {
   readonly body: B;
 }
 
-/** What your node knows of the world, and what it can do. */
+/** Your node's interface to the network, the disk and randomness. */
 export interface Wire {
   /** The name of this node, such as `n1`. */
   readonly id: string;
   /** The names of the other nodes. */
   readonly peers: readonly string[];
-  /** What the node has saved before it was restarted; `{}` at first. */
+  /** The state saved before the last restart; `{}` at first. */
   readonly saved: { readonly [field: string]: unknown };
   /** A number from 0 up to 1. Under the grader, each run gets the same numbers. */
   random(): number;
@@ -29,14 +29,14 @@ export interface Wire {
   send<B extends Body>(dest: string, body: B): number;
   /** Sends the answer to a request. */
   reply<B extends Body>(request: Message, body: B): void;
-  /** Puts these fields on disk, all or none. Other saved fields stay. */
+  /** Persists these fields atomically. Other saved fields are unchanged. */
   save(state: object): void;
 }
 
 /** Your node. Only one call runs at a time. */
 export interface Node {
   onMessage(message: Message): void;
-  /** Called every 10 ms, with the milliseconds since the node was made. */
+  /** Called every 10 ms, with the milliseconds since the node was created. */
   onTick(now: number): void;
 }
 

@@ -49,7 +49,9 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
   const seeded = wholeCluster(hasSeeds ? parseSeeds(values.seed, values.seeds) : undefined);
   const usual = chosen.find(({ number }) => number === seeded.number);
   if (hasSeeds && usual === undefined) {
-    throw new UsageError(`--seed and --seeds apply only to stage ${seeded.number}, which is not selected`);
+    throw new UsageError(
+      `--seed and --seeds apply only to stage ${seeded.number}, which is not selected`,
+    );
   }
   const kept = (['seed', 'seeds', 'hang-timeout', 'diagram'] as const).flatMap((name) => {
     const value = values[name];

@@ -173,7 +173,7 @@ class Check {
     return [
       `${verdict} You have written Raft.\n`,
       wrap(
-        `Now run it on real time, under the bench and under Maelstrom. ${beforeBench ?? ''}`.trim(),
+        `Now run it in real time, under the test harness and under Maelstrom. ${beforeBench ?? ''}`.trim(),
         columns(),
       ),
       `  ${ownCommand()} ${test}`,
@@ -195,7 +195,8 @@ class Check {
   #showStderr(node: string, line: string): void {
     // Lines for a slow reader would pile up in memory.
     if (process.stderr.writableLength > 1024 * 1024) {
-      if (this.#leftOutLines++ === 0) process.stderr.write('(too much output; some lines are omitted)\n');
+      if (this.#leftOutLines++ === 0)
+        process.stderr.write('(too much output; some lines are omitted)\n');
       return;
     }
     this.#progress.clear();

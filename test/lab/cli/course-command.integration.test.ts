@@ -44,7 +44,7 @@ for (const [language, tool] of [
   });
 }
 
-test('start overwrites nothing, and points to the page for other languages', async () => {
+test('course start never overwrites files, and links to the docs for unsupported languages', async () => {
   const directory = temporaryDirectory();
   writeFileSync(join(directory, 'wire.py'), 'mine');
   const refused = await course('start', directory, '--language', 'Python');
@@ -54,7 +54,7 @@ test('start overwrites nothing, and points to the page for other languages', asy
   assert.match((await course('start', directory, '-l', 'rust')).stderr, /other-languages\.md/);
 });
 
-test('a command with arguments is a program, and passing stages exit with 0', async () => {
+test('course check accepts a command with arguments, and exits with 0 if the stages pass', async () => {
   const node = repositoryFile('course/skeletons/javascript/node.mjs');
   const checked = await course(
     'check',
@@ -69,7 +69,7 @@ test('a command with arguments is a program, and passing stages exit with 0', as
   assert.equal(checked.status, 0);
 });
 
-test('a file that cannot be started is explained', () => {
+test('course check explains why a program cannot be started', () => {
   const directory = temporaryDirectory();
   for (const [name, text, mode, said] of [
     ['plain', '#!/bin/sh\n', 0o644, /chmod \+x/],
@@ -98,7 +98,7 @@ for (const [pipe, end] of [
   ['stdout', '; cat >/dev/null'],
   ['stderr', ' >&2'],
 ]) {
-  test(`escapes and markup on ${pipe} stay text`, async () => {
+  test(`course check escapes control characters and HTML from a node's ${pipe}`, async () => {
     const diagram = join(temporaryDirectory(), 'diagram.html');
     const script = join(temporaryDirectory(), 'my node');
     writeFileSync(script, `#!/bin/sh\necho '\u001b[2J<img src=x>'${end}\n`, { mode: 0o755 });
@@ -110,7 +110,9 @@ for (const [pipe, end] of [
   });
 }
 
-test('Ctrl-C ends the program and its children', { skip: !existsSync('/proc/self') }, async () => {
+test('Ctrl-C during course check kills the program and its children', {
+  skip: !existsSync('/proc/self'),
+}, async () => {
   const script = 'sleep 9999 & echo $! >&2; wait';
   const check = new Child(bin, [
     'course',

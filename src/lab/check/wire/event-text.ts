@@ -37,7 +37,7 @@ function say(happening: Happening, named: readonly number[]): string {
 
 function sayFate(sentMs: number, arrivesMs: number | null): string {
   if (arrivesMs === null) return ' (lost)';
-  if (!Number.isFinite(arrivesMs)) return ' (under way)';
+  if (!Number.isFinite(arrivesMs)) return ' (in flight)';
   return arrivesMs - sentMs > 20 ? ` (arrives at ${Math.round(arrivesMs)} ms)` : '';
 }
 

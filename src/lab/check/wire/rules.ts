@@ -18,7 +18,7 @@ type Name =
 export const rules: Readonly<Record<Name, Rule>> = {
   vote: {
     name: 'no-second-vote',
-    text: 'A node votes for at most one candidate in a term, also across a restart.',
+    text: 'A node votes for at most one candidate in a term, even across a restart.',
     harm: 'Two leaders win the same term, and each overwrites writes that the other has acknowledged.',
     paper: '§5.2',
     guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
@@ -46,8 +46,8 @@ export const rules: Readonly<Record<Name, Rule>> = {
     paper: '§5.2',
     guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
     hints: [
-      'Which results has the leader counted?',
-      'A result may arrive twice, or in a later election. Count voters, and only those of the current term.',
+      'Which responses has the leader counted?',
+      'A response may arrive twice, or in a later election. Count voters, and only those of the current term.',
       'A node that has stepped down or restarted sends no AppendEntries until it wins again.',
     ],
   },
@@ -70,7 +70,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     paper: '§5.3',
     guide: 'guide/04-commitment.md#the-rule',
     hints: [
-      'Which results has the leader counted for this index?',
+      'Which responses has the leader counted for this index?',
       'A response acknowledges only the entries of its own request, and only in the term of that request.',
       'matchIndex starts at 0 in each term that the node leads.',
       'A follower must not commit beyond the last entry that the AppendEntries request covers.',
@@ -123,7 +123,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
     hints: [
       'The last messages show where the cluster is stuck. Is there a leader, and do its followers accept its requests?',
-      'If terms keep rising, choose a new timeout for each election, from a range of at least 100 ms, and do not restart the timer for a vote that you refuse.',
+      'If terms keep rising, choose a new timeout for each election, from a range of at least 100 ms, and do not reset the timer for a vote that you refuse.',
       'If a follower keeps refusing, decrease nextIndex until the logs match. If nothing is sent, check that lost requests are retried.',
       'If the leader is healthy but the client gets no reply, the node must forward to the leader of the current term, and apply all that is committed.',
     ],
@@ -148,7 +148,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
     hints: [
       'Look for a message whose handler always sends another one.',
-      'After a result, send again only to that follower, and only if it still lacks entries.',
+      'After a response, send again only to that follower, and only if it still lacks entries.',
     ],
   },
 };

@@ -19,7 +19,7 @@ export function mistakeIn(line: string, rule: Rule, expected: string, came: stri
   return new Mistake(rule, expected, `${came}:\n  ${excerpt(line)}`);
 }
 
-/** @throws Mistake unless the line is one JSON object */
+/** @throws RuleViolation unless the line is one JSON object */
 export function parseLine(line: string): JsonObject {
   const value = tryParse(line);
   const expected = 'one JSON object on each line of stdout';

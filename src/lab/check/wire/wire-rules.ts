@@ -64,7 +64,7 @@ export const jsonLines: Rule = rule('one-message-a-line', 'lines', {
 
 export const messageForm: Rule = rule('form-of-a-message', 'messages', {
   text: 'A message has the fields of its type, with exactly their names and JSON types.',
-  harm: 'The receiver cannot understand the message, so the request of a client makes no progress.',
+  harm: 'The receiver cannot understand the message, so the request from a client makes no progress.',
   hints: [
     'Compare the line with the table of its type, letter by letter.',
     'JSON libraries may rename fields, or leave out false, 0 and null. Print what yours writes.',

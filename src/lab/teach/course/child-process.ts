@@ -272,7 +272,7 @@ export class ChildProcess implements NodeProcess {
     if (this.#isStopped) return;
     if (this.#hang !== null) return this.#fail(this.#explain(this.#hang));
     const came = `${this.#name} ${this.#exit}.${this.#handling}${this.#stderr}`;
-    this.#fail(new Mistake(rules.keepRunning, 'the node goes on reading its input', came));
+    this.#fail(new Mistake(rules.keepRunning, 'the node keeps reading its input', came));
   }
 
   #explain(hang: { readonly unfinished: string; readonly isFlushed: boolean }): Mistake {

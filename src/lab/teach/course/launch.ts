@@ -49,7 +49,7 @@ const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
 /**
  * @param words a file, a directory or a command, and then arguments
  * @param scratch a directory for compiler output
- * @throws LaunchFault
+ * @throws LaunchError
  */
 export function launchOf(words: readonly string[], scratch: string): Launch {
   const [word = '.', ...args] = words;
@@ -66,7 +66,9 @@ export function launchOf(words: readonly string[], scratch: string): Launch {
   const isCommandLine = args.length === 0 && (findInPath(head) !== null || isFile(head));
   if (isCommandLine) return { file: first, args: [], shell: true, ...byScript() };
   const what =
-    basename(first) === first ? 'was not found in the current directory or in PATH' : 'does not exist';
+    basename(first) === first
+      ? 'was not found in the current directory or in PATH'
+      : 'does not exist';
   throw new LaunchFault(`${shellWord(first)} ${what}`);
 }
 

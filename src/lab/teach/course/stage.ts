@@ -9,7 +9,7 @@ export interface Failure {
   readonly situation: string;
   readonly mistake: Mistake;
   /**
-   * The few events that led to the mistake. The arrival time is null for a lost message, and Infinity for one in
+   * The few events that led to the violation. The arrival time is null for a lost message, and Infinity for one in
    * flight.
    */
   readonly story: readonly Happening[];

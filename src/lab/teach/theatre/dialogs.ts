@@ -107,7 +107,8 @@ export function showScript(
     } catch {
       area.value = text;
       area.select();
-      note.textContent = 'The browser denied clipboard access. The text is selected, so you can copy it manually.';
+      note.textContent =
+        'The browser denied clipboard access. The text is selected, so you can copy it manually.';
     }
   };
   const start = () => {

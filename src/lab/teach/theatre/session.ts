@@ -235,7 +235,10 @@ export class Session {
     if (step === undefined) return false;
     let at = step.lines[0] ?? 0;
     try {
-      ensure(this.#frames.at(-1)?.breach === null, 'nothing can follow where a rule is broken');
+      ensure(
+        this.#frames.at(-1)?.breach === null,
+        'the script cannot continue after an invariant violation',
+      );
       const run = this.#runAfter(played);
       const results = new Map<number, LineResult>();
       const events: Event[] = [];

@@ -44,8 +44,14 @@ const kinds: { readonly [kind in MessageKind]: { readonly short: string; readonl
       long: 'Requests the next chunk, or reports that the snapshot is complete.',
     },
     readIndexRequest: { short: 'read?', long: 'Asks the leader for a read index.' },
-    readIndexResponse: { short: 'read', long: 'The index that a follower must apply before it serves its reads.' },
-    timeoutNow: { short: 'lead!', long: 'Transfers leadership: the receiver starts an election at once.' },
+    readIndexResponse: {
+      short: 'read',
+      long: 'The index that a follower must apply before it serves its reads.',
+    },
+    timeoutNow: {
+      short: 'lead!',
+      long: 'Transfers leadership: the receiver starts an election at once.',
+    },
   };
 
 /** A name of one or two words, for an envelope. */

@@ -29,7 +29,7 @@ const keeping = (pairs: string): Replacement => ['data: [...this.store] }', `dat
 
 /** Wrong programs, each applied on top of `withSnapshots`. */
 export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
-  'the vote compares with the shortened log': [
+  'the vote compares with the compacted log': [
     'leader-completeness',
     ['lastLogIndex >= this.log.length', 'lastLogIndex >= this.log.entries.length'],
   ],
@@ -37,7 +37,7 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
     'take-snapshot',
     ['lastIncludedTerm: term,', 'lastIncludedTerm: this.currentTerm,'],
   ],
-  'a second compaction cuts by absolute index': [
+  'a second compaction truncates by absolute index': [
     'log-matching',
     ['}, this.log.slice(index));', '}, this.log.entries.slice(index));'],
   ],
@@ -59,7 +59,7 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
   ],
 };
 
-/** Failures in clusters of three and of five nodes. They are not shrunk, so their stories have the maximum length. */
+/** Failures in clusters of three and of five nodes. They are not shrunk, so their traces have the maximum length. */
 export async function clusterFailures(): Promise<Failure[]> {
   const programs = [
     ...wrongInCluster.map(([, mistake]) => [mistake]),

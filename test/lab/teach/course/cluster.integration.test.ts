@@ -19,12 +19,15 @@ const voteAgain: Replacement = ['!isFree || ', ''];
 
 for (const [rule, mistake] of wrongInCluster) {
   const isSlow = !/^(log-matching|linearizability|keep-running)$/.test(rule);
-  deepUnless(!isSlow)(`stage 12 reports a violation of ${rule} with a short, reproducible trace`, async () => {
-    const failure = await wholeCluster().check(shortRaft([mistake]));
-    assert.equal(failure?.mistake.rule.name, rule);
-    assert.match(failure.situation, /--seed \d+ repeats it/);
-    assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
-  });
+  deepUnless(!isSlow)(
+    `stage 12 reports a violation of ${rule} with a short, reproducible trace`,
+    async () => {
+      const failure = await wholeCluster().check(shortRaft([mistake]));
+      assert.equal(failure?.mistake.rule.name, rule);
+      assert.match(failure.situation, /--seed \d+ repeats it/);
+      assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
+    },
+  );
 }
 
 test('stage 12 reports a failure as not reproducible if the program ignores its seed', async () => {
@@ -38,14 +41,17 @@ test('stage 12 reports a failure as not reproducible if the program ignores its 
 });
 
 for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
-  deepUnless(/merge|second/.test(name))(`the cluster test with compaction reports ${rule} if ${name}`, async () => {
-    const program = shortRaft([...withSnapshots, mistake]);
-    const failure = await checkCluster(program, { seeds: seedsOfExtras, compacts: true });
-    assert.equal(failure?.mistake.rule.name, rule);
-    assert.match(failure.situation, /Each check of this stage repeats it/);
-    assert.match(failure.mistake.rule.hints[0] ?? '', /has a `compact`/);
-    assert.ok(failure.story.some((it) => it.kind === 'message' && it.message.src === 'disk'));
-  });
+  deepUnless(/merge|second/.test(name))(
+    `the cluster test with compaction reports ${rule} if ${name}`,
+    async () => {
+      const program = shortRaft([...withSnapshots, mistake]);
+      const failure = await checkCluster(program, { seeds: seedsOfExtras, compacts: true });
+      assert.equal(failure?.mistake.rule.name, rule);
+      assert.match(failure.situation, /Each check of this stage repeats it/);
+      assert.match(failure.mistake.rule.hints[0] ?? '', /has a `compact`/);
+      assert.ok(failure.story.some((it) => it.kind === 'message' && it.message.src === 'disk'));
+    },
+  );
 }
 
 /** All chunks go at once, and the follower drops one that is out of order. */

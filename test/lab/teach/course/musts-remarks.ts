@@ -29,17 +29,17 @@ export const remarks: readonly string[] = [
   'A short request may arrive after a longer one, and you have acknowledged the longer one.',
   'One step at a time is enough.',
   'The optional fields of a refusal let you skip a whole term.',
-  'A leader that does not remember its requests may take that refusal for one step back.',
+  'A leader that does not remember its requests may treat that refusal as a log mismatch, and lower nextIndex by one.',
   'What you knew in an earlier term no longer holds.',
 
   // Page 7
   'When you refuse a candidate because of its log:',
-  'Otherwise a node that cannot win could keep you from campaigning for ever.',
+  'Otherwise a node that cannot win could keep you from campaigning forever.',
 
   // Page 8
   'You may append an entry with the command null, a no-op, when you win.',
   'It commits older entries without waiting for a client.',
-  "What you have behind that index may not be the leader's.",
+  "Your entries after that index may differ from the leader's.",
   'Remove the shortcut of stage 1.',
   'Until stage 10, a leader may answer a read from its map.',
 
@@ -56,7 +56,7 @@ export const remarks: readonly string[] = [
   'It is safe only if no new leader can be elected meanwhile.',
 
   // Page 11
-  'The disk is a message: save stores the fields that you give it, all or none, and init brings them back in saved.',
+  'You access the disk through messages: save stores the fields that you give it, atomically, and init returns them in saved.',
   'You choose their names and contents.',
   'Saving the whole log each time is fast enough here.',
   'Answers to the old process may reach the new one.',
@@ -66,9 +66,9 @@ export const remarks: readonly string[] = [
   'Take snapshots:',
   'Those entries are committed, so they match.',
   'data is any JSON value, and only your own program reads it.',
-  'It is a late copy.',
+  'The snapshot is stale.',
 
   // Page 14
-  'When the election timer runs out:',
+  'When the election timer expires:',
   'A PreVote is only a question.',
 ];

@@ -84,7 +84,7 @@ function start(create: Create): NodeProcess {
     try {
       receive(JSON.stringify(message));
     } catch (error) {
-      throw new Mistake(keepRunning, 'the node goes on reading its input', `it threw ${error}`);
+      throw new Mistake(keepRunning, 'the node keeps reading its input', `it threw ${error}`);
     }
     return lines.splice(0).map((line) => check.read(line));
   };

@@ -114,7 +114,7 @@ step(now: number): void {`,
 ];
 
 export const variants: { readonly [name: string]: readonly Replacement[] } = {
-  'one entry a request': [['maxEntriesPerMessage = 64', 'maxEntriesPerMessage = 1']],
+  'one entry per request': [['maxEntriesPerMessage = 64', 'maxEntriesPerMessage = 1']],
   'a no-op': noOp,
   'a no-op, and all entries in one request': [
     ...noOp,
@@ -134,7 +134,7 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
   'a candidate skips a term': [['this.currentTerm + 1', 'this.currentTerm + 2']],
   'each node has its own terms': ownTerms,
   'a new node is in term 1': [['currentTerm = 0;', 'currentTerm = 1;']],
-  'chance that ignores the seed': [
+  'randomness that ignores the seed': [
     ['const heartbeatMs', 'let draws = 0; const heartbeatMs'],
     ['this.wire.random()', '(++draws * 0.618) % 1'],
   ],
@@ -148,7 +148,7 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
       'this.nextIndex.set(peer, Math.max(matchIndex + 1, Math.min(nextIndex, result.conflictIndex ?? nextIndex)));',
     ],
   ],
-  'backtracking by halves': [
+  'backtracking by halving nextIndex': [
     [
       'this.nextIndex.set(peer, nextIndex - 1);',
       'this.nextIndex.set(peer, Math.max(matchIndex + 1, nextIndex >> 1));',
@@ -203,7 +203,7 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
   ],
   'check-quorum': checkQuorum,
   'leader stickiness': stickiness,
-  'stickiness until the own timeout, with long timeouts': [
+  'stickiness until the election timeout, with long timeouts': [
     ...longestTimeouts,
     [
       "if ('term' in body && body.term > this.currentTerm) this.enterTerm(body.term);",
@@ -332,7 +332,7 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
       'this.log.push({ term: this.currentTerm, command: { ...command, client: request.src } });',
     ],
   ],
-  'everything is saved before each message, also the map': [
+  'everything is saved before each message, including the map': [
     [
       'this.wire = wire;',
       `this.wire = wire; const save = () => wire.save({ currentTerm: this.currentTerm, votedFor: this.votedFor, log: this.log, lastApplied: this.lastApplied, commitIndex: this.lastApplied, pairs: [...this.store] });

@@ -12,7 +12,7 @@ import { reseeded, shortRaft } from './short-raft.ts';
 
 const rounds = isDeep ? [0, 1, 2] : [0];
 
-/** Each command that the verdict names is in the story: as a request, in an entry, or in a remark. */
+/** Each command that the verdict names is in the trace: as a request, in an entry, or in a remark. */
 function assertStoryShowsRequests({ mistake, story }: Failure): void {
   const shown = story.flatMap((it) => {
     if (it.kind !== 'message') return it.kind === 'remark' ? [it.text] : [];

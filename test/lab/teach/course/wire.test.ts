@@ -11,7 +11,7 @@ import { repositoryFile } from '../../../support/process.ts';
 
 const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
 
-/** n1, after request 5 of n2 and a request of n3 without a number. */
+/** n1, after request 5 of n2 and a request from n3 without a number. */
 function checkOfN1(): WireCheck {
   const check = new WireCheck();
   const init = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2', 'n3'] };

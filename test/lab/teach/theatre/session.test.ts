@@ -103,10 +103,10 @@ test('a theatre session plays a script up to its first error, and reports the li
 
 test('a theatre session rejects scripts that exceed the size, node or step limit', () => {
   assert.throws(() => new Session(`# ${'x'.repeat(100_001)}`), /100003 characters/);
-  assert.throws(() => new Session('tick\n'.repeat(2001)), /2001 steps, and 2000 at most/);
+  assert.throws(() => new Session('tick\n'.repeat(2001)), /2001 steps, but the limit is 2000/);
   const crowd = new Session(`cluster ${Array.from({ length: 10 }, (_, at) => `n${at}`).join(' ')}`);
   crowd.moveTo(1);
-  assert.match(crowd.fault?.reason ?? '', /room for 9 nodes/);
+  assert.match(crowd.fault?.reason ?? '', /at most 9 nodes/);
 });
 
 test('a theatre session explains why an index is uncommitted, including at earlier steps', () => {
@@ -150,10 +150,13 @@ test('a theatre session reports an invariant violation, and plays no further ste
   assert.equal(session.frame.breach?.rule, 'a read sees what was committed before it');
   assert.match(session.trace, /BROKEN: a read sees .*\n$/);
   assert.equal(session.isAtEnd, false);
-  assert.match(session.fault?.reason ?? '', /nothing can follow where a rule is broken/);
+  assert.match(
+    session.fault?.reason ?? '',
+    /the script cannot continue after an invariant violation/,
+  );
   const { text } = session;
   session.act('tick');
-  assert.match(session.fault?.reason ?? '', /nothing can follow/);
+  assert.match(session.fault?.reason ?? '', /cannot continue/);
   assert.equal(session.text, text);
 });
 

@@ -155,88 +155,94 @@ deepTest(
     }),
 );
 
-test('the theatre animates messages, and the next step does not wait for the animation', { skip }, () =>
-  visit(
-    'scenario=guided/election.txt&step=3',
-    async (page) => {
-      const flying = await page.evaluate(`(() => {
+test(
+  'the theatre animates messages, and the next step does not wait for the animation',
+  { skip },
+  () =>
+    visit(
+      'scenario=guided/election.txt&step=3',
+      async (page) => {
+        const flying = await page.evaluate(`(() => {
         document.querySelector('#do-next').click();
         return document.querySelectorAll('.sky .envelope').length;
       })()`);
-      assert.equal(flying, 8, 'four questions and their answers');
-      await page.until(`document.querySelector('.sky').childElementCount === 0`);
-      await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 4`);
-      await page.click('#do-next');
-      await page.click('#do-next');
-      await page.until(`document.querySelector('.sky').childElementCount === 0`);
-      assert.match(await nodeLabel(page, 'n3'), /term 1; vote for n1/);
-      await press(page, 'ArrowLeft');
-      await press(page, 'ArrowRight');
-      await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
-      await press(page, 'Enter');
-      const envelopes = `document.querySelectorAll('.envelope').length`;
-      assert.equal(await page.evaluate(envelopes), 4, 'the page shows the end');
-      await page.evaluate('document.activeElement.blur()');
-      await press(page, ' ');
-      await page.until(
-        `document.querySelector('#do-play').getAttribute('aria-pressed') === 'true'`,
-      );
-      await page.until(`Number.parseInt(document.querySelector('#count').textContent, 10) >= 8`);
-      await press(page, ' ');
-      await page.until(
-        `document.querySelector('#do-play').getAttribute('aria-pressed') === 'false'`,
-      );
-    },
-    { isMoving: true },
-  ),
+        assert.equal(flying, 8, 'four questions and their answers');
+        await page.until(`document.querySelector('.sky').childElementCount === 0`);
+        await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 4`);
+        await page.click('#do-next');
+        await page.click('#do-next');
+        await page.until(`document.querySelector('.sky').childElementCount === 0`);
+        assert.match(await nodeLabel(page, 'n3'), /term 1; vote for n1/);
+        await press(page, 'ArrowLeft');
+        await press(page, 'ArrowRight');
+        await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
+        await press(page, 'Enter');
+        const envelopes = `document.querySelectorAll('.envelope').length`;
+        assert.equal(await page.evaluate(envelopes), 4, 'the page shows the end');
+        await page.evaluate('document.activeElement.blur()');
+        await press(page, ' ');
+        await page.until(
+          `document.querySelector('#do-play').getAttribute('aria-pressed') === 'true'`,
+        );
+        await page.until(`Number.parseInt(document.querySelector('#count').textContent, 10) >= 8`);
+        await press(page, ' ');
+        await page.until(
+          `document.querySelector('#do-play').getAttribute('aria-pressed') === 'false'`,
+        );
+      },
+      { isMoving: true },
+    ),
 );
 
-test('free play in the theatre supports an election, a crash, a failover and a log repair', { skip }, () =>
-  visit('script=cluster n1 n2 n3 seed=2', async (page) => {
-    const elect = async () => {
-      for (let round = 0; round < 30; round++) {
+test(
+  'free play in the theatre supports an election, a crash, a failover and a log repair',
+  { skip },
+  () =>
+    visit('script=cluster n1 n2 n3 seed=2', async (page) => {
+      const elect = async () => {
+        for (let round = 0; round < 30; round++) {
+          const free = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
+          await page.click(free ? '#do-settle' : '#do-wait');
+          if (await page.evaluate(`document.querySelector('.node.leader') !== null`)) break;
+        }
+        return page.evaluate<string>(
+          `document.querySelector('.node.leader').getAttribute('data-node')`,
+        );
+      };
+      const choose = (id: string) => page.click(`[data-node="${id}"]`);
+      const first = await elect();
+      await page.click('#do-settle');
+      await choose(first);
+      await page.evaluate(`document.querySelector('${buttonOf('command')}').value = 'hello world'`);
+      await page.click(buttonOf('propose'));
+      await page.until(
+        `document.querySelector('[data-log="${first}"]').textContent.includes('hello-world')`,
+      );
+      await page.click('#tab-node');
+      await page.click(buttonOf('Crash'));
+      assert.match(await nodeLabel(page, first), /, down, /);
+      const second = await elect();
+      assert.notEqual(second, first);
+      await choose(second);
+      await page.click(buttonOf('propose'));
+      await page.click('#do-settle');
+      await choose(first);
+      await page.click(buttonOf('restart'));
+      const isRepaired = `new Set([...document.querySelectorAll('[data-log]')].map((row) =>
+      [...row.querySelectorAll('.cell')].map((cell) => cell.textContent).join())).size === 1`;
+      for (let round = 0; round < 40 && !(await page.evaluate(isRepaired)); round++) {
         const free = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
         await page.click(free ? '#do-settle' : '#do-wait');
-        if (await page.evaluate(`document.querySelector('.node.leader') !== null`)) break;
       }
-      return page.evaluate<string>(
-        `document.querySelector('.node.leader').getAttribute('data-node')`,
-      );
-    };
-    const choose = (id: string) => page.click(`[data-node="${id}"]`);
-    const first = await elect();
-    await page.click('#do-settle');
-    await choose(first);
-    await page.evaluate(`document.querySelector('${buttonOf('command')}').value = 'hello world'`);
-    await page.click(buttonOf('propose'));
-    await page.until(
-      `document.querySelector('[data-log="${first}"]').textContent.includes('hello-world')`,
-    );
-    await page.click('#tab-node');
-    await page.click(buttonOf('Crash'));
-    assert.match(await nodeLabel(page, first), /, down, /);
-    const second = await elect();
-    assert.notEqual(second, first);
-    await choose(second);
-    await page.click(buttonOf('propose'));
-    await page.click('#do-settle');
-    await choose(first);
-    await page.click(buttonOf('restart'));
-    const isRepaired = `new Set([...document.querySelectorAll('[data-log]')].map((row) =>
-      [...row.querySelectorAll('.cell')].map((cell) => cell.textContent).join())).size === 1`;
-    for (let round = 0; round < 40 && !(await page.evaluate(isRepaired)); round++) {
-      const free = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
-      await page.click(free ? '#do-settle' : '#do-wait');
-    }
-    assert.ok(await page.evaluate(isRepaired), 'all logs are the same');
-    assert.equal(await page.evaluate(`document.querySelector('#judge').className`), 'holds');
+      assert.ok(await page.evaluate(isRepaired), 'all logs are the same');
+      assert.equal(await page.evaluate(`document.querySelector('#judge').className`), 'holds');
 
-    const trace = await shownTrace(page);
-    const script = await exported(page);
-    assert.match(script, /^crash n\d$/m);
-    const byEngine = playScenario(parseScript('it', script));
-    assert.equal(byEngine.text, trace, 'the script that is handed out gives the same trace');
-  }),
+      const trace = await shownTrace(page);
+      const script = await exported(page);
+      assert.match(script, /^crash n\d$/m);
+      const byEngine = playScenario(parseScript('it', script));
+      assert.equal(byEngine.text, trace, 'the script that is handed out gives the same trace');
+    }),
 );
 
 test('dragging the mouse across the theatre partitions the network', { skip }, () =>
@@ -320,46 +326,54 @@ test('selecting a log entry by mouse or keyboard explains why it is uncommitted'
   }),
 );
 
-deepTest('the theatre supports dropping messages, cutting links and partitioning by keyboard', { skip }, () =>
-  visit('script=cluster n1 n2 n3\ntimeout n1', async (page) => {
-    await page.evaluate(`document.querySelector('.envelope').focus()`);
-    await press(page, 'Enter');
-    await page.until(`document.activeElement.textContent === 'Deliver'`);
-    await press(page, 'Escape');
-    assert.match(
-      await page.evaluate(`document.activeElement.getAttribute('data-key')`),
-      /^message /,
-    );
-    await press(page, 'Enter');
-    await page.evaluate(
-      `[...document.querySelectorAll('.menu button')].find((it) => it.textContent === 'Drop').focus()`,
-    );
-    await press(page, 'Enter');
-    await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 1`);
-    await page.click('#do-split');
-    await page.evaluate(`[...document.querySelectorAll('dialog button')].at(-1).focus()`);
-    await press(page, 'Enter');
-    await page.until(`document.querySelectorAll('.link.cut').length === 2`);
-    await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
-    await press(page, 'Enter');
-    await page.click(buttonOf('link n1'));
-    assert.match(await exported(page), /drop .*\npartition n1 n2 \| n3\ncut n2 n1\n$/);
-  }),
+deepTest(
+  'the theatre supports dropping messages, cutting links and partitioning by keyboard',
+  { skip },
+  () =>
+    visit('script=cluster n1 n2 n3\ntimeout n1', async (page) => {
+      await page.evaluate(`document.querySelector('.envelope').focus()`);
+      await press(page, 'Enter');
+      await page.until(`document.activeElement.textContent === 'Deliver'`);
+      await press(page, 'Escape');
+      assert.match(
+        await page.evaluate(`document.activeElement.getAttribute('data-key')`),
+        /^message /,
+      );
+      await press(page, 'Enter');
+      await page.evaluate(
+        `[...document.querySelectorAll('.menu button')].find((it) => it.textContent === 'Drop').focus()`,
+      );
+      await press(page, 'Enter');
+      await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 1`);
+      await page.click('#do-split');
+      await page.evaluate(`[...document.querySelectorAll('dialog button')].at(-1).focus()`);
+      await press(page, 'Enter');
+      await page.until(`document.querySelectorAll('.link.cut').length === 2`);
+      await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
+      await press(page, 'Enter');
+      await page.click(buttonOf('link n1'));
+      assert.match(await exported(page), /drop .*\npartition n1 n2 \| n3\ncut n2 n1\n$/);
+    }),
 );
 
-test('the theatre plays a pasted script up to its first error, and reports the line', { skip }, () =>
-  visit('', async (page) => {
-    await page.click('#do-share');
-    const script = ['cluster n1 n2 n3', 'tick 3', 'deliver nonsense', 'tick', ''].join('\n');
-    await page.evaluate(
-      `document.querySelector('dialog textarea').value = ${JSON.stringify(script)}`,
-    );
-    await page.click(buttonOf('play-script'));
-    const note = await page.evaluate<string>(`document.querySelector('dialog .note').textContent`);
-    assert.match(note, /^Line 3, "deliver nonsense": unknown message kind "nonsense"; known: /);
-    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '2 / 4');
-    await press(page, 'Escape');
-  }),
+test(
+  'the theatre plays a pasted script up to its first error, and reports the line',
+  { skip },
+  () =>
+    visit('', async (page) => {
+      await page.click('#do-share');
+      const script = ['cluster n1 n2 n3', 'tick 3', 'deliver nonsense', 'tick', ''].join('\n');
+      await page.evaluate(
+        `document.querySelector('dialog textarea').value = ${JSON.stringify(script)}`,
+      );
+      await page.click(buttonOf('play-script'));
+      const note = await page.evaluate<string>(
+        `document.querySelector('dialog .note').textContent`,
+      );
+      assert.match(note, /^Line 3, "deliver nonsense": unknown message kind "nonsense"; known: /);
+      assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '2 / 4');
+      await press(page, 'Escape');
+    }),
 );
 
 deepTest('a theatre link restores the state, and later actions can be undone', { skip }, () =>

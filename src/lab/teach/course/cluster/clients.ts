@@ -75,7 +75,7 @@ export class Clients {
     this.#record(call, endOf(body));
   }
 
-  /** @throws Breach when the answers so far are not linearizable */
+  /** @throws ViolationWithEvidence when the answers so far are not linearizable */
   judge(): void {
     if (this.count === 0) return;
     const strictly = { strict: true };

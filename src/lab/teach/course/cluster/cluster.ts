@@ -113,7 +113,7 @@ export class Cluster {
   /**
    * Advances virtual time until `isDone` returns true, for at most `ms`.
    *
-   * @throws Breach
+   * @throws ViolationWithEvidence
    */
   async pass(ms: number, isDone: () => boolean = () => false): Promise<void> {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs && !isDone(); ) await this.#step();

@@ -37,7 +37,7 @@ export class Member {
    * missed tick, because a program may count ticks.
    *
    * @returns the node's output, and the number of input messages
-   * @throws Mistake as `deliver` does
+   * @throws RuleViolation as `deliver` does
    */
   async turn(nowMs: number): Promise<{ readonly output: Message[]; readonly read: number }> {
     const input: Message[] = [];

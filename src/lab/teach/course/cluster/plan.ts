@@ -165,7 +165,7 @@ const outrun = (draw: Draw): Step[] => [
 ];
 
 const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
-  // A newer snapshot replaces one that is under way.
+  // A newer snapshot replaces one that is in flight.
   (draw) => [
     ...outrun(draw),
     draw.weather(draw.oneOf(['lossy', 'slow', 'late'])),
@@ -207,7 +207,7 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
     snapshot,
     draw.wait(100),
   ],
-  // A leader crashes while it takes a snapshot, and has an entry under way.
+  // A leader crashes while it takes a snapshot, and has an entry in flight.
   (draw) => [
     heal,
     draw.weather('calm'),

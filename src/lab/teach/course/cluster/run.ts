@@ -154,7 +154,9 @@ async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   }
   await expectCopies(cluster);
   const heir = nodeOf(cluster, 0);
-  cluster.remark('as in every run, the last leader is stopped, and the others must keep serving clients');
+  cluster.remark(
+    'as in every run, the last leader is stopped, and the others must keep serving clients',
+  );
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
   for (const ask of [write, ...keys.map(read)]) await serve(cluster, heir, ask);
 }

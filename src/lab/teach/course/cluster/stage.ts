@@ -89,10 +89,10 @@ async function explain(
   };
 }
 
-/** Gives a mistake a hint about snapshots, which the cluster's own hints do not cover. */
+/** Gives a violation a hint about snapshots, which the cluster's own hints do not cover. */
 function ofSnapshots({ rule, expected, came }: Mistake): Mistake {
   const hint =
-    'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the shortened log, its last index and term, and the map, which must preserve each key and value exactly.';
+    'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the compacted log, its last index and term, and the map, which must preserve each key and value exactly.';
   return new Mistake({ ...rule, hints: [hint, ...rule.hints] }, expected, came);
 }
 

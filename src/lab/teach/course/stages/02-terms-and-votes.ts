@@ -14,7 +14,7 @@ async function votesOnce(scene: Scene): Promise<void> {
   const term = await rivalCampaigns(scene, n2, rules.grantVote);
   await expectRefusal(scene, n3, term);
   await expectRefusal(scene, n3, term);
-  scene.say('n2 has not got the answer, and asks again. So does n3.');
+  scene.say('n2 has not received the answer, and asks again. So does n3.');
   await expectVote(scene, n2, term, rules.repeatVote);
   await expectRefusal(scene, n3, term);
 }
@@ -28,7 +28,7 @@ async function votesInEachTerm(scene: Scene): Promise<void> {
 }
 
 async function refusesEarlierTerms(scene: Scene): Promise<void> {
-  scene.situation('Requests of an earlier election arrive late.');
+  scene.situation('Requests from an earlier election arrive late.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
   await expectRefusal(scene, n2, term - 1);

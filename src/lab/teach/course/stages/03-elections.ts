@@ -40,7 +40,7 @@ async function nextTimeoutMs(scene: Scene): Promise<number> {
 }
 
 async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
-  scene.situation('n1 hears no leader, and nobody answers its requests.');
+  scene.situation('n1 hears from no leader, and nobody answers its requests.');
   const timeouts: number[] = [];
   // Skip the first timeout, which startup may distort.
   const spreadMs = (): number => Math.max(...timeouts.slice(1)) - Math.min(...timeouts.slice(1));
@@ -79,11 +79,11 @@ async function votesForItself(scene: Scene): Promise<void> {
 }
 
 async function waitsAfterVoting(scene: Scene): Promise<void> {
-  scene.situation('n2 begins one election after the other, faster than any timeout.');
+  scene.situation('n2 starts one election after the other, faster than any timeout.');
   await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), scene.term + 2));
 
-  scene.situation('n2 never gets the vote of n1, and keeps asking for it in the same term.');
+  scene.situation('n2 never gets the vote from n1, and keeps asking for it in the same term.');
   const term = await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), term));
   scene.say('n2 crashes.');
@@ -96,7 +96,7 @@ async function campaignsWhileRefusing(scene: Scene): Promise<void> {
     [0, 'in which n1 has voted for n2'],
     [1, 'that has ended'],
   ] as const) {
-    scene.situation(`No leader is heard. n3 keeps asking for a vote in a term ${why}.`);
+    scene.situation(`No leader sends heartbeats. n3 keeps asking for a vote in a term ${why}.`);
     const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
     await campaignsDespite(scene, () => askForVote(scene, n3, term - lag));
   }
@@ -104,13 +104,15 @@ async function campaignsWhileRefusing(scene: Scene): Promise<void> {
 
 async function yieldsToLaterTerms(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 campaigns. It receives a refusal with a later term, and then a vote arrives.');
+  scene.situation(
+    'n1 campaigns. It receives a refusal with a later term, and then a vote arrives.',
+  );
   const { term } = await nodeCampaigns(scene);
   await scene.deliver(voteOf(n2, false, term + 5), voteOf(n3));
   await scene.pass(dueMs);
   const answer = await askForVote(scene, n3, term);
   if (answer !== null && answer.term < term + 5) {
-    const expected = `term ${term + 5}, which the refusal of n2 had`;
+    const expected = `term ${term + 5}, which the refusal from n2 had`;
     scene.judge.fail(rules.stepDown, expected, `n1 answered with term ${answer.term}`);
   }
   await expectVote(scene, n2, term + 5, rules.newTermNewVote);
@@ -192,7 +194,7 @@ async function wins(scene: Scene): Promise<void> {
 
 async function collectsVotes(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 campaigns in a cluster of 5. Refusals and a request of an earlier term come between its votes.',
+    'n1 campaigns in a cluster of 5. Refusals and a request from an earlier term come between its votes.',
   );
   const campaign = await nodeCampaigns(scene);
   const votes = [true, false, false, true].map((isGranted, at) =>
@@ -219,7 +221,9 @@ async function tellsVotersApart(scene: Scene): Promise<void> {
 }
 
 async function keepsVoteAsLeader(scene: Scene): Promise<void> {
-  scene.situation('n1 has won. The request of n2, which has campaigned in the same term, arrives.');
+  scene.situation(
+    'n1 has won. The request from n2, which has campaigned in the same term, arrives.',
+  );
   await askForVote(scene, scene.peer(2), scene.term);
 }
 

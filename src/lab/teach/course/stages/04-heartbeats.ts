@@ -33,7 +33,7 @@ async function followsLeader(scene: Scene): Promise<void> {
 
 async function keepsVoteAsFollower(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 has voted for n2, which has won. The request of n3 in that term arrives late.',
+    'n1 has voted for n2, which has won. The request from n3 in that term arrives late.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
@@ -41,14 +41,14 @@ async function keepsVoteAsFollower(scene: Scene): Promise<void> {
   await askForVote(scene, n3, n2.term);
 
   scene.situation(
-    'n1 has voted for n2. It hears the leader n3 of a later term, and then both candidates.',
+    'n1 has voted for n2. It hears from the leader n3 of a later term, and then both candidates.',
   );
   await probe(scene, crown(scene, n3, []));
   await expectNoOldVote(scene, n3.term, rules.newTermNewVote);
 }
 
 async function keepsVoteForLong(scene: Scene): Promise<void> {
-  scene.situation('n1 has voted for n2, which has won. The request of n3 arrives a minute late.');
+  scene.situation('n1 has voted for n2, which has won. The request from n3 arrives a minute late.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
   await keepLeadingForLong(scene, n2);
@@ -76,7 +76,7 @@ async function refusesDeposedLeader(scene: Scene): Promise<void> {
 
 /**
  * Tests whether the program counts votes only as a candidate. If so, a wrong win means that it failed to step down. No
- * real peer could send these votes, so the result only selects which rule to report.
+ * real peer could send these votes, so the outcome only selects which rule to report.
  */
 async function checksItsRole(program: Program): Promise<boolean> {
   let isElected = false;
@@ -125,14 +125,14 @@ async function learnsFromLateRefusal(scene: Scene): Promise<void> {
   await scene.deliver(refusal);
   await campaignsBeyond(scene, n2.term + 3, rules.adoptHigherTerm);
 
-  scene.situation('n1 has won with the vote of n2. Then n3 refuses its vote, with a later term.');
+  scene.situation('n1 has won with the vote from n2. Then n3 refuses its vote, with a later term.');
   const { term } = await elect(scene, [n2]);
   await scene.deliver(voteOf(n3, false, term + 3));
   await campaignsBeyond(scene, term + 3, rules.leaderStepsDown);
 }
 
 async function winsDespiteDeposedLeader(scene: Scene): Promise<void> {
-  scene.situation('n1 campaigns. A heartbeat of an earlier term arrives, and then a vote.');
+  scene.situation('n1 campaigns. A heartbeat from an earlier term arrives, and then a vote.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const campaign = await nodeCampaigns(scene);
   const vote = voteOf(n3);
@@ -143,7 +143,7 @@ async function winsDespiteDeposedLeader(scene: Scene): Promise<void> {
 }
 
 async function sendsHeartbeats(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. n2 answers it, and n3 does not. No client sends anything.');
+  scene.situation('n1 is the leader. n2 answers it, and n3 does not. No client sends anything.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const { term } = await elect(scene, [n2]);
   const startMs = scene.nowMs;
@@ -153,7 +153,7 @@ async function sendsHeartbeats(scene: Scene): Promise<void> {
   cut(scene, [n3]);
   await expectHeartbeats(scene, term, startMs);
 
-  scene.situation('n1 leads, and a heartbeat of the deposed leader n2 arrives.');
+  scene.situation('n1 is the leader, and a heartbeat from the deposed leader n2 arrives.');
   scene.judge.suspect(rules.refuseStaleLeader, rules.leaderKeepsLeading, rules.sendHeartbeats);
   await scene.send(n2, { ...appendEntries(n2, 0, 0), term: term - 1 });
   await expectHeartbeats(scene, term, startMs);
@@ -169,7 +169,7 @@ async function expectHeartbeats(scene: Scene, term: number, startMs: number): Pr
     longestTimeoutMs,
   );
   if (scene.terms.leading !== term) {
-    const came = `it went on to term ${scene.terms.shown}`;
+    const came = `it moved to term ${scene.terms.shown}`;
     scene.judge.fail(rules.leaderKeepsLeading, `that n1 stays the leader of term ${term}`, came);
   }
   const peer = neglected();
@@ -178,33 +178,37 @@ async function expectHeartbeats(scene: Scene, term: number, startMs: number): Pr
   scene.judge.fail(
     rules.sendHeartbeats,
     expected,
-    `none came for ${silenceMs(peer)} ms`,
+    `none was sent for ${silenceMs(peer)} ms`,
     peer.name,
   );
 }
 
 async function stepsDown(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 leads, and gets a heartbeat of a later term. Then that leader crashes.');
+  scene.situation(
+    'n1 is the leader, and gets a heartbeat from a later term. Then that leader crashes.',
+  );
   cut(scene, [n2, n3]);
   await probe(scene, crown(scene, n3, scene.log.known));
   await nodeCampaigns(scene);
 
-  scene.situation('n1 is the leader. It can learn of a later term only from the responses of n2.');
+  scene.situation(
+    'n1 is the leader. It can learn of a later term only from the responses from n2.',
+  );
   heal(scene);
   await elect(scene);
   n2.term = scene.term + 3;
   scene.say(`n2 has entered term ${n2.term}.`);
   await campaignsBeyond(scene, n2.term, rules.leaderStepsDown);
 
-  scene.situation('n1 has led for a long time. Then a result of n2 has a later term.');
+  scene.situation('n1 has led for a long time. Then a response from n2 has a later term.');
   await leadForLong(scene);
   const laterTerm = scene.term + 1;
   n2.term = laterTerm;
   await scene.until(() => scene.terms.offered === laterTerm, 2 * dueMs);
   await waitsWhenDeposed(scene, scene.nowMs);
 
-  scene.situation('n1 leads, and n3 asks for its vote in a later term.');
+  scene.situation('n1 is the leader, and n3 asks for its vote in a later term.');
   await elect(scene);
   await settle(scene);
   // A leader may ignore this request. If it adopts the term, the watchers expect a follower.
@@ -218,7 +222,7 @@ async function stepsDown(scene: Scene): Promise<void> {
 }
 
 async function leadsTwice(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, is deposed by n3, and wins again.');
+  scene.situation('n1 is the leader, is deposed by n3, and wins again.');
   await elect(scene);
   await probe(scene, crown(scene, scene.peer(3), scene.log.known));
   const { term } = await elect(scene);
@@ -228,7 +232,7 @@ async function leadsTwice(scene: Scene): Promise<void> {
   cut(scene, [scene.peer(3)]);
   await scene.passLongWait(() => scene.terms.leading === term);
   await expectHeartbeats(scene, term, scene.nowMs);
-  scene.situation('n1 has led for a minute. The request of n3 in the same term arrives.');
+  scene.situation('n1 has led for a minute. The request from n3 in the same term arrives.');
   await askForVote(scene, scene.peer(3), term);
 }
 

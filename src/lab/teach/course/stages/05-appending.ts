@@ -22,7 +22,9 @@ import { cas, write } from './scene/store.ts';
 import { longestTimeoutMs } from './scene/timing.ts';
 
 async function storesEntries(scene: Scene): Promise<void> {
-  scene.situation('n2 is the leader, and sends its log to n1 in several requests. Heartbeats probe which entries n1 has.');
+  scene.situation(
+    'n2 is the leader, and sends its log to n1 in several requests. Heartbeats probe which entries n1 has.',
+  );
   const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, 2, 2, 2]));
   n2.add(null);
   await probe(scene, n2, scene.at(1));
@@ -35,7 +37,7 @@ async function storesEntries(scene: Scene): Promise<void> {
 }
 
 async function refusesGaps(scene: Scene): Promise<void> {
-  scene.situation('A request of the leader n2 is lost, and later ones arrive.');
+  scene.situation('A request from the leader n2 is lost, and later ones arrive.');
   const n2 = scene.peer(2);
   await append(scene, n2, scene.at(5), scene.at(6));
   await probe(scene, n2, scene.at(5));
@@ -46,7 +48,7 @@ async function refusesGaps(scene: Scene): Promise<void> {
 }
 
 async function storesOnce(scene: Scene): Promise<void> {
-  scene.situation('A request of the leader n2 overlaps an earlier one. The next arrives twice.');
+  scene.situation('A request from the leader n2 overlaps an earlier one. The next arrives twice.');
   const n2 = scene.peer(2);
   for (const value of [1, 2, 3]) n2.add({ ...write(1, value), msg_id: 1, client: 'c9' });
   scene.say(`The log of n1 is ${showLog(scene.log.entries)}.`);
@@ -64,7 +66,9 @@ async function storesOnce(scene: Scene): Promise<void> {
 }
 
 async function hearsBusyLeader(scene: Scene): Promise<void> {
-  scene.situation('The results of n1 get lost, so every request of the leader n2 has entries.');
+  scene.situation(
+    'The responses from n1 get lost, so every request from the leader n2 has entries.',
+  );
   await repeat(scene, () => append(scene, scene.peer(2), scene.at(6), scene.at(8)));
 }
 
@@ -82,9 +86,7 @@ async function comparesTerms(scene: Scene): Promise<void> {
   const n3 = crown(scene, scene.peer(3), scene.logOf([1, 1, 1, term, term, term]));
   await append(scene, n3, scene.at(5), scene.at(6));
   await probe(scene, n3, scene.at(4));
-  scene.say(
-    `The term at index ${scene.at(3)} differs, too, and this time n1 has the later term.`,
-  );
+  scene.say(`The term at index ${scene.at(3)} differs, too, and this time n1 has the later term.`);
   await probe(scene, n3, scene.at(3));
 
   scene.situation(
@@ -97,7 +99,9 @@ async function comparesTerms(scene: Scene): Promise<void> {
 }
 
 async function replicates(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and clients send commands. All followers have its log so far.');
+  scene.situation(
+    'n1 is the leader, and clients send commands. All followers have its log so far.',
+  );
   const log = scene.logOf([1, 1, 2]);
   scene.peer(2).term = 3;
   await giveLog(scene, scene.peer(2), log);
@@ -111,7 +115,7 @@ async function replicates(scene: Scene): Promise<void> {
 }
 
 async function sendsAgain(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. For 2 s, its requests with an entry for n3 get lost.');
+  scene.situation('n1 is the leader. For 2 s, its requests with an entry for n3 get lost.');
   const n3 = scene.peer(3);
   await holdResults(scene, [n3]);
   await propose(scene, write(1, 5));
@@ -123,7 +127,7 @@ async function sendsAgain(scene: Scene): Promise<void> {
 
 async function movesOnce(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads. n3 acknowledges the same entry several times, and misses the next one.',
+    'n1 is the leader. n3 acknowledges the same entry several times, and misses the next one.',
   );
   const n3 = scene.peer(3);
   scene.judge.suspect(rules.moveBehindRequest, keepRunning);

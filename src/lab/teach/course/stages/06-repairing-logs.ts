@@ -40,7 +40,7 @@ async function deletesSuffix(scene: Scene): Promise<void> {
   ] as const) {
     const conflict = scene.at(agreeing + 1);
     scene.situation(
-      `n1 has entries of a deposed leader. The new leader n3 has a different entry at index ${conflict}.`,
+      `n1 has entries from a deposed leader. The new leader n3 has a different entry at index ${conflict}.`,
     );
     const term = scene.term + 1;
     const old = [term, term, term, term];
@@ -82,10 +82,10 @@ async function comparesOnlyTerms(scene: Scene): Promise<void> {
 async function keepsWhatAgrees(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   const requests = [
-    ['An earlier, shorter request of the leader arrives late.', 1, 2],
-    ['An earlier heartbeat of the leader arrives late.', 2, 2],
-    ['The very first request of the leader arrives late.', 0, 1],
-    ['The very first heartbeat of the leader arrives late.', 0, 0],
+    ['An earlier, shorter request from the leader arrives late.', 1, 2],
+    ['An earlier heartbeat from the leader arrives late.', 2, 2],
+    ['The very first request from the leader arrives late.', 0, 1],
+    ['The very first heartbeat from the leader arrives late.', 0, 0],
     ['A request arrives before the entries that precede it, so n1 must refuse it.', 5, 6],
   ] as const;
   for (const [situation, after, upTo] of requests) {
@@ -114,7 +114,9 @@ async function ignoresDeposedLeader(scene: Scene): Promise<void> {
 async function keepsLogInNewTerm(scene: Scene): Promise<void> {
   const log = scene.log.known;
   for (const after of [scene.at(1), scene.at(0)]) {
-    scene.situation('A new leader has all entries of n1. Its first request stops short of the last entry.');
+    scene.situation(
+      'A new leader has all entries of n1. Its first request stops short of the last entry.',
+    );
     const n2 = crown(scene, scene.peer(2), log);
     scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
     await append(scene, n2, after, scene.at(1));
@@ -166,7 +168,7 @@ async function repairs(scene: Scene): Promise<void> {
 
 async function repairsFromTheStart(scene: Scene): Promise<void> {
   scene.situation(
-    `n1 leads. n3 has an empty log, and the log of n4 differs from index ${scene.at(1)} on.`,
+    `n1 is the leader. n3 has an empty log, and the log of n4 differs from index ${scene.at(1)} on.`,
   );
   scene.judge.suspect(rules.backUp, indexFromOne);
   const log = scene.logOf([2, 2, 3, 3, 3]);
@@ -199,7 +201,7 @@ async function leadsAgain(scene: Scene): Promise<void> {
 }
 
 async function survivesLateResults(scene: Scene): Promise<void> {
-  scene.situation('n1 repairs the log of n3, whose results arrive twice, and again much later.');
+  scene.situation('n1 repairs the log of n3, whose responses arrive twice, and again much later.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, scene.logOf([1, 1, 2]));
   scene.judge.suspect(rules.surviveLateResults, rules.describeOwnLog, indexFromOne);
@@ -214,7 +216,7 @@ async function survivesLateResults(scene: Scene): Promise<void> {
   await propose(scene, write(1, 1));
   await expectCopies(scene, write(1, 1), rules.surviveLateResults, [n3]);
   await settle(scene);
-  scene.say('The first refusals of n3 arrive again.');
+  scene.say('The first refusals from n3 arrive again.');
   await scene.deliver(...late, ...late, ...late, ...late, ...late, ...late);
   await propose(scene, write(1, 2));
   await expectCopies(scene, write(1, 2), rules.surviveLateResults, [n3]);
@@ -224,7 +226,9 @@ async function survivesLateResults(scene: Scene): Promise<void> {
 }
 
 async function keepsLogWhenDeposed(scene: Scene): Promise<void> {
-  scene.situation('n1 appends an entry, and is deposed at once by n3, which has got that entry.');
+  scene.situation(
+    'n1 appends an entry, and is deposed at once by n3, which has received that entry.',
+  );
   await propose(scene, write(1, 3));
   scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
   await probe(scene, crown(scene, scene.peer(3), scene.log.known));

@@ -40,7 +40,9 @@ async function comparesLogs(scene: Scene): Promise<void> {
 }
 
 async function keepsItsVote(scene: Scene): Promise<void> {
-  scene.situation('n3 campaigns with an outdated log. Then n2 campaigns in the same term with an up-to-date log.');
+  scene.situation(
+    'n3 campaigns with an outdated log. Then n2 campaigns in the same term with an up-to-date log.',
+  );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n3.log = scene.logOf([1, 1]);
   const term = await rivalCampaigns(scene, n3);
@@ -50,17 +52,19 @@ async function keepsItsVote(scene: Scene): Promise<void> {
 
 async function votesOnceForAnyLog(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 has voted for n2. n3 asks in the same term, with a better log.');
+  scene.situation('n1 has voted for n2. n3 asks in the same term, with a more up-to-date log.');
   const old = n3.log;
   n3.log = [...n2.log, { term: scene.term - 1, command: null }];
   await askForVote(scene, n3, scene.term);
-  scene.situation('n1 campaigns. n3 asks in the same term, with a better log.');
+  scene.situation('n1 campaigns. n3 asks in the same term, with a more up-to-date log.');
   await askForVote(scene, n3, (await nodeCampaigns(scene)).term);
   n3.log = old;
 }
 
 async function keepsItsTimer(scene: Scene): Promise<void> {
-  scene.situation('n3 has an old log and cannot win, but begins one election after the other.');
+  scene.situation(
+    'n3 has an outdated log and cannot win, but starts one election after the other.',
+  );
   await campaignsDespite(scene, () => askForVote(scene, scene.peer(3), scene.term + 2));
 }
 

@@ -1,4 +1,4 @@
-/** Stage 8: commitment. The watchers judge every `leaderCommit`, and every answer to a client. */
+/** Stage 8: commitment. The watchers check every `leaderCommit`, and every answer to a client. */
 
 import type { Stage } from '../stage.ts';
 import {

@@ -30,7 +30,7 @@ async function answersReads(scene: Scene): Promise<void> {
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads, 'c2');
   await expectResult(scene, read(1), rules.serveForwarded, 'n2');
-  scene.say('Two clients read, and only the last result of n2 arrives.');
+  scene.say('Two clients read, and only the last response from n2 arrives.');
   const n2 = scene.peer(2);
   n2.isSlow = true;
   const calls = [await scene.call(read(1), 'c2', 1), await scene.call(read(1), 'c3', 1)];
@@ -40,7 +40,7 @@ async function answersReads(scene: Scene): Promise<void> {
 }
 
 async function hidesUncommitted(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. A write is not yet committed when a read comes.');
+  scene.situation('n1 is the leader. A write is not yet committed when a read comes.');
   scene.peer(2).link = 'only heartbeats';
   scene.say('Only heartbeats reach n2.');
   await scene.call(write(1, 2));
@@ -51,9 +51,11 @@ async function hidesUncommitted(scene: Scene): Promise<void> {
 async function answersEachReadInTurn(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
-  // A leader may ignore all results but that of its latest request. The first round detects such a leader.
+  // A leader may ignore all responses but that of its latest request. The first round detects such a leader.
   for (const isFollowed of [false, true]) {
-    scene.situation('n1 is the leader. n2 confirms its leadership for one read, but a second read arrives before the responses of n2 do.');
+    scene.situation(
+      'n1 is the leader. n2 confirms its leadership for one read, but a second read arrives before the responses from n2 do.',
+    );
     heal(scene);
     await settle(scene);
     cut(scene, [scene.peer(3)]);
@@ -70,13 +72,13 @@ async function answersEachReadInTurn(scene: Scene): Promise<void> {
     scene.judge.fail(
       rules.answerReads,
       'the result of read(1), which n2 has confirmed',
-      'none came',
+      'none was sent',
     );
   }
 }
 
 async function followerForwards(scene: Scene): Promise<void> {
-  scene.situation('n1 follows n2, which has committed writes that n1 has not got yet.');
+  scene.situation('n1 follows n2, which has committed writes that n1 has not received yet.');
   const n2 = crown(scene, scene.peer(2), scene.past);
   n2.add(write(1, 1));
   commit(scene, n2);
@@ -130,9 +132,9 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
 
 interface Twists {
   readonly client?: string;
-  /** A request that comes before the leader is cut off, and waits for the delayed results. */
+  /** A request that comes before the leader is cut off, and waits for the delayed responses. */
   readonly pending?: Body;
-  /** Results of an earlier term, which arrive with the delayed ones. n5 sends refusals instead. */
+  /** Responses from an earlier term, which arrive with the delayed ones. n5 sends refusals instead. */
   readonly late?: readonly Message[];
 }
 
@@ -202,7 +204,7 @@ async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
 
 /** Reads each key that the scene's initial log has written. */
 export async function knowsThePast(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and a client reads the keys of the first entries.');
+  scene.situation('n1 is the leader, and a client reads the keys of the first entries.');
   await elect(scene);
   for (const key of keysOf(scene.past)) await expectResult(scene, read(key), rules.answerReads);
 }

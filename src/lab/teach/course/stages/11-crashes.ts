@@ -49,7 +49,9 @@ async function restart(scene: Scene): Promise<void> {
 }
 
 async function keepsTerm(scene: Scene): Promise<void> {
-  scene.situation('n1 crashes after it has answered a leader. Then a deposed leader sends a heartbeat.');
+  scene.situation(
+    'n1 crashes after it has answered a leader. Then a deposed leader sends a heartbeat.',
+  );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = 2;
   n3.term = 3;
@@ -98,7 +100,7 @@ const laterTerms: readonly (readonly [string, (scene: Scene, term: number) => Pr
         }),
     ],
     [
-      'a heartbeat of n3 that it has to refuse',
+      'a heartbeat from n3 that it has to refuse',
       (scene, term) =>
         scene.ask(scene.peer(3), {
           ...appendEntries(scene.peer(3), 0, 0),
@@ -141,7 +143,9 @@ async function keepsTermOfRefusal(scene: Scene): Promise<void> {
     await expectNoOldVote(scene, n2.term + 1, rules.saveTogether);
   }
 
-  scene.situation('n1 campaigns, learns a later term from a result, passes it on, and crashes.');
+  scene.situation(
+    'n1 campaigns, learns a later term from a response, uses it in a reply, and crashes.',
+  );
   const { term } = await nodeCampaigns(scene);
   await scene.deliver(voteOf(n3, false, term + 2));
   await probe(scene, n2);
@@ -241,13 +245,15 @@ async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
   scene.crashAfter(({ body }) => body['voteGranted'] === true);
   await askForVote(scene, n2, term);
   await restart(scene);
-  scene.say('To see whether n1 knows its vote, the grader gives n3 a good log.');
+  scene.say('To see whether n1 knows its vote, the grader gives n3 an up-to-date log.');
   n3.log = [...n2.log];
   await tempt(scene, n3, term);
 }
 
 async function leaderKeepsEntries(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, commits a write with n2 alone, and crashes after it has answered.');
+  scene.situation(
+    'n1 is the leader, commits a write with n2 alone, and crashes after it has answered.',
+  );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, scene.logOf([1]));
   await elect(scene);
@@ -261,7 +267,9 @@ async function leaderKeepsEntries(scene: Scene): Promise<void> {
 }
 
 async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, reaches only n2, and crashes when it first announces a commit.');
+  scene.situation(
+    'n1 is the leader, reaches only n2, and crashes when it first announces a commit.',
+  );
   const n2 = scene.peer(2);
   cut(scene, [scene.peer(3)]);
   scene.crashAfter(({ body }) => Number(body['leaderCommit']) > scene.at(0));

@@ -93,7 +93,7 @@ export const singleNode: readonly ClassicMistake[] = [
     replacements: [before("    return { type: 'error', code: 22", 'store.set(key, command.to);')],
   },
   {
-    name: 'a cas to the value that the key has already succeeds',
+    name: 'a cas succeeds whenever the key already has the new value',
     breaks: 'cas of a key whose value is not from',
     stage: 1,
     rule: 'key-value-store',
@@ -172,7 +172,7 @@ export const singleNode: readonly ClassicMistake[] = [
   },
   {
     name: 'a value comes back as its JSON text',
-    breaks: 'Return each as it came',
+    breaks: 'Return them unchanged',
     stage: 1,
     rule: 'key-value-store',
     replacements: [
@@ -184,7 +184,7 @@ export const singleNode: readonly ClassicMistake[] = [
   },
   {
     name: 'a value loses its fraction',
-    breaks: 'Return each as it came',
+    breaks: 'Return them unchanged',
     stage: 1,
     rule: 'key-value-store',
     replacements: [
@@ -195,28 +195,28 @@ export const singleNode: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: '0 is taken for no value',
+    name: '0 is treated as a missing value',
     breaks: 'are values, too',
     stage: 1,
     rule: 'key-value-store',
     replacements: [['!store.has(key)', '!store.get(key)']],
   },
   {
-    name: 'null is taken for no value',
+    name: 'null is treated as a missing value',
     breaks: 'are values, too',
     stage: 1,
     rule: 'key-value-store',
     replacements: [['!store.has(key)', 'store.get(key) == null']],
   },
   {
-    name: 'the empty text is taken for no value',
+    name: 'the empty string is treated as a missing value',
     breaks: 'are values, too',
     stage: 1,
     rule: 'key-value-store',
     replacements: [['!store.has(key)', "!store.has(key) || store.get(key) === ''"]],
   },
   {
-    name: 'false is taken for no value',
+    name: 'false is treated as a missing value',
     breaks: 'are values, too',
     stage: 1,
     rule: 'key-value-store',

@@ -6,8 +6,8 @@ import { adoptIf, onMessage, onTick } from './places.ts';
 
 export const votes: readonly ClassicMistake[] = [
   {
-    name: 'nobody is an empty name, but only null frees the vote',
-    breaks: 'votedFor, at first nobody',
+    name: 'votedFor starts as an empty string, but is compared with null',
+    breaks: 'votedFor, initially null',
     stage: 2,
     rule: 'grant-vote',
     replacements: [
@@ -29,7 +29,7 @@ export const votes: readonly ClassicMistake[] = [
   },
   {
     name: 'the vote is decided before the term is adopted',
-    breaks: 'Look at the term first',
+    breaks: 'Check the term first',
     stage: 2,
     rule: 'new-term-new-vote',
     replacements: [
@@ -38,7 +38,7 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a later term raises the own one by 1',
+    name: 'a later term only increments currentTerm',
     breaks: 'has a later term than yours, adopt it',
     stage: 2,
     rule: 'adopt-higher-term',
@@ -51,21 +51,21 @@ export const votes: readonly ClassicMistake[] = [
   },
   {
     name: 'a new term keeps the vote',
-    breaks: 'forget your vote',
+    breaks: 'clear your vote',
     stage: 2,
     rule: 'new-term-new-vote',
     replacements: [['this.votedFor = null;', '']],
   },
   {
-    name: 'term 10 is taken for earlier than term 9',
+    name: 'term 10 is compared as lower than term 9',
     breaks: 'has a later term than yours, adopt it',
     stage: 2,
     rule: 'adopt-higher-term',
     replacements: [adoptIf('String(body.term) > String(this.currentTerm)')],
   },
   {
-    name: 'a later term in a result keeps the vote',
-    breaks: 'every request and every result',
+    name: 'a later term in a response keeps the vote',
+    breaks: 'every request and every response',
     stage: 3,
     rule: 'new-term-new-vote',
     replacements: [
@@ -76,8 +76,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a follower ignores the term of a late result',
-    breaks: 'every request and every result',
+    name: 'a follower ignores the term of a late response',
+    breaks: 'every request and every response',
     stage: 4,
     rule: 'adopt-higher-term',
     replacements: [
@@ -87,8 +87,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a leader ignores the term of a late vote result',
-    breaks: 'every request and every result',
+    name: 'a leader ignores the term of a late vote response',
+    breaks: 'every request and every response',
     stage: 4,
     rule: 'leader-steps-down',
     replacements: [
@@ -99,7 +99,7 @@ export const votes: readonly ClassicMistake[] = [
   },
   {
     name: 'a later term in an AppendEntries keeps the vote',
-    breaks: 'also those of later stages',
+    breaks: 'including those of later stages',
     stage: 4,
     rule: 'new-term-new-vote',
     replacements: [
@@ -108,15 +108,15 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a candidate of an earlier term gets the vote',
-    breaks: 'Refuse a request of an earlier term',
+    name: 'a candidate from an earlier term gets the vote',
+    breaks: 'Refuse a request from an earlier term',
     stage: 2,
     rule: 'refuse-stale-term',
     replacements: [['if (term < this.currentTerm) return { ...result, voteGranted: false };', '']],
   },
   {
     name: 'the candidate that has the vote gets it in an earlier term, too',
-    breaks: 'Refuse a request of an earlier term',
+    breaks: 'Refuse a request from an earlier term',
     stage: 2,
     rule: 'refuse-stale-term',
     replacements: [
@@ -127,8 +127,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a request of an earlier term uses up the vote',
-    breaks: 'It changes nothing.',
+    name: 'a request from an earlier term uses up the vote',
+    breaks: 'Such a request must not change your state',
     stage: 3,
     rule: 'new-term-new-vote',
     replacements: [
@@ -139,8 +139,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a request of an earlier term frees the vote',
-    breaks: 'It changes nothing.',
+    name: 'a request from an earlier term clears the vote',
+    breaks: 'Such a request must not change your state',
     stage: 2,
     rule: 'one-vote-per-term',
     replacements: [
@@ -151,8 +151,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a request of an earlier term takes the term back',
-    breaks: 'It changes nothing.',
+    name: 'a request from an earlier term lowers currentTerm',
+    breaks: 'Such a request must not change your state',
     stage: 2,
     rule: 'refuse-stale-term',
     replacements: [
@@ -163,21 +163,21 @@ export const votes: readonly ClassicMistake[] = [
   },
   {
     name: 'the vote is not recorded',
-    breaks: 'Grant one vote a term',
+    breaks: 'Grant one vote per term',
     stage: 2,
     rule: 'one-vote-per-term',
     replacements: [['this.votedFor = candidateId;', '']],
   },
   {
     name: 'an equal term clears the vote',
-    breaks: 'Grant one vote a term',
+    breaks: 'Grant one vote per term',
     stage: 2,
     rule: 'one-vote-per-term',
     replacements: [adoptIf('body.term >= this.currentTerm')],
   },
   {
     name: 'a winner clears its vote',
-    breaks: 'Grant one vote a term',
+    breaks: 'Grant one vote per term',
     stage: 3,
     rule: 'vote-for-yourself',
     replacements: [["this.role = 'leader';", "this.role = 'leader'; this.votedFor = null;"]],
@@ -219,22 +219,22 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a candidate gets the vote of one whose name begins like its own',
-    breaks: 'Compare whole names',
+    name: 'a candidate gets a second vote when its ID is a prefix of votedFor',
+    breaks: 'Compare full node IDs',
     stage: 2,
     rule: 'one-vote-per-term',
     replacements: [['this.votedFor === candidateId', 'this.votedFor.startsWith(candidateId)']],
   },
   {
-    name: 'a candidate gets the vote of one whose name is the beginning of its own',
-    breaks: 'Compare whole names',
+    name: 'a candidate gets a second vote when votedFor is a prefix of its ID',
+    breaks: 'Compare full node IDs',
     stage: 2,
     rule: 'one-vote-per-term',
     replacements: [['this.votedFor === candidateId', 'candidateId.startsWith(this.votedFor)']],
   },
   {
-    name: 'a candidate takes n10 for itself, and does not ask it',
-    breaks: 'Compare whole names',
+    name: 'a candidate mistakes n10 for itself, and does not ask it',
+    breaks: 'Compare full node IDs',
     stage: 3,
     rule: 'ask-everyone',
     replacements: [
@@ -245,8 +245,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a voter is looked up in the text of all voters',
-    breaks: 'Compare whole names',
+    name: 'voters are deduplicated by substring search',
+    breaks: 'Compare full node IDs',
     stage: 3,
     rule: 'announce-victory',
     replacements: [
@@ -257,8 +257,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a result counts for the first peer with which its sender begins',
-    breaks: 'Compare whole names',
+    name: 'a response is attributed to a peer by ID prefix',
+    breaks: 'Compare full node IDs',
     stage: 5,
     rule: 'rest-when-idle',
     replacements: [
@@ -269,8 +269,8 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a copy counts for all peers that begin with its holder',
-    breaks: 'Compare whole names',
+    name: 'an acknowledgement counts for all peers with the same ID prefix',
+    breaks: 'Compare full node IDs',
     stage: 8,
     rule: 'commit-by-majority',
     replacements: [
@@ -291,7 +291,7 @@ export const votes: readonly ClassicMistake[] = [
   },
   {
     name: "a refusal carries the request's term",
-    breaks: 'Every result carries your currentTerm',
+    breaks: 'Every response carries your currentTerm',
     stage: 2,
     rule: 'terms-never-decrease',
     replacements: [
@@ -302,7 +302,7 @@ export const votes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a result carries the term from before the request',
+    name: 'a response carries the term from before the request',
     breaks: 'after you have adopted a later one',
     stage: 2,
     rule: 'adopt-higher-term',

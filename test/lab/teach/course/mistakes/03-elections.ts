@@ -6,7 +6,7 @@ import { adoptIf } from './places.ts';
 
 export const elections: readonly ClassicMistake[] = [
   {
-    name: 'the deadline is the timeout, without the time',
+    name: 'the election deadline does not include the current time',
     breaks: 'Compare the deadline with now at each tick',
     stage: 3,
     rule: 'election-timeout',
@@ -21,14 +21,14 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'the timeout is fixed',
-    breaks: 'Draw the timeout at random',
+    breaks: 'Choose the timeout at random',
     stage: 3,
     rule: 'random-timeouts',
     replacements: [['electionTimeoutMs * (1 + this.wire.random())', 'electionTimeoutMs']],
   },
   {
     name: 'the timeout is drawn once',
-    breaks: 'draw again each time',
+    breaks: 'choose a new one each time',
     stage: 3,
     rule: 'random-timeouts',
     replacements: [
@@ -77,8 +77,8 @@ export const elections: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'all nodes draw the same timeouts',
-    breaks: 'Seed your generator with seed',
+    name: 'all nodes choose the same timeouts',
+    breaks: 'Seed your generator with the seed',
     stage: 3,
     rule: 'random-timeouts',
     replacements: [
@@ -90,14 +90,14 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'a candidate never times out',
-    breaks: 'a follower or candidate begins an election',
+    breaks: 'a follower or candidate starts an election',
     stage: 3,
     rule: 'election-timeout',
     replacements: [["this.role !== 'leader' && now", "this.role === 'follower' && now"]],
   },
   {
-    name: 'an election does not restart the timer',
-    breaks: 'restarts the timer, and sends RequestVote',
+    name: 'an election does not reset the timer',
+    breaks: 'resets the timer, and sends RequestVote',
     stage: 3,
     rule: 'election-timeout',
     replacements: [
@@ -137,7 +137,7 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'a follower that has voted never campaigns',
-    breaks: 'a follower or candidate begins an election',
+    breaks: 'a follower or candidate starts an election',
     stage: 3,
     rule: 'election-timeout',
     replacements: [
@@ -171,8 +171,8 @@ export const elections: readonly ClassicMistake[] = [
     replacements: [['if (result.voteGranted) this.votes', 'this.votes']],
   },
   {
-    name: 'a vote of an earlier term counts',
-    breaks: 'is of your current term, and you are',
+    name: 'a vote from an earlier term counts',
+    breaks: 'is from your current term, and you are',
     stage: 3,
     rule: 'count-current-votes',
     replacements: [
@@ -184,7 +184,7 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'votes are kept from one election to the next',
-    breaks: 'is of your current term, and you are',
+    breaks: 'is from your current term, and you are',
     stage: 3,
     rule: 'count-current-votes',
     replacements: [['this.votes = new Set([this.wire.id]);', 'this.votes.add(this.wire.id);']],
@@ -255,7 +255,7 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'half of the nodes are a majority',
-    breaks: 'also an even one',
+    breaks: 'including an even one',
     stage: 3,
     rule: 'win-by-majority',
     replacements: [
@@ -276,7 +276,7 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'one of two nodes is a majority',
-    breaks: 'also an even one',
+    breaks: 'including an even one',
     stage: 3,
     rule: 'win-by-majority',
     replacements: [
@@ -301,8 +301,8 @@ export const elections: readonly ClassicMistake[] = [
     replacements: [['if (this.wire.peers.length === 0) this.becomeLeader();', '']],
   },
   {
-    name: 'a winner tells only its voters',
-    breaks: 'at once sends every other node an AppendEntries',
+    name: 'a new leader sends heartbeats only to its voters',
+    breaks: 'immediately sends every other node an AppendEntries',
     stage: 3,
     rule: 'announce-victory',
     replacements: [
@@ -314,7 +314,7 @@ export const elections: readonly ClassicMistake[] = [
   },
   {
     name: 'a winner is silent until its election deadline',
-    breaks: 'at once sends every other node an AppendEntries',
+    breaks: 'immediately sends every other node an AppendEntries',
     stage: 3,
     rule: 'announce-victory',
     replacements: [['    }\n    this.broadcast();', '} this.heartbeatDue = this.electionDue;']],
@@ -327,7 +327,7 @@ export const elections: readonly ClassicMistake[] = [
     replacements: [['      prevLogIndex,\n', 'prevLogIndex: prevLogIndex || 1,']],
   },
   {
-    name: 'the term of a vote result is ignored',
+    name: 'the term of a vote response is ignored',
     breaks: 'makes a candidate or leader a follower',
     stage: 3,
     rule: 'step-down',
@@ -345,8 +345,8 @@ export const elections: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a vote does not restart the timer',
-    breaks: 'Restart the timer when you grant a vote',
+    name: 'a vote does not reset the timer',
+    breaks: 'Reset the timer when you grant a vote',
     stage: 3,
     rule: 'vote-restarts-timer',
     replacements: [
@@ -357,8 +357,8 @@ export const elections: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'every RequestVote restarts the timer',
-    breaks: 'Do not restart it when you refuse one',
+    name: 'every RequestVote resets the timer',
+    breaks: 'Do not reset it when you refuse one',
     stage: 3,
     rule: 'refusal-keeps-timer',
     replacements: [
@@ -369,8 +369,8 @@ export const elections: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a second candidate of the term restarts the timer',
-    breaks: 'Do not restart it when you refuse one',
+    name: 'a second candidate of the term resets the timer',
+    breaks: 'Do not reset it when you refuse one',
     stage: 3,
     rule: 'refusal-keeps-timer',
     replacements: [before('    const isLater =', 'if (!isFree) this.resetElectionTimer();')],

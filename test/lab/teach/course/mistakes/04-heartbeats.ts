@@ -13,7 +13,7 @@ export const heartbeats: readonly ClassicMistake[] = [
     replacements: [['heartbeatMs = 50', 'heartbeatMs = 300']],
   },
   {
-    name: 'a leader gives up a follower that is silent for a second',
+    name: 'a leader stops sending to a follower that is silent for a second',
     breaks: 'whether it answers or not',
     stage: 4,
     rule: 'send-heartbeats',
@@ -35,7 +35,7 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a leader times out',
-    breaks: 'Begin no election',
+    breaks: 'Do not start elections',
     stage: 4,
     rule: 'leader-keeps-leading',
     replacements: [
@@ -47,7 +47,7 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a leader campaigns when it has led for 5 s',
-    breaks: 'Begin no election',
+    breaks: 'Do not start elections',
     stage: 4,
     rule: 'leader-keeps-leading',
     replacements: [
@@ -57,14 +57,14 @@ export const heartbeats: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the term of an AppendEntries result is ignored',
-    breaks: 'a result has a later term',
+    name: 'the term of an AppendEntries response is ignored',
+    breaks: 'a response has a later term',
     stage: 4,
     rule: 'leader-steps-down',
     replacements: [adoptIf("body.type !== 'AppendEntriesResult' && body.term > this.currentTerm")],
   },
   {
-    name: 'a leader adopts a later term and goes on leading',
+    name: 'a leader adopts a later term and keeps leading',
     breaks: 'become a follower and stop sending',
     stage: 4,
     rule: 'leader-steps-down',
@@ -77,7 +77,7 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a leader ignores the term of an AppendEntries',
-    breaks: 'When a request or a result has a later term',
+    breaks: 'When a request or a response has a later term',
     stage: 4,
     rule: 'adopt-higher-term',
     replacements: [
@@ -88,14 +88,14 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a deposed leader keeps its old deadline',
-    breaks: 'Your election timer runs again, from now',
+    breaks: 'Reset your election timer when you step down',
     stage: 4,
     rule: 'leader-steps-down',
     replacements: [["if (this.role === 'leader') this.resetElectionTimer();", '']],
   },
   {
     name: 'the timer of a deposed leader stays off',
-    breaks: 'Your election timer runs again, from now',
+    breaks: 'Reset your election timer when you step down',
     stage: 4,
     rule: 'election-timeout',
     replacements: [
@@ -111,8 +111,8 @@ export const heartbeats: readonly ClassicMistake[] = [
     replacements: [after("case 'AppendEntries':", 'if (body.term < this.currentTerm) return;')],
   },
   {
-    name: 'a deposed leader restarts the timer',
-    breaks: 'and do not restart the timer',
+    name: 'a deposed leader resets the timer',
+    breaks: 'and do not reset the timer',
     stage: 4,
     rule: 'refusal-keeps-timer',
     replacements: [
@@ -124,14 +124,14 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a deposed leader is accepted',
-    breaks: 'Refuse one of an earlier term',
+    breaks: 'Refuse an AppendEntries from an earlier term',
     stage: 4,
     rule: 'refuse-stale-leader',
     replacements: [['if (term < this.currentTerm) return { ...result, success: false };', '']],
   },
   {
     name: 'a deposed leader makes a candidate a follower',
-    breaks: 'Refuse one of an earlier term',
+    breaks: 'Refuse an AppendEntries from an earlier term',
     stage: 4,
     rule: 'refuse-stale-leader',
     replacements: [
@@ -143,7 +143,7 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a deposed leader makes the leader a follower',
-    breaks: 'Refuse one of an earlier term',
+    breaks: 'Refuse an AppendEntries from an earlier term',
     stage: 4,
     rule: 'refuse-stale-leader',
     replacements: [
@@ -164,7 +164,7 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a leader of the same term is refused',
-    breaks: 'Any other comes from the leader of your term',
+    breaks: 'Any other AppendEntries comes from the leader of your term',
     stage: 4,
     rule: 'accept-leader',
     replacements: [
@@ -175,8 +175,8 @@ export const heartbeats: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'only entries restart the timer',
-    breaks: 'Restart the timer, and answer',
+    name: 'only entries reset the timer',
+    breaks: 'Reset the timer, and answer',
     stage: 4,
     rule: 'heartbeat-restarts-timer',
     replacements: [
@@ -187,8 +187,8 @@ export const heartbeats: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'only requests without entries restart the timer',
-    breaks: 'Restart the timer, and answer',
+    name: 'only requests without entries reset the timer',
+    breaks: 'Reset the timer, and answer',
     stage: 5,
     rule: 'heartbeat-restarts-timer',
     replacements: [
@@ -199,8 +199,8 @@ export const heartbeats: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a candidate stays one when it hears the winner',
-    breaks: 'hears the leader of its own term becomes a follower',
+    name: 'a candidate does not step down when it hears from the winner',
+    breaks: 'hears from the leader of its own term becomes a follower',
     stage: 4,
     rule: 'candidate-yields',
     replacements: [
@@ -209,7 +209,7 @@ export const heartbeats: readonly ClassicMistake[] = [
   },
   {
     name: 'a candidate refuses the leader of its term',
-    breaks: 'hears the leader of its own term becomes a follower',
+    breaks: 'hears from the leader of its own term becomes a follower',
     stage: 4,
     rule: 'candidate-yields',
     replacements: [

@@ -25,7 +25,7 @@ export const appending: readonly ClassicMistake[] = [
   },
   {
     name: 'only an empty log has index 0',
-    breaks: 'which every log has',
+    breaks: 'matches in every log',
     stage: 5,
     rule: 'accept-leader',
     replacements: [['index === 0 ? 0', 'index === 0 && this.log.length === 0 ? 0']],
@@ -67,7 +67,7 @@ export const appending: readonly ClassicMistake[] = [
   },
   {
     name: 'nextIndex begins one too high',
-    breaks: 'at first your last index + 1',
+    breaks: 'initially your last index + 1',
     stage: 3,
     rule: 'indexes-begin-at-1',
     replacements: [
@@ -92,7 +92,7 @@ export const appending: readonly ClassicMistake[] = [
   },
   {
     name: 'heartbeats carry no entries',
-    breaks: 'also a heartbeat, carries the entries',
+    breaks: 'including a heartbeat, carries some or all of the entries',
     stage: 5,
     rule: 'resend-lost-entries',
     replacements: [
@@ -103,7 +103,7 @@ export const appending: readonly ClassicMistake[] = [
   },
   {
     name: 'the entries of a request begin one too early',
-    breaks: 'carries the entries from there on',
+    breaks: 'carries some or all of the entries starting at that index',
     stage: 5,
     rule: 'describe-own-log',
     replacements: [
@@ -112,14 +112,14 @@ export const appending: readonly ClassicMistake[] = [
   },
   {
     name: 'prevLogTerm is the current term',
-    breaks: 'name the entry just before',
+    breaks: 'identify the entry just before',
     stage: 5,
     rule: 'describe-own-log',
     replacements: [['this.termAt(prevLogIndex) ?? 0', 'prevLogIndex === 0 ? 0 : this.currentTerm']],
   },
   {
     name: 'prevLogTerm is 0 for the first entry, too',
-    breaks: 'name the entry just before',
+    breaks: 'identify the entry just before',
     stage: 5,
     rule: 'describe-own-log',
     replacements: [
@@ -128,14 +128,14 @@ export const appending: readonly ClassicMistake[] = [
   },
   {
     name: 'prevLogTerm is the term of the last entry',
-    breaks: 'name the entry just before',
+    breaks: 'identify the entry just before',
     stage: 5,
     rule: 'describe-own-log',
     replacements: [['this.termAt(prevLogIndex) ?? 0', 'prevLogIndex && this.lastLogTerm()']],
   },
   {
     name: 'nextIndex does not move',
-    breaks: 'move its nextIndex behind the entries',
+    breaks: 'advance its nextIndex past the entries',
     stage: 5,
     rule: 'rest-when-idle',
     replacements: [
@@ -144,7 +144,7 @@ export const appending: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a success is taken for that of the last request',
+    name: 'a successful response is attributed to the latest request',
     breaks: 'remember each request by its msg_id',
     stage: 5,
     rule: 'resend-lost-entries',
@@ -154,22 +154,22 @@ export const appending: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a success adds its entries to nextIndex',
-    breaks: 'Do not add to nextIndex',
+    name: 'a successful response adds its entries to nextIndex',
+    breaks: 'Do not increment nextIndex',
     stage: 5,
     rule: 'move-behind-request',
     replacements: onSuccessSet('nextIndex + request.count', 'result.matchIndex'),
   },
   {
-    name: 'a success adds its entries to nextIndex, up to the end of the log',
-    breaks: 'Do not add to nextIndex',
+    name: 'a successful response adds its entries to nextIndex, up to the end of the log',
+    breaks: 'Do not increment nextIndex',
     stage: 5,
     rule: 'move-behind-request',
     replacements: onSuccessSet(`${addedUp} + 1`, addedUp),
   },
   {
     name: 'entries are sent only once',
-    breaks: 'Send entries again until',
+    breaks: 'Resend entries until',
     stage: 5,
     rule: 'resend-lost-entries',
     replacements: [
@@ -193,8 +193,8 @@ export const appending: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'every success gets a new request',
-    breaks: 'Do not answer each result with a request',
+    name: 'every successful response gets a new request',
+    breaks: 'Do not send a new request',
     stage: 5,
     rule: 'rest-when-idle',
     replacements: [
@@ -212,7 +212,7 @@ export const appending: readonly ClassicMistake[] = [
     replacements: [refuseIf('prevLogIndex > this.log.length')],
   },
   {
-    name: 'terms are compared only behind index 1',
+    name: 'terms are compared only after index 1',
     breaks: 'has an entry of prevLogTerm at prevLogIndex',
     stage: 5,
     rule: 'consistency-check',
@@ -281,8 +281,8 @@ export const appending: readonly ClassicMistake[] = [
     replacements: [refuseIf('entries.length > 0 && this.termAt(prevLogIndex) !== prevLogTerm')],
   },
   {
-    name: 'only a matching request restarts the timer',
-    breaks: 'still comes from the leader, and restarts your timer',
+    name: 'only a matching request resets the timer',
+    breaks: 'still comes from the leader, and resets your timer',
     stage: 5,
     rule: 'heartbeat-restarts-timer',
     replacements: [
@@ -325,7 +325,7 @@ export const appending: readonly ClassicMistake[] = [
     replacements: [['of entries.entries()', 'of entries.slice(0, 10).entries()']],
   },
   {
-    name: 'a request without news is refused',
+    name: 'a request without new entries is refused',
     breaks: 'and report success',
     stage: 5,
     rule: 'store-entries',

@@ -18,8 +18,8 @@ const byConflictIndex: readonly Replacement[] = [
 
 export const repairing: readonly ClassicMistake[] = [
   {
-    name: 'an equal command is no conflict',
-    breaks: 'the same index and another term',
+    name: 'entries with equal commands are never treated as conflicts',
+    breaks: 'the same index but a different term',
     stage: 6,
     rule: 'delete-conflicts',
     replacements: [
@@ -31,7 +31,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'only a later term is a conflict',
-    breaks: 'the same index and another term',
+    breaks: 'the same index but a different term',
     stage: 6,
     rule: 'delete-conflicts',
     replacements: [
@@ -43,7 +43,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'only the first entry of a request can conflict',
-    breaks: 'the same index and another term',
+    breaks: 'the same index but a different term',
     stage: 6,
     rule: 'delete-conflicts',
     replacements: [
@@ -55,7 +55,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'the first entry of the log never conflicts',
-    breaks: 'the same index and another term',
+    breaks: 'the same index but a different term',
     stage: 6,
     rule: 'delete-conflicts',
     replacements: [
@@ -67,7 +67,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'the last entry of the log never conflicts',
-    breaks: 'the same index and another term',
+    breaks: 'the same index but a different term',
     stage: 6,
     rule: 'delete-conflicts',
     replacements: [
@@ -90,7 +90,7 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a conflicting entry is overwritten, and those behind it stay',
+    name: 'a conflicting entry is overwritten, and those after it stay',
     breaks: 'Delete it and all that follow',
     stage: 6,
     rule: 'delete-conflicts',
@@ -112,7 +112,7 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the log is cut at prevLogIndex',
+    name: 'the log is truncated at prevLogIndex',
     breaks: 'Delete nothing without a conflict',
     stage: 6,
     rule: 'delete-only-conflicts',
@@ -124,7 +124,7 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the log is cut behind the entries of a request',
+    name: 'the log is truncated after the entries of a request',
     breaks: 'Delete nothing without a conflict',
     stage: 6,
     rule: 'delete-only-conflicts',
@@ -148,7 +148,7 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a heartbeat cuts the log',
+    name: 'a heartbeat truncates the log',
     breaks: 'A heartbeat that you accept deletes nothing',
     stage: 6,
     rule: 'delete-only-conflicts',
@@ -180,7 +180,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a request beyond the end deletes the last entry',
-    breaks: 'neither does a request that comes too early',
+    breaks: 'neither does a request that starts beyond the end of your log',
     stage: 5,
     rule: 'store-entries',
     replacements: [
@@ -188,8 +188,8 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the entries of a deposed leader are stored',
-    breaks: 'Refuse one of an earlier term',
+    name: 'the entries from a deposed leader are stored',
+    breaks: 'Refuse an AppendEntries from an earlier term',
     stage: 6,
     rule: 'refuse-stale-leader',
     replacements: [
@@ -201,7 +201,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: "matchIndex is the length of the follower's log",
-    breaks: 'even if your log goes on',
+    breaks: 'even if your log is longer',
     stage: 6,
     rule: 'honest-match-index',
     replacements: [
@@ -253,8 +253,8 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a refusal that comes again takes nextIndex back for good',
-    breaks: 'Results may come late or twice',
+    name: 'a duplicate refusal lowers nextIndex permanently',
+    breaks: 'Responses may be delayed or duplicated',
     stage: 6,
     rule: 'survive-late-results',
     replacements: [
@@ -265,8 +265,8 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a late refusal lowers nextIndex, and only news raises it',
-    breaks: 'Every success sets nextIndex',
+    name: 'a late refusal lowers nextIndex, and only a new matchIndex raises it',
+    breaks: 'Update nextIndex on every successful response',
     stage: 6,
     rule: 'survive-late-results',
     replacements: [
@@ -275,8 +275,8 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a result of an earlier term counts',
-    breaks: 'In every role, ignore a result',
+    name: 'a response from an earlier term counts',
+    breaks: 'In every role, ignore a response',
     stage: 6,
     rule: 'ignore-old-results',
     replacements: [
@@ -316,13 +316,13 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a candidate that has led steps back for the refusal of an old request',
-    breaks: 'In every role, ignore a result',
+    breaks: 'In every role, ignore a response',
     stage: 6,
     rule: 'ignore-old-results',
     replacements: [["this.role !== 'leader' || result", "this.role === 'follower' || result"]],
   },
   {
-    name: 'a candidate takes the refusal of an old request for the answer of that voter',
+    name: 'a candidate treats the refusal of an old request as a current response',
     breaks: 'That holds for votes, too',
     stage: 6,
     rule: 'ignore-old-results',
@@ -336,7 +336,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'nextIndex is kept from an earlier term',
-    breaks: 'set every nextIndex again',
+    breaks: 'reinitialize every nextIndex',
     stage: 6,
     rule: 'describe-own-log',
     replacements: [
@@ -355,7 +355,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a leader sends old entries with its own term',
-    breaks: 'Send old entries with the terms that they have',
+    breaks: 'Send old entries with their original terms',
     stage: 6,
     rule: 'leader-append-only',
     replacements: [

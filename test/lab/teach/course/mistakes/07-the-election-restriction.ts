@@ -20,7 +20,7 @@ export const restriction: readonly ClassicMistake[] = [
     replacements: [['isLater || isAsLong', 'isLater || isAsLong || lastLogIndex === 0']],
   },
   {
-    name: 'a voter with one entry takes its log for empty',
+    name: 'a voter with one entry treats its log as empty',
     breaks: 'Grant a vote only if',
     stage: 7,
     rule: 'election-restriction',
@@ -77,7 +77,7 @@ export const restriction: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'terms are compared as texts',
+    name: 'terms are compared as strings',
     breaks: 'the log with the later term is more up to date',
     stage: 7,
     rule: 'vote-for-up-to-date',
@@ -100,7 +100,7 @@ export const restriction: readonly ClassicMistake[] = [
     replacements: [['lastLogIndex >= this.log.length', 'lastLogIndex >= this.log.length - 1']],
   },
   {
-    name: 'indexes are compared as texts',
+    name: 'indexes are compared as strings',
     breaks: 'the longer log is',
     stage: 7,
     rule: 'vote-for-up-to-date',
@@ -117,14 +117,14 @@ export const restriction: readonly ClassicMistake[] = [
   },
   {
     name: 'an equal log gets no vote',
-    breaks: 'Equal logs get the vote',
+    breaks: 'A candidate with an equal log gets the vote',
     stage: 2,
     rule: 'grant-vote',
     replacements: [['lastLogIndex >= this.log.length', 'lastLogIndex > this.log.length']],
   },
   {
     name: 'the term of a refused candidate is not adopted',
-    breaks: 'Adopt its term all the same',
+    breaks: 'Adopt its term anyway',
     stage: 7,
     rule: 'adopt-higher-term',
     replacements: [
@@ -133,7 +133,7 @@ export const restriction: readonly ClassicMistake[] = [
   },
   {
     name: 'a refused candidate uses up the vote',
-    breaks: 'stays free for a better candidate',
+    breaks: 'You can still vote for another candidate in that term',
     stage: 7,
     rule: 'refusal-keeps-vote',
     replacements: [
@@ -144,8 +144,8 @@ export const restriction: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a later term restarts the timer',
-    breaks: 'Your election timer runs on',
+    name: 'a later term resets the timer',
+    breaks: 'Your election timer keeps running',
     stage: 7,
     rule: 'refusal-keeps-timer',
     replacements: [
@@ -154,7 +154,7 @@ export const restriction: readonly ClassicMistake[] = [
   },
   {
     name: 'lastLogTerm is the term before the election',
-    breaks: 'with the term of that entry',
+    breaks: 'and the term of that entry',
     stage: 5,
     rule: 'advertise-last-entry',
     replacements: [
@@ -163,7 +163,7 @@ export const restriction: readonly ClassicMistake[] = [
   },
   {
     name: 'lastLogIndex does not fall when entries are deleted',
-    breaks: 'the last entry that your log has now',
+    breaks: 'the index of your current last entry',
     stage: 6,
     rule: 'advertise-last-entry',
     replacements: [
@@ -176,7 +176,7 @@ export const restriction: readonly ClassicMistake[] = [
   },
   {
     name: 'lastLogTerm does not fall when entries are deleted',
-    breaks: 'the last entry that your log has now',
+    breaks: 'the index of your current last entry',
     stage: 6,
     rule: 'advertise-last-entry',
     replacements: [

@@ -15,14 +15,14 @@ const commitAt = (index: string): Replacement[] => [
 export const commitment: readonly ClassicMistake[] = [
   {
     name: 'lastApplied begins at 1',
-    breaks: 'and lastApplied, at first 0',
+    breaks: 'and lastApplied, initially 0',
     stage: 1,
     rule: 'answer-clients',
     replacements: [['lastApplied = 0;', 'lastApplied = 1;']],
   },
   {
     name: 'a late request lowers lastApplied',
-    breaks: 'Neither ever goes down',
+    breaks: 'Neither ever decreases',
     stage: 8,
     rule: 'follower-commit',
     replacements: [
@@ -34,7 +34,7 @@ export const commitment: readonly ClassicMistake[] = [
   },
   {
     name: 'a late request lowers commitIndex',
-    breaks: 'Neither ever goes down',
+    breaks: 'Neither ever decreases',
     stage: 8,
     rule: 'commit-never-falls',
     replacements: [['Math.max(this.commitIndex, index)', 'index']],
@@ -86,7 +86,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: "a success acknowledges the leader's whole log",
+    name: "a successful response acknowledges the leader's whole log",
     breaks: 'of the request that succeeded',
     stage: 8,
     rule: 'match-what-was-sent',
@@ -99,7 +99,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a success adds its entries to nextIndex, and matchIndex follows that',
+    name: 'a successful response adds its entries to nextIndex, and matchIndex follows that',
     breaks: 'of the request that succeeded',
     stage: 8,
     rule: 'match-what-was-sent',
@@ -113,7 +113,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a success adds its entries to matchIndex',
+    name: 'a successful response adds its entries to matchIndex',
     breaks: 'of the request that succeeded',
     stage: 8,
     rule: 'match-what-was-sent',
@@ -123,8 +123,8 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a late result lowers matchIndex',
-    breaks: 'A late result never lowers it',
+    name: 'a late response lowers matchIndex',
+    breaks: 'A late response never lowers it',
     stage: 8,
     rule: 'advance-commit',
     replacements: [
@@ -168,15 +168,15 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'an entry of an earlier term is committed by counting',
-    breaks: 'its entry is of your current term',
+    name: 'an entry from an earlier term is committed by counting',
+    breaks: 'its entry is from your current term',
     stage: 8,
     rule: 'commit-own-term',
     replacements: [['if (this.termAt(index) !== this.currentTerm) return;', '']],
   },
   {
     name: 'the term of the last entry is checked, not that of the committed one',
-    breaks: 'its entry is of your current term',
+    breaks: 'its entry is from your current term',
     stage: 8,
     rule: 'commit-own-term',
     replacements: [
@@ -252,7 +252,7 @@ export const commitment: readonly ClassicMistake[] = [
   },
   {
     name: 'an entry of the term before is committed by counting',
-    breaks: 'its entry is of your current term',
+    breaks: 'its entry is from your current term',
     stage: 8,
     rule: 'commit-own-term',
     replacements: [
@@ -260,7 +260,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a leader stops at the first entry of an earlier term',
+    name: 'a leader stops at the first entry from an earlier term',
     breaks: 'That commits all entries before it',
     stage: 8,
     rule: 'advance-commit',
@@ -307,7 +307,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a follower takes leaderCommit as it is',
+    name: 'a follower does not cap leaderCommit',
     breaks: 'but not beyond prevLogIndex',
     stage: 8,
     rule: 'follower-commit',
@@ -387,7 +387,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'each result and heartbeat applies one entry, with `if` for `while`',
+    name: 'each response and heartbeat applies one entry, with `if` for `while`',
     breaks: 'apply all committed entries',
     stage: 8,
     rule: 'apply-in-order',
@@ -400,7 +400,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a no-op ends the applying',
+    name: 'the apply loop stops at a no-op',
     breaks: 'and skip no-ops',
     stage: 8,
     rule: 'apply-in-order',
@@ -409,7 +409,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a no-op is given to the map',
+    name: 'a no-op is applied as a command',
     breaks: 'and skip no-ops',
     stage: 5,
     rule: 'keep-running',
@@ -452,7 +452,7 @@ export const commitment: readonly ClassicMistake[] = [
   },
   {
     name: 'a cas is decided when it arrives',
-    breaks: 'A cas is decided when it is applied',
+    breaks: 'A cas is evaluated when it is applied',
     stage: 8,
     rule: 'apply-in-order',
     replacements: [
@@ -464,7 +464,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a waiting request is known by its msg_id alone',
+    name: 'a waiting request is keyed by its msg_id alone',
     breaks: 'its sender and its msg_id together',
     stage: 8,
     rule: 'advance-commit',
@@ -475,7 +475,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a waiting request is known by its sender and its msg_id, joined to one text',
+    name: 'a waiting request is keyed by its sender and its msg_id, concatenated without a separator',
     breaks: 'its sender and its msg_id together',
     stage: 8,
     rule: 'advance-commit',
@@ -486,7 +486,7 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a single node commits only when a result comes',
+    name: 'a single node commits only when a response comes',
     breaks: 'committed as soon as it is appended',
     stage: 1,
     rule: 'answer-clients',

@@ -27,7 +27,7 @@ export const clients: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the candidate that got the vote is taken for the leader',
+    name: 'the candidate that got the vote is mistaken for the leader',
     breaks: 'from its AppendEntries',
     stage: 9,
     rule: 'forward-to-leader',
@@ -102,7 +102,7 @@ export const clients: readonly ClassicMistake[] = [
   },
   {
     name: 'errors are not passed back',
-    breaks: 'also an error, back to the client',
+    breaks: 'even an error, back to the client',
     stage: 9,
     rule: 'relay-answers',
     replacements: [
@@ -111,7 +111,7 @@ export const clients: readonly ClassicMistake[] = [
   },
   {
     name: 'an answer goes to the client that has waited longest',
-    breaks: 'It passes the answer',
+    breaks: 'It relays the reply',
     stage: 9,
     rule: 'relay-answers',
     replacements: [
@@ -123,14 +123,14 @@ export const clients: readonly ClassicMistake[] = [
   },
   {
     name: 'an answer that comes twice is passed on twice',
-    breaks: 'It passes the answer',
+    breaks: 'It relays the reply',
     stage: 9,
     rule: 'answer-once',
     replacements: [['this.forwarded.delete(body.in_reply_to);', '']],
   },
   {
     name: 'a client gets error 13 in a new term, and then the late answer',
-    breaks: 'It passes the answer',
+    breaks: 'It relays the reply',
     stage: 9,
     rule: 'answer-once',
     replacements: [
@@ -141,7 +141,7 @@ export const clients: readonly ClassicMistake[] = [
   },
   {
     name: 'an answer is passed on without its value',
-    breaks: 'It passes the answer',
+    breaks: 'It relays the reply',
     stage: 9,
     rule: 'relay-answers',
     replacements: [
@@ -275,28 +275,28 @@ export const clients: readonly ClassicMistake[] = [
   },
   {
     name: 'a node without a leader answers with error 20',
-    breaks: 'answers with error 11, or keeps',
+    breaks: 'answers with error 11, or queues',
     stage: 9,
     rule: 'answer-without-leader',
     replacements: [['code: 11', 'code: 20']],
   },
   {
     name: 'only the last request waits for a leader',
-    breaks: 'keeps the request until it knows one',
+    breaks: 'queues the request until it knows one',
     stage: 9,
     rule: 'answer-without-leader',
     replacements: [...queued, ['this.queue.push(request);', 'this.queue = [request];']],
   },
   {
-    name: 'a request of a client restarts the timer',
-    breaks: 'does not restart the election timer',
+    name: 'a request from a client resets the timer',
+    breaks: 'does not reset the election timer',
     stage: 9,
     rule: 'clients-keep-timer',
     replacements: [onCommand('this.resetElectionTimer();')],
   },
   {
     name: 'a refused request is also kept for the next leader',
-    breaks: 'has not happened and never will',
+    breaks: 'has not been executed and never will',
     stage: 9,
     rule: 'definite-means-never',
     replacements: [
@@ -362,7 +362,7 @@ export const clients: readonly ClassicMistake[] = [
   },
   {
     name: "the leader's error 13 is passed on as 11",
-    breaks: 'Say nothing, or send error 13',
+    breaks: 'Send no reply, or send error 13',
     stage: 9,
     rule: 'definite-means-never',
     replacements: [
@@ -380,14 +380,14 @@ export const clients: readonly ClassicMistake[] = [
     replacements: [['client?.term === term', 'client !== undefined']],
   },
   {
-    name: 'a leader takes every entry for that of its client',
+    name: 'a leader assumes that every applied entry belongs to its pending client',
     breaks: "check that the entry is still that client's",
     stage: 9,
     rule: 'answer-own-entry',
     replacements: [['client?.term === term', "client && this.role === 'leader'"]],
   },
   {
-    name: "an equal command is taken for the client's",
+    name: "an equal command is mistaken for the client's",
     breaks: 'it has the term in which you appended it',
     stage: 9,
     rule: 'answer-own-entry',

@@ -11,7 +11,7 @@ const lease = variants['reads by lease'] ?? [];
 export const reads: readonly ClassicMistake[] = [
   {
     name: 'a leader reads from its map',
-    breaks: 'Choose one of three ways',
+    breaks: 'Choose one of three approaches',
     stage: 10,
     rule: 'confirm-leadership',
     replacements: [
@@ -22,7 +22,7 @@ export const reads: readonly ClassicMistake[] = [
   },
   {
     name: 'a candidate reads from its map',
-    breaks: 'Choose one of three ways',
+    breaks: 'Choose one of three approaches',
     stage: 10,
     rule: 'no-follower-reads',
     replacements: [
@@ -42,7 +42,7 @@ export const reads: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a read index without a no-op',
+    name: 'read index is used without a no-op',
     breaks: 'Append a no-op when you win',
     stage: 10,
     rule: 'answer-reads',
@@ -56,7 +56,7 @@ export const reads: readonly ClassicMistake[] = [
   },
   {
     name: 'a new leader reads from its map',
-    breaks: 'Keep each read until all of this holds',
+    breaks: 'Queue each read until all of these conditions hold',
     stage: 10,
     rule: 'new-leader-reads',
     replacements: [
@@ -67,7 +67,7 @@ export const reads: readonly ClassicMistake[] = [
   },
   {
     name: 'a read is answered from the map after 5 s',
-    breaks: 'Keep each read until all of this holds',
+    breaks: 'Queue each read until all of these conditions hold',
     stage: 10,
     rule: 'confirm-leadership',
     replacements: [
@@ -97,7 +97,7 @@ export const reads: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a result for an older request confirms a read',
+    name: 'a response for an older request confirms a read',
     breaks: 'that you sent after the read arrived',
     stage: 10,
     rule: 'confirm-leadership',
@@ -107,7 +107,7 @@ export const reads: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the refusal of a request of an earlier term confirms a read',
+    name: 'the refusal of a request from an earlier term confirms a read',
     breaks: 'have answered in your term',
     stage: 10,
     rule: 'confirm-leadership',
@@ -157,7 +157,7 @@ export const reads: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'results are counted for a read, not followers',
+    name: 'responses are counted for a read, not followers',
     breaks: 'More than half of all nodes, yourself included',
     stage: 10,
     rule: 'confirm-leadership',
@@ -193,14 +193,14 @@ export const reads: readonly ClassicMistake[] = [
   },
   {
     name: 'a lease needs no committed entry of the term',
-    breaks: 'As by read index',
+    breaks: 'This works like read index',
     stage: 10,
     rule: 'new-leader-reads',
     replacements: [...lease, ['this.termAt(this.commitIndex) === this.currentTerm && ', '']],
   },
   {
-    name: 'one follower gives a lease',
-    breaks: 'As by read index',
+    name: 'one follower is enough for a lease',
+    breaks: 'This works like read index',
     stage: 10,
     rule: 'confirm-leadership',
     replacements: [
@@ -210,7 +210,7 @@ export const reads: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a lease begins when the result arrives',
+    name: 'a lease begins when the response arrives',
     breaks: 'begins when you send the request',
     stage: 10,
     rule: 'confirm-leadership',
@@ -224,22 +224,22 @@ export const reads: readonly ClassicMistake[] = [
     replacements: [...lease, ['in_reply_to) + 140', 'in_reply_to) + 400']],
   },
   {
-    name: 'a lease of 140 ms, while voters grant their votes at once',
+    name: 'the lease lasts 140 ms, but voters grant their votes at once',
     breaks: 'every node must ignore RequestVote',
     stage: 10,
     rule: 'protect-the-lease',
     replacements: [...lease, ['this.now < (this.heardAt ?? 0) + 150', 'false']],
   },
   {
-    name: 'a lease of 140 ms, while voters wait for 50 ms',
-    breaks: 'for that long after it has heard a leader',
+    name: 'the lease lasts 140 ms, but voters wait for 50 ms',
+    breaks: 'for the lease duration after it has heard from a leader',
     stage: 10,
     rule: 'protect-the-lease',
     replacements: [...lease, ['(this.heardAt ?? 0) + 150', '(this.heardAt ?? 0) + 50']],
   },
   {
     name: 'a leader says at once that a key has no value',
-    breaks: 'is an answer like any other, and has to wait',
+    breaks: 'is a read result like any other, and needs the same confirmation',
     stage: 10,
     rule: 'confirm-leadership',
     replacements: [

@@ -94,7 +94,7 @@ export const crashes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a term from a result is not saved',
+    name: 'a term from a response is not saved',
     breaks: 'when you adopt a term',
     stage: 11,
     rule: 'save-term',
@@ -223,7 +223,7 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'the vote is cleared on disk before the term is saved',
-    breaks: 'Save what belongs together',
+    breaks: 'Save related changes',
     stage: 11,
     rule: 'save-together',
     replacements: [
@@ -246,8 +246,8 @@ export const crashes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the log is cut on disk before it is filled again',
-    breaks: 'a log that you have cut and not yet filled again',
+    name: 'the log is truncated on disk before it is filled again',
+    breaks: 'a log that you have truncated but not yet appended to',
     stage: 11,
     rule: 'save-together',
     replacements: [
@@ -259,7 +259,7 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'a null votedFor is left out of save',
-    breaks: 'Write votedFor also when it is null',
+    breaks: 'Write votedFor even when it is null',
     stage: 11,
     rule: 'save-together',
     replacements: [
@@ -271,14 +271,14 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'a restart clears the vote',
-    breaks: 'restore the three from saved',
+    breaks: 'restore all three fields from saved',
     stage: 11,
     rule: 'save-vote',
     replacements: [onStart('this.votedFor = null;')],
   },
   {
     name: 'entries are saved one by one, and restored in the order of their names',
-    breaks: 'restore the three from saved',
+    breaks: 'restore all three fields from saved',
     stage: 11,
     rule: 'save-log',
     replacements: [
@@ -291,27 +291,27 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'a restart takes the term from the last entry',
-    breaks: 'restore the three from saved',
+    breaks: 'restore all three fields from saved',
     stage: 11,
     rule: 'save-term',
     replacements: [onStart('this.currentTerm = this.lastLogTerm();')],
   },
   {
     name: 'a restart keeps the log only if the node has voted',
-    breaks: 'restore the three from saved',
+    breaks: 'restore all three fields from saved',
     stage: 11,
     rule: 'save-log',
     replacements: [onStart('if (this.votedFor === null) this.log = [];')],
   },
   {
     name: 'a start saves an empty state over the restored one',
-    breaks: 'restore the three from saved',
+    breaks: 'restore all three fields from saved',
     stage: 11,
     rule: 'save-term',
     replacements: [onStart('wire.save({ currentTerm: 0, votedFor: null, log: [] });')],
   },
   {
-    name: 'a leader goes on leading after a restart',
+    name: 'a leader keeps leading after a restart',
     breaks: 'Begin as a follower',
     stage: 11,
     rule: 'restart-as-follower',
@@ -355,8 +355,8 @@ export const crashes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a lease, while a restarted voter grants its vote at once',
-    breaks: 'for its length after init',
+    name: 'reads use a lease, but a restarted voter grants its vote at once',
+    breaks: 'for the lease duration after init',
     stage: 11,
     rule: 'protect-the-lease',
     replacements: [...lease, ['this.heardAt ?? 0', 'this.heardAt ?? -Infinity']],
@@ -375,13 +375,13 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'the whole log is applied at a restart',
-    breaks: 'as you learn what is committed',
+    breaks: 'as you learn that they are committed',
     stage: 11,
     rule: 'rebuild-state',
     replacements: [onStart('this.commit(this.log.length);')],
   },
   {
-    name: 'a leader expects to know the request of every result',
+    name: 'a leader expects to know the request of every response',
     breaks: 'Ignore an answer to a request that you do not know',
     stage: 11,
     rule: 'ignore-old-results',
@@ -389,7 +389,7 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'msg_ids begin at 1 after each restart',
-    breaks: 'Do not use the same msg_ids again',
+    breaks: 'Do not reuse msg_ids',
     stage: 11,
     rule: 'fresh-message-ids',
     replacements: [

@@ -72,7 +72,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a node takes snapshots by itself',
-    breaks: 'Take none by yourself',
+    breaks: 'Do not take snapshots at other times',
     stage: 5,
     rule: 'take-snapshot',
     replacements: [
@@ -81,7 +81,7 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a compaction deletes the entries behind the snapshot, too',
+    name: 'a compaction deletes the entries after the snapshot, too',
     breaks: 'Delete all entries that it covers',
     stage: 13,
     rule: 'indexes-go-on',
@@ -98,7 +98,7 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a second compaction cuts by absolute index',
+    name: 'a second compaction truncates by absolute index',
     breaks: 'Delete all entries that it covers',
     stage: 13,
     rule: 'indexes-go-on',
@@ -162,8 +162,8 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [...withSnapshots, ['// installed', shareTheMap]],
   },
   {
-    name: 'lastLogIndex is the length of the shortened log',
-    breaks: 'Indexes go on counting',
+    name: 'lastLogIndex is the length of the compacted log',
+    breaks: 'Compaction does not change log indexes',
     stage: 13,
     rule: 'indexes-go-on',
     replacements: [
@@ -172,8 +172,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a client waits at its position in the shortened log',
-    breaks: 'Indexes go on counting',
+    name: 'a client waits at its position in the compacted log',
+    breaks: 'Compaction does not change log indexes',
     stage: 13,
     rule: 'indexes-go-on',
     replacements: [
@@ -182,8 +182,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a conflict cuts the shortened log by absolute index',
-    breaks: 'Indexes go on counting',
+    name: 'a conflict truncates the compacted log by absolute index',
+    breaks: 'Compaction does not change log indexes',
     stage: 13,
     rule: 'indexes-go-on',
     replacements: [
@@ -193,7 +193,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a leader picks entries by absolute index',
-    breaks: 'Indexes go on counting',
+    breaks: 'Compaction does not change log indexes',
     stage: 13,
     rule: 'indexes-go-on',
     replacements: [
@@ -203,7 +203,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a node applies by absolute index',
-    breaks: 'Indexes go on counting',
+    breaks: 'Compaction does not change log indexes',
     stage: 13,
     rule: 'indexes-go-on',
     replacements: [
@@ -212,8 +212,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a follower commits no further than the length of the shortened log',
-    breaks: 'Indexes go on counting',
+    name: 'a follower commits no further than the length of the compacted log',
+    breaks: 'Compaction does not change log indexes',
     stage: 13,
     rule: 'take-snapshot',
     replacements: [
@@ -225,7 +225,7 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the vote compares with the length of the shortened log',
+    name: 'the vote compares with the length of the compacted log',
     breaks: 'and in elections',
     stage: 13,
     rule: 'indexes-go-on',
@@ -235,14 +235,14 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the last term of an empty shortened log is 0',
+    name: 'the last term of an empty compacted log is 0',
     breaks: 'and in elections',
     stage: 13,
     rule: 'indexes-go-on',
     replacements: [...withSnapshots, ['?.term ?? this.snapshot.term', '?.term ?? 0']],
   },
   {
-    name: 'the vote compares with term 0 when the shortened log is empty',
+    name: 'the vote compares with term 0 when the compacted log is empty',
     breaks: 'and in elections',
     stage: 13,
     rule: 'indexes-go-on',
@@ -286,7 +286,7 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [...withSnapshots, ['if (index <= this.snapshot.index) continue;', '']],
   },
   {
-    name: 'entries inside the snapshot are appended behind it',
+    name: 'entries inside the snapshot are appended after it',
     breaks: 'Skip them',
     stage: 13,
     rule: 'keep-later-entries',
@@ -309,15 +309,15 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a snapshot is saved without the shortened log',
-    breaks: 'Save the snapshot and the shortened log',
+    name: 'a snapshot is saved without the compacted log',
+    breaks: 'Save the snapshot and the compacted log',
     stage: 13,
     rule: 'save-snapshot',
     replacements: [...withSnapshots, ['{ snapshot, log: this.log }', '{ snapshot }']],
   },
   {
-    name: 'the snapshot is saved before the shortened log',
-    breaks: 'the shortened log in one message',
+    name: 'the snapshot is saved before the compacted log',
+    breaks: 'the compacted log in one message',
     stage: 13,
     rule: 'save-snapshot',
     replacements: [
@@ -329,8 +329,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the shortened log is saved before the snapshot',
-    breaks: 'the shortened log in one message',
+    name: 'the compacted log is saved before the snapshot',
+    breaks: 'the compacted log in one message',
     stage: 13,
     rule: 'save-snapshot',
     replacements: [
@@ -401,7 +401,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a snapshot is sent once',
-    breaks: 'Send it again if no result comes',
+    breaks: 'Send it again if no response arrives',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [
@@ -413,15 +413,15 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the result of a snapshot of an earlier term counts',
-    breaks: 'Ignore a result that answers a request of an earlier term',
+    name: 'the response to a snapshot of an earlier term counts',
+    breaks: 'Ignore a response to a request of an earlier term',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [...withSnapshots, ['request?.term !== this.currentTerm', '!request']],
   },
   {
-    name: 'a candidate that has led goes on sending after the result of an old snapshot',
-    breaks: 'Ignore a result that answers a request of an earlier term',
+    name: 'a candidate that has led keeps sending after the response to an old snapshot',
+    breaks: 'Ignore a response to a request of an earlier term',
     stage: 13,
     rule: 'ignore-old-results',
     replacements: [
@@ -434,7 +434,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a follower that has the last deleted entry gets the snapshot again',
-    breaks: 'go on with the entries behind the snapshot',
+    breaks: 'continue with the entries after the snapshot',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [
@@ -446,8 +446,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the result of a snapshot is ignored',
-    breaks: 'go on with the entries behind the snapshot',
+    name: 'the response to a snapshot is ignored',
+    breaks: 'continue with the entries after the snapshot',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [
@@ -456,8 +456,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the result of a snapshot acknowledges the whole log',
-    breaks: 'go on with the entries behind the snapshot',
+    name: 'the response to a snapshot acknowledges the whole log',
+    breaks: 'continue with the entries after the snapshot',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [
@@ -466,8 +466,8 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the result of a snapshot acknowledges a later one',
-    breaks: 'go on with the entries behind the snapshot',
+    name: 'the response to a snapshot acknowledges a later one',
+    breaks: 'continue with the entries after the snapshot',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [
@@ -493,7 +493,7 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [...withSnapshots, ['if (term < this.currentTerm) return;', '']],
   },
   {
-    name: 'the snapshot of a deposed leader restarts the timer',
+    name: 'the snapshot of a deposed leader resets the timer',
     breaks: 'refuse an earlier one',
     stage: 13,
     rule: 'refuse-stale-snapshot',
@@ -506,15 +506,15 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a snapshot does not restart the timer',
-    breaks: 'become a follower and restart the timer',
+    name: 'a snapshot does not reset the timer',
+    breaks: 'become a follower and reset the timer',
     stage: 13,
     rule: 'snapshot-has-term',
     replacements: [...withSnapshots, ['this.resetElectionTimer(); // heard', '']],
   },
   {
     name: 'the term of a snapshot is not adopted',
-    breaks: 'Treat its term as that of an AppendEntries',
+    breaks: 'Check its term as you do for an AppendEntries',
     stage: 13,
     rule: 'snapshot-has-term',
     replacements: [
@@ -523,15 +523,15 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: "a candidate stays one when it gets the winner's snapshot",
-    breaks: 'Treat its term as that of an AppendEntries',
+    name: "a candidate does not step down when it gets the winner's snapshot",
+    breaks: 'Check its term as you do for an AppendEntries',
     stage: 13,
     rule: 'snapshot-has-term',
     replacements: [...withSnapshots, ["{ role: 'follower', leaderId,", '{ leaderId,']],
   },
   {
-    name: "the term of a snapshot's result is ignored",
-    breaks: 'A later term in the result deposes the leader',
+    name: "the term of a snapshot's response is ignored",
+    breaks: 'A later term in the response deposes the leader',
     stage: 13,
     rule: 'snapshot-has-term',
     replacements: [
@@ -547,7 +547,7 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [...withSnapshots, ['if (index <= this.commitIndex) return;', '']],
   },
   {
-    name: 'only a snapshot that is older than the own one is late',
+    name: 'a snapshot is ignored only when it is older than the local snapshot',
     breaks: 'If you have committed its last index already',
     stage: 13,
     rule: 'ignore-late-snapshot',
@@ -557,7 +557,7 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a snapshot that ends inside the log is taken for late',
+    name: 'a snapshot that ends inside the log is treated as stale',
     breaks: 'If you have committed its last index already',
     stage: 13,
     rule: 'install-snapshot',
@@ -568,14 +568,14 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a snapshot always deletes the whole log',
-    breaks: 'keep the entries behind it',
+    breaks: 'keep the entries after it',
     stage: 13,
     rule: 'keep-later-entries',
     replacements: [...withSnapshots, ['this.termAt(index) === lastIncludedTerm', 'false']],
   },
   {
-    name: 'the entries behind a second snapshot are found by absolute index',
-    breaks: 'keep the entries behind it',
+    name: 'the entries after a second snapshot are found by absolute index',
+    breaks: 'keep the entries after it',
     stage: 13,
     rule: 'keep-later-entries',
     replacements: [
@@ -584,7 +584,7 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'the entries behind a snapshot stay, whatever their term',
+    name: 'the entries after a snapshot stay, whatever their term',
     breaks: 'Otherwise delete the whole log',
     stage: 13,
     rule: 'delete-conflicting-log',
@@ -669,21 +669,21 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a chunk at the right offset is taken from any snapshot',
-    breaks: 'Never join chunks',
+    breaks: 'Never mix chunks',
     stage: 13,
     rule: 'keep-chunks-apart',
     replacements: [...withSnapshots, ...inOrder(32), [' || this.incoming.index !== index', '']],
   },
   {
     name: 'large chunks are taken from any snapshot',
-    breaks: 'Never join chunks',
+    breaks: 'Never mix chunks',
     stage: 13,
     rule: 'keep-chunks-apart',
     replacements: [...withSnapshots, ...inOrder(65_536), [' || this.incoming.index !== index', '']],
   },
   {
     name: 'chunks are collected by their offset alone',
-    breaks: 'Never join chunks',
+    breaks: 'Never mix chunks',
     stage: 13,
     rule: 'keep-chunks-apart',
     replacements: [
@@ -695,7 +695,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'a late chunk of an earlier snapshot is taken',
-    breaks: 'Never join chunks',
+    breaks: 'Never mix chunks',
     stage: 13,
     rule: 'keep-chunks-apart',
     replacements: [
@@ -705,7 +705,7 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a leader goes on with the data of a new snapshot, under the old index',
+    name: 'a leader continues with the data of a new snapshot, under the old index',
     breaks: 'must not send the new data under the old index',
     stage: 13,
     rule: 'keep-chunks-apart',

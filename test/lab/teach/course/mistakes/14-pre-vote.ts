@@ -34,7 +34,7 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a node campaigns without asking',
+    name: 'a node campaigns without a pre-vote',
     breaks: 'send every other node a PreVote',
     stage: 14,
     rule: 'ask-before-campaigning',
@@ -44,8 +44,8 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a pre-vote does not restart the timer',
-    breaks: 'Restart the timer, and send every other node',
+    name: 'a pre-vote does not reset the timer',
+    breaks: 'Reset the timer, and send every other node',
     stage: 14,
     rule: 'count-pre-votes',
     replacements: [...withPreVote, ['new Set();\n    this.resetElectionTimer();', 'new Set();']],
@@ -85,7 +85,7 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'one grant begins the election',
+    name: 'one grant starts the election',
     breaks: 'when more than half of all nodes have granted it',
     stage: 14,
     rule: 'count-pre-votes',
@@ -98,7 +98,7 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'half of the nodes begin the election',
+    name: 'half of the nodes start the election',
     breaks: 'when more than half of all nodes have granted it',
     stage: 14,
     rule: 'count-pre-votes',
@@ -203,8 +203,8 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a node goes on counting when it hears a leader',
-    breaks: 'Stop counting when you hear a leader',
+    name: 'a node keeps counting when it hears from a leader',
+    breaks: 'Stop counting when you hear from a leader',
     stage: 14,
     rule: 'count-pre-votes',
     replacements: [...withPreVote, ["this.role !== 'asking' || ", '']],
@@ -218,14 +218,14 @@ export const preVotes: readonly ClassicMistake[] = [
   },
   {
     name: 'a late grant for another term counts',
-    breaks: 'A late grant for another term',
+    breaks: 'A late grant for a term',
     stage: 14,
     rule: 'count-current-pre-votes',
     replacements: [...withPreVote, [' || term !== this.currentTerm + 1', '']],
   },
   {
     name: 'the refusal of an old pre-vote ends an election',
-    breaks: 'In every role, ignore a result',
+    breaks: 'In every role, ignore a response',
     stage: 14,
     rule: 'ignore-old-results',
     replacements: [
@@ -236,8 +236,8 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a candidate begins its next election without asking',
-    breaks: 'also in the election, begin with a new pre-vote',
+    name: 'a candidate starts its next election without a pre-vote',
+    breaks: 'even during the election, begin with a new pre-vote',
     stage: 14,
     rule: 'ask-before-campaigning',
     replacements: [
@@ -250,7 +250,7 @@ export const preVotes: readonly ClassicMistake[] = [
   },
   {
     name: 'a node campaigns when its pre-vote times out',
-    breaks: 'If the timer runs out again',
+    breaks: 'If the timer expires again',
     stage: 14,
     rule: 'ask-before-campaigning',
     replacements: [
@@ -282,7 +282,7 @@ export const preVotes: readonly ClassicMistake[] = [
     replacements: [...withPreVote, [' && !hasLeader', ' && !hasLeader && this.votedFor === null']],
   },
   {
-    name: 'a node that asks grants no pre-vote',
+    name: 'a pre-candidate grants no pre-vote',
     breaks: 'Grant it if all of this holds',
     stage: 14,
     rule: 'grant-pre-vote',
@@ -330,7 +330,7 @@ export const preVotes: readonly ClassicMistake[] = [
     replacements: [...withPreVote, ['lastLogTerm - this.lastLogTerm() || ', '']],
   },
   {
-    name: 'a pre-vote compares with the length of the shortened log',
+    name: 'a pre-vote compares with the length of the compacted log',
     breaks: 'Its log is at least as up to date',
     stage: 14,
     rule: 'grant-pre-vote',
@@ -342,14 +342,14 @@ export const preVotes: readonly ClassicMistake[] = [
   },
   {
     name: 'a follower of a live leader grants a pre-vote',
-    breaks: 'have not heard a leader within',
+    breaks: 'have not heard from a leader within',
     stage: 14,
     rule: 'protect-the-leader',
     replacements: [...withPreVote, [' && !hasLeader', '']],
   },
   {
     name: 'a leader grants a pre-vote',
-    breaks: 'You do not lead',
+    breaks: 'You are not the leader',
     stage: 14,
     rule: 'protect-the-leader',
     replacements: [...withPreVote, ["hasLeader = this.role === 'leader' || ", 'hasLeader = ']],
@@ -376,7 +376,7 @@ export const preVotes: readonly ClassicMistake[] = [
   },
   {
     name: 'a deposed leader is protected',
-    breaks: 'have not heard a leader within',
+    breaks: 'have not heard from a leader within',
     stage: 14,
     rule: 'grant-pre-vote',
     replacements: [
@@ -402,7 +402,7 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a granted pre-vote restarts the timer',
+    name: 'a granted pre-vote resets the timer',
     breaks: 'nor your timer',
     stage: 14,
     rule: 'pre-vote-changes-nothing',
@@ -422,7 +422,7 @@ export const preVotes: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a granted pre-vote frees the vote',
+    name: 'a granted pre-vote clears the vote',
     breaks: 'nor your vote',
     stage: 14,
     rule: 'pre-vote-changes-nothing',
@@ -443,14 +443,14 @@ export const preVotes: readonly ClassicMistake[] = [
   },
   {
     name: "a grant carries the voter's term",
-    breaks: 'A result that grants carries the term of the request',
+    breaks: 'A response that grants the pre-vote echoes the term of the request',
     stage: 14,
     rule: 'grant-pre-vote',
     replacements: [...withPreVote, ['voteGranted ? term : this.currentTerm', 'this.currentTerm']],
   },
   {
     name: 'a follower adopts the term of a late grant',
-    breaks: 'and nobody adopts that',
+    breaks: 'which the receiver must not adopt',
     stage: 14,
     rule: 'count-pre-votes',
     replacements: [
@@ -463,7 +463,7 @@ export const preVotes: readonly ClassicMistake[] = [
   },
   {
     name: 'a refusal carries the term of the request',
-    breaks: "A result that refuses carries the voter's currentTerm",
+    breaks: "A response that refuses carries the voter's currentTerm",
     stage: 14,
     rule: 'pre-vote-changes-nothing',
     replacements: [...withPreVote, ['voteGranted ? term : this.currentTerm', 'term']],

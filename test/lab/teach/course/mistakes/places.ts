@@ -50,7 +50,7 @@ export const byMsgId: readonly Replacement[] = [
   ),
 ];
 
-/** The leader handles each result once. A success sets these indexes, which may use its `request`. */
+/** The leader handles each result once. A successful response sets these indexes, which may use its `request`. */
 export const onSuccessSet = (nextIndex: string, matchIndex: string): Replacement[] => [
   ...byMsgId,
   ['result.success && result.matchIndex > matchIndex', 'result.success'],

@@ -40,30 +40,33 @@ test('the TypeScript mutator changes conditions, operands, operators, constants 
   ]);
 });
 
-integrationTest('the Python mutator changes conditions, operators, constants and statements, but not docstrings', () => {
-  const source =
-    'import a\ndef f():\n    """§"""\n    while (a) >= 1 or b == "x":\n        a += max(-a, True)\n';
-  assert.deepEqual(changes(python, source), [
-    '(a) >= 1 or b == "x" → True',
-    '(a) >= 1 or b == "x" → False',
-    '(a) >= 1 or b == "x" → (not ((a) >= 1 or b == "x"))',
-    '(a) >= 1 → False',
-    '>= → >',
-    '>= → ==',
-    '1 → 2',
-    '1 → 0',
-    'or → and',
-    'b == "x" → False',
-    '== → !=',
-    '"x" → "other"',
-    'a += max(-a, True) → pass',
-    '+= → -=',
-    '+= → =',
-    'max → min',
-    '- → +',
-    'True → False',
-  ]);
-});
+integrationTest(
+  'the Python mutator changes conditions, operators, constants and statements, but not docstrings',
+  () => {
+    const source =
+      'import a\ndef f():\n    """§"""\n    while (a) >= 1 or b == "x":\n        a += max(-a, True)\n';
+    assert.deepEqual(changes(python, source), [
+      '(a) >= 1 or b == "x" → True',
+      '(a) >= 1 or b == "x" → False',
+      '(a) >= 1 or b == "x" → (not ((a) >= 1 or b == "x"))',
+      '(a) >= 1 → False',
+      '>= → >',
+      '>= → ==',
+      '1 → 2',
+      '1 → 0',
+      'or → and',
+      'b == "x" → False',
+      '== → !=',
+      '"x" → "other"',
+      'a += max(-a, True) → pass',
+      '+= → -=',
+      '+= → =',
+      'max → min',
+      '- → +',
+      'True → False',
+    ]);
+  },
+);
 
 test('mutant names ignore line numbers and comments, and number identical lines', () => {
   for (const [above, beside] of [

@@ -73,11 +73,7 @@ class PythonHost implements Host {
         for (const message of messages) check.told(message);
         const output = await this.#deliver(node, JSON.stringify(messages));
         if (typeof output === 'string') {
-          throw new Mistake(
-            keepRunning,
-            'the node goes on reading its input',
-            `it raised ${output}`,
-          );
+          throw new Mistake(keepRunning, 'the node keeps reading its input', `it raised ${output}`);
         }
         return output.map((lines) => lines.map((line) => check.read(line)));
       },

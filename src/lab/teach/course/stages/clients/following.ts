@@ -35,7 +35,7 @@ export async function waitsLongWithoutLeader(scene: Scene): Promise<void> {
   await elect(scene);
   if (!(await scene.until(() => call.answer !== null, longestTimeoutMs))) {
     const expected = `error 11 or the result of ${show(call.request.body)}`;
-    scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+    scene.judge.fail(rules.answerWithoutLeader, expected, 'neither was sent');
   }
   await expectResult(scene, write(9, 3), rules.advanceCommit);
 }
@@ -45,7 +45,7 @@ export async function singleNodeIsAskedEarly(scene: Scene): Promise<void> {
   const call = await scene.call(write(1, 1));
   if (await scene.until(() => call.answer !== null, longestTimeoutMs)) return;
   const expected = `error 11 or the result of ${show(call.request.body)}`;
-  scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+  scene.judge.fail(rules.answerWithoutLeader, expected, 'neither was sent');
 }
 
 export async function forwards(scene: Scene): Promise<void> {
@@ -62,7 +62,7 @@ export async function forwards(scene: Scene): Promise<void> {
 
 export async function keepsClientsApart(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 follows n2. Clients use the same msg_id, and the answers of n2 arrive in reverse order.',
+    'n1 follows n2. Clients use the same msg_id, and the answers from n2 arrive in reverse order.',
   );
   const n2 = scene.peer(2);
   const calls = [
@@ -108,7 +108,7 @@ export async function relaysRefusal(scene: Scene): Promise<void> {
   const isHandled = (): boolean => call.answer !== null || call.forwards.length > 1;
   if (!(await keepLeading(scene, n2, longestTimeoutMs, isHandled))) {
     const expected = `error 11 for the ${show(call.request.body)} of c1`;
-    scene.judge.fail(rules.relayAnswers, expected, 'none came');
+    scene.judge.fail(rules.relayAnswers, expected, 'none was sent');
   }
   await scene.deliver(...serve(scene, n2, call));
 }
@@ -126,7 +126,7 @@ export async function passesOnForPeers(scene: Scene): Promise<void> {
 export async function knowsItsLeader(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation(
-    'n1 has to refuse the first heartbeat of the new leader n2. A heartbeat from the deposed leader n3 follows. A client writes.',
+    'n1 has to refuse the first heartbeat from the new leader n2. A heartbeat from the deposed leader n3 follows. A client writes.',
   );
   await giveLog(scene, n3, scene.past);
   crown(scene, n2, n3.log).add(null);
@@ -173,7 +173,9 @@ export async function keepsTimerForClients(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
   await campaignsDespite(scene, ask, rules.clientsKeepTimer);
 
-  scene.situation('n1 has forwarded writes that were lost. Now it becomes leader, and its log must not contain them.');
+  scene.situation(
+    'n1 has forwarded writes that were lost. Now it becomes leader, and its log must not contain them.',
+  );
   scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry, rules.applyInOrder);
   heal(scene);
   await elect(scene);

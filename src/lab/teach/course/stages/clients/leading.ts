@@ -14,7 +14,7 @@ import { dueMs, patienceMs } from '../scene/timing.ts';
 
 export async function commitsAfterLongWait(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads, and n2 gets a write. Then n1 hears nobody for a minute, until n2 leads and commits the write.',
+    'n1 is the leader, and n2 gets a write. Then n1 receives nothing for a minute, until n2 leads and commits the write.',
   );
   const n2 = scene.peer(2);
   const [call] = await appendAlone(scene, write(1, 1), [n2]);
@@ -29,7 +29,7 @@ export async function commitsAfterLongWait(scene: Scene): Promise<void> {
 }
 
 export async function servesFollowers(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and n2 forwards the requests of its clients.');
+  scene.situation('n1 is the leader, and n2 forwards the requests of its clients.');
   await expectResult(scene, write(1, 7), rules.serveForwarded, 'n2');
   const calls = [await scene.call(cas(1, 0, 8), 'n2'), await scene.call(write(2, 9), 'n2')];
   await expectResults(scene, calls, rules.serveForwarded);
@@ -77,7 +77,7 @@ export async function losesItsEntry(scene: Scene): Promise<void> {
 
 export async function losesToOlderEntry(scene: Scene): Promise<void> {
   scene.situation(
-    "n1 is deposed while a client waits. The new leader commits an entry of an earlier term at the client's index.",
+    "n1 is deposed while a client waits. The new leader commits an entry from an earlier term at the client's index.",
   );
   const n3 = scene.peer(3);
   await rivalCampaigns(scene, n3);
@@ -102,7 +102,7 @@ export async function entryComesBack(scene: Scene): Promise<void> {
   crown(scene, n3, log).add(write(1, 4));
   scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
   await keepLeading(scene, n3, 2 * dueMs);
-  scene.say('n3 crashes. Only n1 has got its entry.');
+  scene.say('n3 crashes. Only n1 has received its entry.');
   crown(scene, n2, n2.log).add(write(2, 5));
   scene.say(`n2 commits an entry of its own, and with it ${show(call.request.body)}.`);
   commit(scene, n2);
@@ -145,7 +145,7 @@ export async function losesToItsTwin(scene: Scene): Promise<void> {
 }
 
 export async function appendsEqualCommands(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and n2 forwards identical cas requests from two clients.');
+  scene.situation('n1 is the leader, and n2 forwards identical cas requests from two clients.');
   const n2 = scene.peer(2);
   await elect(scene);
   await expectResult(scene, write(1, 1), rules.advanceCommit);

@@ -29,7 +29,7 @@ export async function appliesAllAtOnce(scene: Scene): Promise<void> {
   await scene.until(() => isAnswered() || leaderCommitFor(n2) >= index, patienceMs(260));
   if (leaderCommitFor(n2) >= index && !(await scene.until(isAnswered, 2 * dueMs))) {
     const expected = `the result of ${show(write(1, 1))} within 100 ms, because n1 has sent leaderCommit ${index}`;
-    scene.judge.fail(rules.applyInOrder, expected, 'no answer came');
+    scene.judge.fail(rules.applyInOrder, expected, 'no answer was sent');
   }
   await expectResults(scene, [call], rules.advanceCommit);
   await expectResult(scene, cas(230, 130, 0), rules.applyInOrder);
@@ -37,7 +37,7 @@ export async function appliesAllAtOnce(scene: Scene): Promise<void> {
 
 export async function appliesInOrder(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads. Several clients send commands with the same msg_id, and only the last result of n2 arrives.',
+    'n1 is the leader. Several clients send commands with the same msg_id, and only the last response from n2 arrives.',
   );
   const n2 = scene.peer(2);
   n2.isSlow = true;
@@ -53,7 +53,7 @@ export async function appliesInOrder(scene: Scene): Promise<void> {
 }
 
 export async function tellsClientsApart(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. c80 sends the msg_ids 1 and 11, and c801 the msg_id 1.');
+  scene.situation('n1 is the leader. c80 sends the msg_ids 1 and 11, and c801 the msg_id 1.');
   const calls = [
     await scene.call(write(3, 1), 'c80', 1),
     await scene.call(write(3, 2), 'c80', 11),
@@ -63,7 +63,9 @@ export async function tellsClientsApart(scene: Scene): Promise<void> {
 }
 
 export async function servesManyClients(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and 70 clients write at the same time. Most results of n2 get lost.');
+  scene.situation(
+    'n1 is the leader, and 70 clients write at the same time. Most responses from n2 get lost.',
+  );
   const n2 = scene.peer(2);
   n2.isSlow = true;
   const calls: Call[] = [];
@@ -82,7 +84,7 @@ export async function servesManyClients(scene: Scene): Promise<void> {
 
 export async function commitsOlderEntries(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads, and its followers have to refuse its new entry: they lack older ones.',
+    'n1 is the leader, and its followers have to refuse its new entry: they lack older ones.',
   );
   await giveLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
   cut(scene, [scene.peer(2)]);
@@ -95,7 +97,7 @@ export async function commitsOlderEntries(scene: Scene): Promise<void> {
 
 export async function followerWaits(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 has entries of a deposed leader, at indexes that the new leader n3 has committed.',
+    'n1 has entries from a deposed leader, at indexes that the new leader n3 has committed.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, scene.logOf([1, 1, 1]));
@@ -125,7 +127,7 @@ export async function followerWaits(scene: Scene): Promise<void> {
   }
   await append(scene, n3, scene.at(1), scene.at(3));
   await append(scene, n3, scene.at(3));
-  scene.say('A heartbeat and a request of n3 arrive late.');
+  scene.say('A heartbeat and a request from n3 arrive late.');
   await probe(scene, n3, scene.at(4));
   await append(scene, n3, scene.at(4));
   scene.say('To see the map of n1, the grader makes it the leader, and tries a cas on each key.');
@@ -161,7 +163,7 @@ async function followerCommits(
   await probe(scene, n2, scene.at(2));
   for (const peer of scene.peers.slice(1)) peer.link = 'only votes';
   await expectCommitIndex(scene, scene.at(3), rules.followerCommit);
-  scene.say('A result of n2 deposes n1, which then wins again.');
+  scene.say('A response from n2 deposes n1, which then wins again.');
   n2.term = scene.term + 1;
   await expectCommitIndex(scene, scene.at(3), rules.commitNeverFalls);
 }

@@ -44,7 +44,7 @@ export function leaderCommitFor({ last }: Peer): number {
 export async function countsStaggeredFollowers(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(
-    `n1 leads ${size} nodes. A minority stops receiving entries early on, and the results of n2 lag one entry behind.`,
+    `n1 leads ${size} nodes. A minority stops receiving entries early on, and the responses from n2 lag one entry behind.`,
   );
   const n2 = scene.peer(2);
   await elect(scene);
@@ -68,10 +68,10 @@ export async function countsStaggeredFollowers(scene: Scene): Promise<void> {
 }
 
 /**
- * n2 acknowledges a write at once. The result of n3 is delayed, and then n3 is cut off.
+ * n2 acknowledges a write at once. The response from n3 is delayed, and then n3 is cut off.
  *
  * @param meanwhile what happens before that result arrives
- * @returns false if the node goes on leading, and does not answer the client
+ * @returns false if the node keeps leading, and does not answer the client
  */
 async function commitsWithDelayedResult(
   scene: Scene,
@@ -95,14 +95,14 @@ async function commitsWithDelayedResult(
 
 export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads 5 nodes. n2 acknowledges two writes, and one of its old results arrives again. Then n3 acknowledges the first write.',
+    'n1 leads 5 nodes. n2 acknowledges two writes, and one of its old responses arrives again. Then n3 acknowledges the first write.',
   );
   const n2 = scene.peer(2);
   await elect(scene);
   await settle(scene);
   cut(scene, scene.peers.slice(2));
   const old = n2.last.get('AppendEntries')?.message;
-  // A leader may ignore all results but that of its latest request. Then this case proves nothing.
+  // A leader may ignore all responses but that of its latest request. Then this case proves nothing.
   if (!(await commitsWithDelayedResult(scene, write(1, 1), () => scene.pass(dueMs)))) return;
   scene.story.rewind(0);
   const isCommitted = await commitsWithDelayedResult(scene, write(1, 2), async () => {
@@ -114,11 +114,13 @@ export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
   });
   if (isCommitted) return;
   const expected = `the result of ${show(write(1, 2))}, because n1, n2 and n3 have it`;
-  scene.judge.fail(rules.advanceCommit, expected, 'no answer came');
+  scene.judge.fail(rules.advanceCommit, expected, 'no answer was sent');
 }
 
 export async function keepsCommitIndex(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and has committed two writes. Results for the first arrive again.');
+  scene.situation(
+    'n1 is the leader, and has committed two writes. Responses for the first arrive again.',
+  );
   const n2 = scene.peer(2);
   await elect(scene);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
@@ -137,7 +139,7 @@ export async function keepsCommitIndex(scene: Scene): Promise<void> {
     const expected = `leaderCommit ${index}, as before`;
     scene.judge.fail(rules.commitNeverFalls, expected, `it is ${body.leaderCommit}`);
   };
-  scene.say('The results for the first write arrive again.');
+  scene.say('The responses for the first write arrive again.');
   await scene.deliver(...late);
   await scene.pass(dueMs);
   scene.onSent = () => {};
@@ -158,7 +160,9 @@ export async function waitsForMajority(scene: Scene): Promise<void> {
 }
 
 export async function countsWhatWasSent(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. Results for older requests arrive after it has appended an entry.');
+  scene.situation(
+    'n1 is the leader. Responses for older requests arrive after it has appended an entry.',
+  );
   scene.judge.suspect(rules.matchWhatWasSent, rules.commitByMajority, rules.answerAfterCommit);
   await elect(scene);
   await settle(scene);
@@ -169,7 +173,7 @@ export async function countsWhatWasSent(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
 }
 
-/** n1 leads 3 nodes, and only n2 gets the first of two writes. Returns the results of n2. */
+/** n1 leads 3 nodes, and only n2 gets the first of two writes. Returns the responses from n2. */
 async function copyFirstWrite(scene: Scene): Promise<Message[]> {
   await elect(scene);
   await settle(scene);
@@ -179,7 +183,7 @@ async function copyFirstWrite(scene: Scene): Promise<Message[]> {
 }
 
 export async function commitsOnlyTheFirst(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. n2 acknowledges one entry, and misses the next one.');
+  scene.situation('n1 is the leader. n2 acknowledges one entry, and misses the next one.');
   scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   await scene.deliver(...(await copyFirstWrite(scene)).slice(-1));
   await scene.pass(dueMs);
@@ -187,7 +191,7 @@ export async function commitsOnlyTheFirst(scene: Scene): Promise<void> {
 
 export async function countsEntriesOnce(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads. n2 acknowledges the same entry several times, and misses the next one.',
+    'n1 is the leader. n2 acknowledges the same entry several times, and misses the next one.',
   );
   scene.judge.suspect(rules.matchWhatWasSent, rules.commitByMajority, rules.answerAfterCommit);
   const results = await copyFirstWrite(scene);

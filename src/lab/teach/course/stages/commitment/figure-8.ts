@@ -1,4 +1,4 @@
-/** Figure 8 of the paper: the node leads, and a majority has entries of an earlier term. */
+/** Figure 8 of the paper: the node leads, and a majority has entries from an earlier term. */
 
 import * as rules from '../rules/index.ts';
 import { askForVote, elect } from '../scene/elections.ts';
@@ -41,7 +41,9 @@ export async function figure8WithLongLog(scene: Scene): Promise<void> {
 }
 
 export async function figure8WithOneEntry(scene: Scene): Promise<void> {
-  scene.situation('n1 is the leader. Its only uncommitted entry is from the previous term, and n2 has it too.');
+  scene.situation(
+    'n1 is the leader. Its only uncommitted entry is from the previous term, and n2 has it too.',
+  );
   const log = [...scene.log.known, { term: scene.term + 1, command: write(2, 1) }];
   await giveLog(scene, scene.peer(2), log);
   cut(scene, [scene.peer(3)]);
@@ -51,7 +53,9 @@ export async function figure8WithOneEntry(scene: Scene): Promise<void> {
 }
 
 export async function figure8WithNewEntry(scene: Scene): Promise<void> {
-  scene.situation('A majority has the entries from an earlier term, but only n1 has an entry from the current term.');
+  scene.situation(
+    'A majority has the entries from an earlier term, but only n1 has an entry from the current term.',
+  );
   const n2 = await giveLog(scene, scene.peer(2), scene.logOf([1, 2]));
   n2.isSlow = true;
   await elect(scene, [scene.peer(3)]);

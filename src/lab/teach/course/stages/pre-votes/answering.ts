@@ -20,18 +20,28 @@ import {
 
 export async function answersPreVotes(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 has just heard its leader. n3 asks for a pre-vote, with a good log.');
+  scene.situation(
+    'n1 has just heard from its leader. n3 asks for a pre-vote, with an up-to-date log.',
+  );
   n2.term = 2;
   await giveLog(scene, n2, scene.logOf([1, 2]));
   const next = n2.term + 1;
   n3.log = [...n2.log];
-  await expectAnswer(scene, n3, next, rules.protectTheLeader, 'n1 has just heard a leader');
+  await expectAnswer(scene, n3, next, rules.protectTheLeader, 'n1 has just heard from a leader');
   await probe(scene, n2);
   n3.log = scene.logOf([1, 2, 4, 4]);
-  await expectAnswer(scene, n3, next + 5, rules.protectTheLeader, 'n1 has just heard a leader');
+  await expectAnswer(
+    scene,
+    n3,
+    next + 5,
+    rules.protectTheLeader,
+    'n1 has just heard from a leader',
+  );
   n3.log = [...n2.log];
 
-  scene.situation('n1 hears its leader, but has to refuse its entries. n3 asks for a pre-vote.');
+  scene.situation(
+    'n1 hears from its leader, but has to refuse its entries. n3 asks for a pre-vote.',
+  );
   n2.add(null);
   await repeat(scene, () => probe(scene, n2));
   const heardMs = scene.nowMs;
@@ -43,12 +53,12 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
     n3,
     next,
     rules.protectTheLeader,
-    'n1 has heard a leader within 150 ms',
+    'n1 has heard from a leader within 150 ms',
   );
   n2.log.pop();
 
   scene.situation(
-    `n1, with the log ${showLog(n2.log)}, has heard no leader for an election timeout. Others ask for pre-votes.`,
+    `n1, with the log ${showLog(n2.log)}, has heard from no leader for an election timeout. Others ask for pre-votes.`,
   );
   cut(scene, scene.peers);
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
@@ -57,7 +67,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   for (const term of [next - 2, next - 1]) {
     await expectAnswer(scene, n3, term, rules.grantPreVote, `n1 is in term ${n2.term}`);
   }
-  scene.say('A heartbeat of a deposed leader arrives.');
+  scene.say('A heartbeat from a deposed leader arrives.');
   await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: 1 });
   await expectAnswer(scene, n2, next, rules.grantPreVote);
   await expectAnswer(scene, n3, next, rules.preVoteChangesNothing);
@@ -65,7 +75,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await expectVote(scene, n2, next, rules.preVoteChangesNothing);
 
   scene.situation(
-    'n1 has voted for n2, and its timer runs out. n3 asks for a vote in that term, and for a pre-vote.',
+    'n1 has voted for n2, and its timer expires. n3 asks for a vote in that term, and for a pre-vote.',
   );
   scene.judge.suspect(rules.askBeforeCampaigning, rules.oneVotePerTerm);
   await expectPreVotes(scene, next, rules.askBeforeCampaigning);
@@ -78,7 +88,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await campaignsDespite(scene, () => askForPreVote(scene, n3, next + 1));
   await campaignsDespite(scene, () => askForPreVote(scene, n3, next));
 
-  scene.situation('n1 leads. n3 asks for a pre-vote, with a good log.');
+  scene.situation('n1 is the leader. n3 asks for a pre-vote, with an up-to-date log.');
   scene.judge.suspect(rules.countPreVotes, rules.winByMajority);
   answerAsUsual(scene);
   const { term } = await elect(scene);
@@ -86,7 +96,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await expectAnswer(scene, n3, term + 1, rules.protectTheLeader, 'n1 leads');
 
   scene.situation(
-    'n1 leads. n3 has entered a later term, and its refusal of the pre-vote arrives late.',
+    'n1 is the leader. n3 has entered a later term, and its refusal of the pre-vote arrives late.',
   );
   n3.term = term + 2;
   await scene.deliver(refusalOf(n3, n3.term));
@@ -122,7 +132,7 @@ export async function comparesLogs(scene: Scene): Promise<void> {
 }
 
 export async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
-  scene.situation('n1 asks for pre-votes, and gets a snapshot of its leader before the grants.');
+  scene.situation('n1 asks for pre-votes, and gets a snapshot from its leader before the grants.');
   const [n2, n3] = [await giveLog(scene, scene.peer(2), []), scene.peer(3)];
   silence(scene);
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
@@ -132,7 +142,7 @@ export async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
   commit(scene, n2);
   await install(scene, n2, snapshot);
   scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer);
-  await expectNoElection(scene, rules.countPreVotes, 'n1 has heard a leader', async () => {
+  await expectNoElection(scene, rules.countPreVotes, 'n1 has heard from a leader', async () => {
     await scene.deliver(...grants);
     await install(scene, n2, snapshot);
     await expectAnswer(
@@ -140,7 +150,7 @@ export async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
       n3,
       n2.term + 1,
       rules.protectTheLeader,
-      'n1 has just heard a leader',
+      'n1 has just heard from a leader',
     );
   });
 }

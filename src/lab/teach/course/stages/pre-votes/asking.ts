@@ -28,7 +28,9 @@ export async function asksFirst(scene: Scene): Promise<void> {
   for (let round = 0; round < 2; round++)
     await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
 
-  scene.situation('The pre-votes for n1 are delayed, and arrive after a heartbeat of its leader.');
+  scene.situation(
+    'The pre-votes for n1 are delayed, and arrive after a heartbeat from its leader.',
+  );
   scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer, rules.storeEntries);
   for (const peer of peers) peer.isSlow = true;
   heal(scene);
@@ -36,7 +38,7 @@ export async function asksFirst(scene: Scene): Promise<void> {
   await expectNoElection(
     scene,
     rules.countPreVotes,
-    'n1 has heard a leader since it asked',
+    'n1 has heard from a leader since it asked',
     async () => {
       await probe(scene, n2);
       await releaseResults(scene, peers);
@@ -65,11 +67,14 @@ export async function asksFirst(scene: Scene): Promise<void> {
     },
   );
 
-  scene.situation('Of five nodes, only n2 grants the pre-vote. Its result arrives three times.');
+  scene.situation('Of five nodes, only n2 grants the pre-vote. Its response arrives three times.');
   n2.answer = (request) => n2.usualAnswer(request);
   n2.copies = 3;
-  await expectNoElection(scene, rules.countPreVotes, 'only 2 of the 5 nodes agree', () =>
-    scene.pass(longestTimeoutMs),
+  await expectNoElection(
+    scene,
+    rules.countPreVotes,
+    'only 2 of the 5 nodes have granted the pre-vote',
+    () => scene.pass(longestTimeoutMs),
   );
 
   scene.situation('n2 and n3 grant the pre-vote, but nobody votes. Then n1 is cut off again.');
@@ -84,7 +89,7 @@ export async function keepsVotesApart(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   for (const isVoteFirst of [true, false]) {
     scene.situation(
-      'An election of n1 among 5 nodes times out. n2 grants the next pre-vote, and the vote of n3 in that election arrives late.',
+      'An election of n1 among 5 nodes times out. n2 grants the next pre-vote, and the vote from n3 in that election arrives late.',
     );
     answerAsUsual(scene);
     const { term } = await nodeCampaigns(scene);
@@ -95,10 +100,15 @@ export async function keepsVotesApart(scene: Scene): Promise<void> {
     await scene.drain();
     await expectPreVotes(scene, term, rules.askBeforeCampaigning);
     scene.judge.suspect(rules.countPreVotes, rules.winByMajority, rules.stepDown);
-    await expectNoElection(scene, rules.countPreVotes, 'only 2 of the 5 nodes agree', async () => {
-      await scene.deliver(...(isVoteFirst ? [vote, grantOf(n2)] : [grantOf(n2), vote]));
-      await scene.pass(dueMs);
-    });
+    await expectNoElection(
+      scene,
+      rules.countPreVotes,
+      'only 2 of the 5 nodes have granted the pre-vote',
+      async () => {
+        await scene.deliver(...(isVoteFirst ? [vote, grantOf(n2)] : [grantOf(n2), vote]));
+        await scene.pass(dueMs);
+      },
+    );
   }
 }
 
@@ -133,7 +143,9 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
   scene.say('n1 has not voted in that term.');
   await expectVote(scene, n3, term, rules.learnTermFromRefusal);
 
-  scene.situation('n1 learns a later term from a refused pre-vote, passes it on, and crashes.');
+  scene.situation(
+    'n1 learns a later term from a refused pre-vote, uses it in a reply, and crashes.',
+  );
   scene.judge.suspect(rules.saveTerm, ...ofTerm);
   n2.term = term;
   await learn(term + 2);
@@ -143,7 +155,7 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
 }
 
 export async function refusesClients(scene: Scene): Promise<void> {
-  scene.situation('n1 has never heard a leader, and asks for pre-votes. Clients write.');
+  scene.situation('n1 has never heard from a leader, and asks for pre-votes. Clients write.');
   const term = await askForTerm(scene);
   cut(scene, scene.peers);
   await expectPreVotes(scene, term, rules.askBeforeCampaigning);
@@ -153,7 +165,7 @@ export async function refusesClients(scene: Scene): Promise<void> {
 export async function needsMajority(scene: Scene): Promise<void> {
   const { judge, peers, terms } = scene;
   scene.situation(
-    `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat of an earlier term arrive before the deciding pre-vote.`,
+    `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat from an earlier term arrive before the deciding pre-vote.`,
   );
   silence(scene);
   const [n2, last] = [scene.peer(2), scene.peer(judge.size)];
@@ -164,7 +176,7 @@ export async function needsMajority(scene: Scene): Promise<void> {
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   const refusal = refusalOf(last, n2.term);
   const grants = peers.map(grantOf).slice(0, judge.majority - 1);
-  const reason = `only ${judge.majority - 1} of the ${judge.size} nodes agree`;
+  const reason = `only ${judge.majority - 1} of the ${judge.size} nodes have granted the pre-vote`;
   await expectNoElection(scene, rules.countPreVotes, reason, async () => {
     await scene.deliver(...grants.slice(1));
     await scene.deliver(refusal);
@@ -174,6 +186,6 @@ export async function needsMajority(scene: Scene): Promise<void> {
   const count = terms.campaigns.length;
   await scene.deliver(...grants.slice(0, 1));
   if (await scene.until(() => terms.campaigns.length > count, dueMs)) return;
-  const expected = `RequestVote, because ${judge.majority} of the ${judge.size} nodes agree`;
-  judge.fail(rules.countPreVotes, expected, 'none came');
+  const expected = `RequestVote, because ${judge.majority} of the ${judge.size} nodes have granted the pre-vote`;
+  judge.fail(rules.countPreVotes, expected, 'none was sent');
 }

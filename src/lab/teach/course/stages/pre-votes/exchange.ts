@@ -102,7 +102,7 @@ export async function expectAnswer(
   const grants = reasonToRefuse === undefined;
   const ownTerm = scene.terms.shown;
   const answer = await askForPreVote(scene, peer, term);
-  if (answer === null) scene.judge.fail(rule, `PreVoteResult for ${peer.name}`, 'none came');
+  if (answer === null) scene.judge.fail(rule, `PreVoteResult for ${peer.name}`, 'none was sent');
   if (answer['voteGranted'] !== grants) {
     const expected = grants
       ? `a pre-vote for ${peer.name}`

@@ -5,12 +5,12 @@ import type { StageRule } from './rule.ts';
 export const answerClients: StageRule = {
   name: 'answer-clients',
   stage: 1,
-  text: "A node answers each request of a client, with the request's `msg_id` as `in_reply_to`.",
+  text: "A node answers each request from a client, with the request's `msg_id` as `in_reply_to`.",
   harm: 'The client waits until it gives up, and does not know what has happened.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
-    'Does every path end with an answer to the sender, also for a key that has no value?',
+    'Does every path end with an answer to the sender, even for a key that has no value?',
     'A single-node cluster receives no peer messages. It must win its election and commit entries without any.',
   ],
 };
@@ -64,7 +64,7 @@ export const applyInOrder: StageRule = {
   paper: '§5.3',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
-    '`commitIndex` may jump over many entries. Apply all at once, in a loop, also those for which no client waits, and skip no-ops.',
+    '`commitIndex` may jump over many entries. Apply all at once, in a loop, including those for which no client waits, and skip no-ops.',
     'Change the map only when you apply an entry, not when you append it. The entry at `lastApplied` has already been applied.',
   ],
 };
@@ -126,13 +126,13 @@ export const answerWithoutLeader: StageRule = {
 export const clientsKeepTimer: StageRule = {
   name: 'clients-keep-timer',
   stage: 9,
-  text: "A client's request does not restart the election timer.",
+  text: "A client's request does not reset the election timer.",
   harm: 'After the leader has crashed, busy clients keep every follower from campaigning, and none is served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
-    'Does your node restart its timer for every message, or when it forwards one?',
-    'A follower restarts it only for a vote that it grants, and for the leader of its term.',
+    'Does your node reset its timer for every message, or when it forwards one?',
+    'A follower resets it only when it grants a vote or hears from the current leader.',
   ],
 };
 
@@ -179,8 +179,8 @@ export const submitOnce: StageRule = {
 export const answerReads: StageRule = {
   name: 'answer-reads',
   stage: 10,
-  text: 'A leader that reaches a majority answers reads, also when nobody writes.',
-  harm: 'A client that only reads waits for ever.',
+  text: 'A leader that reaches a majority answers reads, even when nobody writes.',
+  harm: 'A client that only reads waits forever.',
   paper: '§8',
   guide: 'guide/05-reads.md#read-index',
   hints: [
@@ -211,7 +211,7 @@ export const noFollowerReads: StageRule = {
   guide: 'guide/05-reads.md#what-a-read-must-see',
   hints: [
     'The leader commits with any majority, so this follower may be missing committed writes.',
-    'Forward a read like a write, also if your map has no such key.',
+    'Forward a read like a write, even if your map has no such key.',
   ],
 };
 
@@ -238,7 +238,7 @@ export const protectTheLease: StageRule = {
   guide: 'guide/09-time.md#leases-where-a-clock-is-trusted',
   hints: [
     'A node that is cut off may campaign at any time. What keeps your followers from voting for it?',
-    'With a lease, a node must ignore RequestVote for the lease duration after it has heard a leader, and after a restart.',
+    'With a lease, a node must ignore RequestVote for the lease duration after it has heard from a leader, and after a restart.',
     'With a read index, count only requests that you sent after the read came. An equal `now` does not prove that order.',
   ],
 };

@@ -10,7 +10,7 @@ export const saveTerm: StageRule = {
   paper: '§5.1',
   guide: 'guide/08-durability.md#three-promises',
   hints: [
-    'Find every place that changes `currentTerm`: requests, results, and your own elections.',
+    'Find every place that changes `currentTerm`: requests, responses, and your own elections.',
     'Read it from `saved` at `init`, after you have set the defaults.',
   ],
 };
@@ -64,7 +64,7 @@ export const saveTogether: StageRule = {
   hints: [
     'The grader has killed the process between two of your saves. What is on disk then?',
     'Put the term and the vote into one `save`, and the log only as it is after the whole change.',
-    'A field that `save` leaves out keeps its old value. Write `votedFor` also when it is null.',
+    'A field that `save` leaves out keeps its old value. Write `votedFor` even when it is null.',
   ],
 };
 
@@ -77,7 +77,7 @@ export const restartAsFollower: StageRule = {
   guide: 'guide/08-durability.md#what-need-not-wait',
   hints: [
     'Save neither your role nor your deadline. `now` begins at 0 again.',
-    'Start the election timer at `init`, also when `saved` is not empty.',
+    'Start the election timer at `init`, even when `saved` is not empty.',
   ],
 };
 

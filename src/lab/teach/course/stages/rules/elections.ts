@@ -5,7 +5,7 @@ import type { StageRule } from './rule.ts';
 export const answerRequests: StageRule = {
   name: 'answer-requests',
   stage: 2,
-  text: 'A node answers every request of a peer, also when it refuses.',
+  text: 'A node answers every request from a peer, even when it refuses.',
   harm: 'The sender cannot tell a refusal from a lost message. It never learns the later term, and clients wait for it.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#an-election',
@@ -19,7 +19,7 @@ export const adoptHigherTerm: StageRule = {
   name: 'adopt-higher-term',
   stage: 2,
   text: 'A node that sees a later term adopts it at once, whether it then accepts the message or not.',
-  harm: 'The node stays in a term that is over. It accepts a deposed leader, and acknowledges writes that get lost.',
+  harm: 'The node stays in a stale term. It accepts a deposed leader, and acknowledges writes that get lost.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -31,7 +31,7 @@ export const adoptHigherTerm: StageRule = {
 export const refuseStaleTerm: StageRule = {
   name: 'refuse-stale-term',
   stage: 2,
-  text: 'A node refuses its vote to a candidate of an earlier term.',
+  text: 'A node refuses its vote to a candidate from an earlier term.',
   harm: "The node has forgotten its vote of that term. A second vote can elect a second leader, and the two overwrite each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
@@ -77,7 +77,7 @@ export const oneVotePerTerm: StageRule = {
   hints: [
     'Do you record the vote when you grant it, and look at the record before you grant one?',
     'Only a later term clears `votedFor`. A message from the same term, a role change or elapsed time must not clear it.',
-    'Compare the whole names: n2 is not n20.',
+    'Compare the full node IDs: n2 is not n20.',
   ],
 };
 
@@ -110,13 +110,13 @@ export const newTermNewVote: StageRule = {
 export const electionTimeout: StageRule = {
   name: 'election-timeout',
   stage: 3,
-  text: 'A follower or candidate begins an election when it has heard no leader for its timeout of 150 to 2,000 ms.',
+  text: 'A follower or candidate starts an election when it has heard from no leader for its timeout of 150 to 2,000 ms.',
   harm: 'Without elections a dead leader is never replaced. With too many, no leader lasts. Either way clients wait.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     "Compare a deadline with `now` at each tick. `now` is in milliseconds, and the grader's clock is the only one that runs.",
-    'The timer runs for followers and for candidates, also for a deposed leader. An election restarts it.',
+    'The timer runs for followers and for candidates, even for a deposed leader. Starting an election resets it.',
   ],
 };
 
@@ -129,7 +129,7 @@ export const campaignInNewTerm: StageRule = {
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
     'What does a candidate do first, before it votes for itself?',
-    'A candidate that times out begins a whole new election. Build the request after you have raised the term.',
+    'A candidate that times out starts a whole new election. Build the request after you have raised the term.',
   ],
 };
 
@@ -149,13 +149,13 @@ export const askEveryone: StageRule = {
 export const randomTimeouts: StageRule = {
   name: 'random-timeouts',
   stage: 3,
-  text: 'A node draws a new random timeout each time, and different nodes draw different ones.',
+  text: 'A node chooses a new random timeout each time, and different nodes choose different ones.',
   harm: 'Candidates that split the vote once split it again and again, and no client is served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
-    'Where do you draw the timeout: once, or whenever the timer restarts?',
-    'Seed your generator once, with `seed` of `init`. Spread the timeouts over many ticks.',
+    'Where do you choose the timeout: once, or whenever the timer is reset?',
+    'Seed your generator once, with the `seed` from `init`. Spread the timeouts over many ticks.',
   ],
 };
 
@@ -203,9 +203,9 @@ export const countCurrentVotes: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#2-a-vote-that-comes-late',
   hints: [
-    'A result may arrive after its election is over. How can you tell?',
-    "Compare the result's term with yours, and begin each election with only your own vote.",
-    'Look at your role, too: a follower counts no votes. A candidate that hears the leader of its term is a follower from then on.',
+    'A response may arrive after its election is over. How can you tell?',
+    "Compare the response's term with yours, and begin each election with only your own vote.",
+    'Look at your role, too: a follower counts no votes. A candidate that hears from the leader of its term is a follower from then on.',
   ],
 };
 
@@ -217,7 +217,7 @@ export const announceVictory: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
-    'Count your own vote, and do not wait for nodes that have not answered. Tell voters apart by their whole names.',
+    'Count your own vote, and do not wait for nodes that have not answered. Tell voters apart by their full node IDs.',
     "A new leader's first AppendEntries needs no entries, and does not wait for a timer.",
   ],
 };
@@ -225,12 +225,12 @@ export const announceVictory: StageRule = {
 export const stepDown: StageRule = {
   name: 'step-down',
   stage: 3,
-  text: 'A candidate that sees a later term, in a request or in a result, becomes a follower.',
+  text: 'A candidate that sees a later term, in a request or in a response, becomes a follower.',
   harm: "The node acts as leader of a stale term, or of a term that it did not win, and overwrites the real leader's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
-    'Results carry a term, too. Do you look at it?',
+    'Responses carry a term, too. Do you look at it?',
     'A later term changes three things: the term, the vote and the role. A follower counts no votes.',
   ],
 };
@@ -238,7 +238,7 @@ export const stepDown: StageRule = {
 export const voteRestartsTimer: StageRule = {
   name: 'vote-restarts-timer',
   stage: 3,
-  text: 'A node restarts its election timer when it grants a vote.',
+  text: 'A node resets its election timer when it grants a vote.',
   harm: 'The node campaigns against the node that it has just elected, and clients wait for another election.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
@@ -251,12 +251,12 @@ export const voteRestartsTimer: StageRule = {
 export const refusalKeepsTimer: StageRule = {
   name: 'refusal-keeps-timer',
   stage: 3,
-  text: 'A node does not restart its election timer for a candidate that it refuses, or for a deposed leader.',
+  text: 'A node does not reset its election timer for a candidate that it refuses, or for a deposed leader.',
   harm: 'A node that cannot win keeps the others from campaigning, and no client is served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
-    'List the places that restart your timer. Is one of them reached before you know whether you accept the message?',
+    'List the places that reset your timer. Is one of them reached before you know whether you accept the message?',
     'A follower resets the timer only when it grants a vote or hears from the current leader. Seeing a later term is not enough.',
     'Compute the new deadline from `now`. If you add to the old deadline, repeated resets push it far into the future.',
   ],
@@ -284,7 +284,7 @@ export const leaderKeepsLeading: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     'Which roles have an election timer?',
-    'A late vote or a message of an earlier term changes nothing for a leader.',
+    'A late vote or a message from an earlier term changes nothing for a leader.',
   ],
 };
 
@@ -304,20 +304,20 @@ export const acceptLeader: StageRule = {
 export const heartbeatRestartsTimer: StageRule = {
   name: 'heartbeat-restarts-timer',
   stage: 4,
-  text: 'Every AppendEntries of the current leader restarts the election timer, even if it fails the consistency check.',
+  text: 'Every AppendEntries of the current leader resets the election timer, even if it fails the consistency check.',
   harm: 'The node deposes a healthy leader, and clients wait for an election.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
-    'Which paths through your handler reach the line that restarts the timer?',
-    'Restart it right after the check of the term, before you look at the log or at `entries`.',
+    'Which paths through your handler reach the line that resets the timer?',
+    'Reset it right after checking the term, before you look at the log or at `entries`.',
   ],
 };
 
 export const refuseStaleLeader: StageRule = {
   name: 'refuse-stale-leader',
   stage: 4,
-  text: 'A node refuses AppendEntries of an earlier term, and changes nothing because of it.',
+  text: 'A node refuses AppendEntries from an earlier term, and changes nothing because of it.',
   harm: "Accepting a deposed leader's request overwrites acknowledged writes. Stepping down for it interrupts an election or a healthy leader, and clients wait.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
@@ -330,7 +330,7 @@ export const refuseStaleLeader: StageRule = {
 export const candidateYields: StageRule = {
   name: 'candidate-yields',
   stage: 4,
-  text: 'A candidate that hears the leader of its own term becomes a follower.',
+  text: 'A candidate that hears from the leader of its own term becomes a follower.',
   harm: 'The node acts as if its term had no leader. It refuses the winner or keeps campaigning, while its clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
@@ -343,13 +343,13 @@ export const candidateYields: StageRule = {
 export const leaderStepsDown: StageRule = {
   name: 'leader-steps-down',
   stage: 4,
-  text: 'A leader that sees a later term, in a request or in a result, becomes a follower, and restarts its election timer.',
-  harm: 'If it goes on leading, it overwrites the writes of the real leader. If it campaigns at once, it deposes that leader, and clients wait.',
+  text: 'A leader that sees a later term, in a request or in a response, becomes a follower, and resets its election timer.',
+  harm: 'If it keeps leading, it overwrites the writes of the real leader. If it campaigns at once, it deposes that leader, and clients wait.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
-    'Look at the term of every result, before you look at `success`.',
+    'Look at the term of every response, before you look at `success`.',
     'A later term also changes the role. Do you check the role before sending heartbeats?',
-    'Your election deadline is from before you won. Restart the timer when you step down.',
+    'Your election deadline is from before you won. Reset the timer when you step down.',
   ],
 };

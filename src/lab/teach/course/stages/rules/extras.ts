@@ -40,7 +40,7 @@ export const sendSnapshot: StageRule = {
   guide: 'guide/06-snapshots.md#sending-a-snapshot',
   hints: [
     'Compare `nextIndex` with the index of your snapshot before each request.',
-    'What do `matchIndex` and `nextIndex` become when the result arrives?',
+    'What do `matchIndex` and `nextIndex` become when the response arrives?',
   ],
 };
 
@@ -74,7 +74,7 @@ export const keepChunksApart: StageRule = {
 export const refuseStaleSnapshot: StageRule = {
   name: 'refuse-stale-snapshot',
   stage: 13,
-  text: 'A node answers an InstallSnapshot of an earlier term with its own term, and changes nothing.',
+  text: 'A node answers an InstallSnapshot from an earlier term with its own term, and changes nothing.',
   harm: 'A deposed leader deletes entries that the current leader has counted.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
@@ -84,13 +84,13 @@ export const refuseStaleSnapshot: StageRule = {
 export const snapshotHasTerm: StageRule = {
   name: 'snapshot-has-term',
   stage: 13,
-  text: 'InstallSnapshot and its result change terms, roles and the election timer as AppendEntries and its result do.',
+  text: 'InstallSnapshot and its response change terms, roles and the election timer as AppendEntries and its response do.',
   harm: 'A follower that is catching up deposes its leader, or a deposed leader fails to step down.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
     'Do InstallSnapshot and InstallSnapshotResult reach the code that adopts a later term?',
-    'Become a follower and restart the timer before you look at the index: a late copy comes from the leader, too.',
+    'Become a follower and reset the timer before you look at the index: a late copy comes from the leader, too.',
   ],
 };
 
@@ -98,11 +98,11 @@ export const deleteConflictingLog: StageRule = {
   name: 'delete-conflicting-log',
   stage: 13,
   text: "When it installs a snapshot, a follower discards its whole log unless the log contains the snapshot's last index with the same term.",
-  harm: 'Entries of a deposed leader stay behind the snapshot. When the node leads, it commits them.',
+  harm: 'Entries of a deposed leader stay after the snapshot. When the node leads, it commits them.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'Your log may be longer than the snapshot, and still conflict with it. What becomes of the entries behind it?',
+    'Your log may be longer than the snapshot, and still conflict with it. What becomes of the entries after it?',
     'Compare `lastIncludedTerm` with the term of your entry at `lastIncludedIndex`, before you change either.',
   ],
 };
@@ -138,7 +138,7 @@ export const indexesGoOn: StageRule = {
   name: 'indexes-go-on',
   stage: 13,
   text: "Compaction does not change log indexes. The snapshot's index and term are used in place of the last deleted entry.",
-  harm: 'A node with an old log wins an election, or entries land at a wrong index. Writes get lost.',
+  harm: 'A node with an outdated log wins an election, or entries land at a wrong index. Writes get lost.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#a-state-instead-of-a-history',
   hints: [
@@ -152,7 +152,7 @@ export const indexesGoOn: StageRule = {
 export const saveSnapshot: StageRule = {
   name: 'save-snapshot',
   stage: 13,
-  text: 'A node saves a snapshot with the shortened log before it answers, and restores both after a restart.',
+  text: 'A node saves a snapshot with the compacted log before it answers, and restores both after a restart.',
   harm: 'The writes in the snapshot are lost in a crash.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
@@ -165,7 +165,7 @@ export const saveSnapshot: StageRule = {
 export const askBeforeCampaigning: StageRule = {
   name: 'ask-before-campaigning',
   stage: 14,
-  text: 'When its timer runs out, a node keeps its term and its vote, and sends every peer a PreVote for the term of its next election.',
+  text: 'When its timer expires, a node keeps its term and its vote, and sends every peer a PreVote for the term of its next election.',
   harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that clears its vote can elect a second leader.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
@@ -178,13 +178,13 @@ export const askBeforeCampaigning: StageRule = {
 export const countPreVotes: StageRule = {
   name: 'count-pre-votes',
   stage: 14,
-  text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard a leader since. A pre-vote does not count as a vote.',
+  text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard from a leader since. A pre-vote does not count as a vote.',
   harm: 'A minority deposes a healthy leader, or no leader is elected.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Track granted pre-votes in a separate set from votes.',
-    'Forget the set when you hear a leader, or when your term changes.',
+    'Forget the set when you hear from a leader, or when your term changes.',
     'During the pre-vote you are not a candidate. Ignore delayed votes from your previous election.',
     'Reset the election timer when you send PreVote, and count grants until it expires.',
   ],
@@ -232,12 +232,12 @@ export const grantPreVote: StageRule = {
 export const protectTheLeader: StageRule = {
   name: 'protect-the-leader',
   stage: 14,
-  text: 'A node refuses a pre-vote while it leads, or has just heard a leader.',
+  text: 'A node refuses a pre-vote while it leads, or has just heard from a leader.',
   harm: 'One node with a bad link deposes a healthy leader again and again.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
-    'Remember when you last heard a leader.',
+    'Remember when you last heard from a leader.',
     'A leader receives no heartbeats, so check for the leader role separately.',
   ],
 };

@@ -58,7 +58,7 @@ export const describeOwnLog: StageRule = {
   name: 'describe-own-log',
   stage: 5,
   text: "`prevLogIndex` and `prevLogTerm` identify the leader's entry just before `entries`.",
-  harm: 'Followers refuse for ever, or store commands at wrong indexes. Clients wait, or see different data on different nodes.',
+  harm: 'Followers refuse forever, or store commands at wrong indexes. Clients wait, or see different data on different nodes.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
@@ -75,7 +75,7 @@ export const leaderAppendOnly: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-log-matching-property',
   hints: [
-    "An old entry keeps its term for ever, on a follower and in a later leader's messages.",
+    "An old entry keeps its term forever, on a follower and in a later leader's messages.",
     'Is this entry the one that you stored at this index as a follower? Check the bounds of your slices.',
   ],
 };
@@ -88,7 +88,7 @@ export const resendLostEntries: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
-    'What do you send this follower at the next heartbeat, if no result has come?',
+    'What do you send this follower at the next heartbeat, if no response has come?',
     'Advance `nextIndex` past the entries of the successful request, not to the end of your log. If you advance it when sending, a refusal must move it back.',
   ],
 };
@@ -110,12 +110,12 @@ export const restWhenIdle: StageRule = {
   name: 'rest-when-idle',
   stage: 5,
   text: 'A leader sends only heartbeats to a follower that has its whole log.',
-  harm: 'An idle cluster sends needless messages. If each result causes another request, they pile up until clients time out.',
+  harm: 'An idle cluster sends needless messages. If each response causes another request, they pile up until clients time out.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
-    'What does your leader send when a result arrives?',
-    'After a success, send again at once only if this follower still lacks entries.',
+    'What does your leader send when a response arrives?',
+    'After a successful response, send again at once only if this follower still lacks entries.',
   ],
 };
 
@@ -154,7 +154,7 @@ export const deleteOnlyConflicts: StageRule = {
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'A short request or a heartbeat may arrive after a longer one.',
-    'Do not cut the log at `prevLogIndex`, or at the end of the request. Truncate only where two terms differ, and not when you step down.',
+    'Do not truncate the log at `prevLogIndex`, or at the end of the request. Truncate only where two terms differ, and not when you step down.',
   ],
 };
 
@@ -188,12 +188,12 @@ export const backUp: StageRule = {
 export const surviveLateResults: StageRule = {
   name: 'survive-late-results',
   stage: 6,
-  text: 'A leader brings every follower up to date, even if results come twice, late or out of order.',
+  text: 'A leader brings every follower up to date, even if responses come twice, late or out of order.',
   harm: 'The leader loses track of a follower, which never catches up. If this happens to several followers, no write is committed.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
-    'What does your handler do if it gets the same result twice?',
+    'What does your handler do if it gets the same response twice?',
     'On success, compute `nextIndex` from the matching request instead of incrementing it. Never decrease it below 1.',
   ],
 };
@@ -206,9 +206,9 @@ export const ignoreOldResults: StageRule = {
   paper: '§5.1',
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
-    'A peer refuses an old request with its own term, which may be your present one. So the term of the result is not enough.',
-    'Remember the term of each request by its `msg_id`. Ignore a result if that term is over, if you do not know the request, or if you have another role now.',
-    'The optional fields of such a result may be missing, or name an index that your log no longer has.',
+    'A peer refuses an old request with its own term, which may be your current one. So the term of the response is not enough.',
+    'Remember the term of each request by its `msg_id`. Ignore a response if that term is over, if you do not know the request, or if you have another role now.',
+    'The optional fields of such a response may be missing, or name an index that your log no longer has.',
   ],
 };
 
@@ -234,7 +234,7 @@ export const voteForUpToDate: StageRule = {
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
     'A shorter log is more up to date if its last term is later. An equal log is good enough.',
-    'Compare `lastLogTerm` with the term of your last entry, and not with `currentTerm`. Compare numbers, not texts.',
+    'Compare `lastLogTerm` with the term of your last entry, and not with `currentTerm`. Compare numbers, not strings.',
   ],
 };
 
@@ -245,7 +245,10 @@ export const refusalKeepsVote: StageRule = {
   harm: 'A candidate that cannot win spoils the election for one that can, and clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
-  hints: ['When do you set `votedFor`?', 'Set it only when you grant the vote, after the log check.'],
+  hints: [
+    'When do you set `votedFor`?',
+    'Set it only when you grant the vote, after the log check.',
+  ],
 };
 
 export const commitByMajority: StageRule = {
@@ -257,21 +260,21 @@ export const commitByMajority: StageRule = {
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
     'Count the nodes whose `matchIndex` reaches the index, and yourself. Of 4 or 5 nodes you need 3.',
-    '`matchIndex` begins at 0, and only a success raises it. Counting results counts a duplicate twice.',
-    'If you sort the indexes, sort them as numbers: as texts, 10 comes before 9.',
+    '`matchIndex` begins at 0, and only a successful response raises it. Counting responses counts a duplicate twice.',
+    'If you sort the indexes, sort them as numbers: as strings, 10 comes before 9.',
   ],
 };
 
 export const matchWhatWasSent: StageRule = {
   name: 'match-what-was-sent',
   stage: 8,
-  text: 'A success acknowledges the entries of the request that it answers, and no later ones.',
+  text: 'A successful response acknowledges the entries of the request that it answers, and no later ones.',
   harm: 'The leader counts a copy that does not exist, and acknowledges a write that can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'Your log and `nextIndex` may have changed since you sent that request.',
-    'Use `prevLogIndex` plus the number of entries of that very request, or the `matchIndex` of the result.',
+    'Use `prevLogIndex` plus the number of entries of that very request, or the `matchIndex` of the response.',
     'Two requests may carry the same entries. If you add their number to `nextIndex` or `matchIndex`, you count them twice.',
   ],
 };
@@ -285,7 +288,7 @@ export const countCurrentResults: StageRule = {
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
     'Which state from your previous leadership remains when you win again?',
-    'Set every `matchIndex` to 0 when you win, and ignore results of earlier terms.',
+    'Set every `matchIndex` to 0 when you win, and ignore responses from earlier terms.',
   ],
 };
 
@@ -306,14 +309,14 @@ export const advanceCommit: StageRule = {
   name: 'advance-commit',
   stage: 8,
   text: 'A leader commits an entry of its term once a majority has it, tells the followers, and answers the client.',
-  harm: 'Clients wait for ever, or as long as one node is down.',
+  harm: 'Clients wait forever, or as long as one node is down.',
   paper: '§5.3',
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
     'Count yourself, and do not wait for all followers. When you search for an index to commit, skip over entries from earlier terms.',
-    'After each success, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
+    'After each successful response, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
     'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
-    'If it fails only from index 10 on, you compare or sort indexes as texts.',
+    'If it fails only from index 10 on, you compare or sort indexes as strings.',
   ],
 };
 

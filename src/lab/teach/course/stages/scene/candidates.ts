@@ -10,7 +10,9 @@ export interface Comparison {
   readonly better: readonly Entry[][];
 }
 
-/** Each of the node's logs extends the previous one. The first is `scene.past`, which may be wholly in a snapshot. */
+/**
+ * Each of the node's logs extends the previous one. The first is `scene.initialLog`, which may be wholly in a snapshot.
+ */
 export function comparisonsOf(scene: Scene): Comparison[] {
   const { past } = scene;
   const logsOf = (...logs: number[][]): Entry[][] => logs.map((terms) => scene.logOf(terms));

@@ -38,13 +38,13 @@ export function noAnswer(scene: Scene, peer: Peer, type: string): never {
   scene.judge.fail(
     rules.answerRequests,
     `${type}Result for ${peer.name}, with the msg_id of its request as in_reply_to`,
-    'none came within 100 ms',
+    'none was sent within 100 ms',
   );
 }
 
 /**
  * The peer campaigns in a new term, which the node must adopt. A node may ignore candidates for an
- * election timeout after it has heard a leader, so the peer tries that long.
+ * election timeout after it has heard from a leader, so the peer tries that long.
  *
  * @param mustGrant the rule that a refusal breaks, if any
  * @returns the term
@@ -85,7 +85,7 @@ export function hasMovedOn(scene: Scene, term: number): boolean {
   return (scene.terms.campaigns.at(-1)?.term ?? 0) > term;
 }
 
-/** Waits until the node begins an election, and has asked every peer. */
+/** Waits until the node starts an election, and has asked every peer. */
 export async function nodeCampaigns(scene: Scene): Promise<Campaign> {
   const { judge, terms, peers } = scene;
   const count = terms.campaigns.length;
@@ -99,7 +99,7 @@ export async function nodeCampaigns(scene: Scene): Promise<Campaign> {
     return judge.fail(
       repeats ? rules.campaignInNewTerm : rules.electionTimeout,
       `RequestVote in a new term, after at most 2,000 ms without a leader`,
-      repeats ? `${judge.id} stayed in term ${terms.shown}` : 'none came',
+      repeats ? `${judge.id} stayed in term ${terms.shown}` : 'none was sent',
     );
   }
   const notAsked = (): Peer | undefined =>
@@ -120,7 +120,7 @@ export function voteOf(peer: Peer, voteGranted = true, laterTerm?: number): Mess
   return answerTo(request, { type: 'RequestVoteResult', term, voteGranted });
 }
 
-/** Lets `voters` vote for the node until it leads. The story shows this as one remark. */
+/** Lets `voters` vote for the node until it leads. The trace summarizes this in one line. */
 export async function elect(
   scene: Scene,
   voters: readonly Peer[] = scene.peers,
@@ -161,7 +161,7 @@ export async function repeat(
   return holds();
 }
 
-/** The node must begin an election, or a pre-vote, although it keeps getting a request. */
+/** The node must start an election, or a pre-vote, although it keeps getting a request. */
 export async function campaignsDespite(
   scene: Scene,
   ask: () => Promise<unknown>,
@@ -174,7 +174,7 @@ export async function campaignsDespite(
   if (await repeat(scene, ask, hasTried)) return;
   scene.judge.fail(
     rule,
-    'an election after at most 2,000 ms, in which no leader was heard and no vote was granted',
+    'an election after at most 2,000 ms, in which no leader sent a heartbeat and no vote was granted',
     'none began, while a request came every 50 ms',
   );
 }
@@ -185,12 +185,12 @@ export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): P
   if (campaign.term > term) return campaign;
   return scene.judge.fail(
     rule,
-    `an election in a term after ${term}, which ${scene.judge.id} has been told of`,
+    `an election in a term after ${term}, which ${scene.judge.id} has learned of`,
     `it asked for votes in term ${campaign.term}`,
   );
 }
 
-/** The node leads for longer than any election timeout. The story shows this as one remark. */
+/** The node leads for longer than any election timeout. The trace summarizes this in one line. */
 export async function leadForLong(scene: Scene): Promise<void> {
   await elect(scene);
   const start = scene.story.length;
@@ -226,13 +226,13 @@ function noVictory({ judge }: Scene, campaign: Campaign): never {
   return judge.fail(
     rules.announceVictory,
     `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, including its own`,
-    'none came',
+    'none was sent',
   );
 }
 
 /**
  * The node has voted for n2 in an earlier term. Now n3 and then n2 ask at the same time. The node may refuse both
- * because it still hears a leader, so only a vote for n2 is wrong.
+ * because it still hears from a leader, so only a vote for n2 is wrong.
  */
 export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];

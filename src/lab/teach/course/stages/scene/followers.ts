@@ -33,7 +33,7 @@ function patienceOf(scene: Scene): number {
   return patienceMs(2 * scene.log.entries.length + 4);
 }
 
-/** A client sends a command, and must get its result. The watchers judge the result. */
+/** A client sends a command, and must get its result. The watchers check the result. */
 export async function expectResult(
   scene: Scene,
   command: Body,
@@ -71,7 +71,7 @@ function resultOfCall(scene: Scene, { request, answer }: Call, rule: Rule): Body
   return scene.judge.fail(
     rule,
     `the result of ${show(request.body)} for ${request.src}${reason}`,
-    answer === null ? 'no answer came' : `it got ${show(answer)}`,
+    answer === null ? 'no answer was sent' : `it got ${show(answer)}`,
   );
 }
 
@@ -83,7 +83,7 @@ export async function propose(scene: Scene, command: Body): Promise<Call> {
   return scene.judge.fail(
     rules.replicateCommands,
     `AppendEntries with ${show(command)}`,
-    isRefused(call) ? `the client got ${show(call.answer)}` : 'none came',
+    isRefused(call) ? `the client got ${show(call.answer)}` : 'none was sent',
   );
 }
 
@@ -110,7 +110,9 @@ export async function expectCopies(
 export async function expectRest(scene: Scene, peer: Peer): Promise<void> {
   const { name } = peer;
   const { judge } = scene;
-  scene.situation('n1 leads. Its followers have its whole log, and no client sends anything.');
+  scene.situation(
+    'n1 is the leader. Its followers have its whole log, and no client sends anything.',
+  );
   await scene.pass(longestTimeoutMs);
   scene.story.rewind(0);
   let count = 0;
@@ -141,7 +143,7 @@ export async function settle(scene: Scene): Promise<void> {
   scene.story.rewind(start);
 }
 
-/** Delays the next results of these peers, and lets the node's later messages to them get lost. */
+/** Delays the next responses of these peers, and lets the node's later messages to them get lost. */
 export async function holdResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
   for (const peer of peers) peer.isSlow = true;
   await scene.until(() => peers.every(({ held }) => held.length > 0), dueMs);
@@ -149,17 +151,17 @@ export async function holdResults(scene: Scene, peers: readonly Peer[]): Promise
   cut(
     scene,
     peers,
-    `The results of ${namesOf(peers)} are delayed, and all further messages get lost.`,
+    `The responses from ${namesOf(peers)} are delayed, and all further messages get lost.`,
   );
 }
 
 /** Delivers the results that were delayed. */
 export async function releaseResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
-  scene.say(`The delayed results of ${namesOf(peers)} arrive.`);
+  scene.say(`The delayed responses from ${namesOf(peers)} arrive.`);
   await scene.deliver(...peers.flatMap(({ held }) => held.splice(0)));
 }
 
-/** The peer gets one write in several requests, and misses the next write. Its results are held. */
+/** The peer gets one write in several requests, and misses the next write. Its responses are held. */
 export async function missNextWrite(scene: Scene, peer: Peer, next: Body): Promise<void> {
   const first = write(4, 1);
   peer.isSlow = true;

@@ -14,7 +14,7 @@ export async function expectForward(scene: Scene, leader: Peer, call: Call): Pro
   await scene.until(() => call.forwards.length > 0 || call.answer !== null, dueMs);
   const dest = call.forwards[0]?.dest;
   if (dest === leader.name) return;
-  const answer = call.answer === null ? 'nothing came' : `the client got ${show(call.answer)}`;
+  const answer = call.answer === null ? 'nothing was sent' : `the client got ${show(call.answer)}`;
   scene.judge.fail(
     rules.forwardToLeader,
     `${show(call.request.body)} for the leader ${leader.name}`,
@@ -56,7 +56,7 @@ export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promi
   scene.judge.fail(
     rules.relayAnswers,
     `${show(call.result)} for ${src}, the answer of ${leader.name} to ${show(body)}`,
-    call.answer === null ? 'none came' : `it got ${show(call.answer)}`,
+    call.answer === null ? 'none was sent' : `it got ${show(call.answer)}`,
   );
 }
 
@@ -91,7 +91,7 @@ export async function expectNoLeader(scene: Scene, key: number): Promise<void> {
   const command = ignored()?.request.body;
   if (command !== undefined) {
     const expected = `error 11 for ${show(command)}, or that the request is forwarded to n2`;
-    judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+    judge.fail(rules.answerWithoutLeader, expected, 'neither was sent');
   }
   await keepLeading(scene, n2, dueMs);
   await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)));

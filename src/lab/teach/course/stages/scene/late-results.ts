@@ -15,11 +15,11 @@ import { dueMs, patienceMs } from './timing.ts';
 
 type RequestType = 'RequestVote' | 'AppendEntries' | 'InstallSnapshot' | 'PreVote';
 
-/** The node's role when the results arrive. */
+/** The node's role when the responses arrive. */
 type Role = 'follows' | 'campaigns' | 'leads' | 'has been restarted and leads';
 
 interface Form {
-  /** A request is `stale` if it reaches the peer only in the node's present term. */
+  /** A request is `stale` if it reaches the peer only in the node's current term. */
   readonly verdict: 'accepted' | 'refused' | 'stale';
   readonly hasOptionalFields: boolean;
 }
@@ -68,13 +68,13 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
   const { peers, judge } = scene;
   const n2 = scene.peer(2);
   scene.situation(
-    `n1 sends ${type} to its 6 peers. The results arrive only in a later term, when n1 ${role}.`,
+    `n1 sends ${type} to its 6 peers. The responses arrive only in a later term, when n1 ${role}.`,
   );
   for (const peer of peers) peer.log = [];
   await giveLog(scene, n2, scene.logOf([1, 1, 1, 1, 1, 1]));
   const requests = await unansweredRequests(scene, type);
   n2.term = Number(requests.at(-1)?.body['term'] ?? n2.term);
-  scene.say(`n1 has sent ${type} with term ${n2.term}, and has got no result.`);
+  scene.say(`n1 has sent ${type} with term ${n2.term}, and has received no result.`);
   crown(scene, n2, scene.logOf([1])).add(null);
   scene.say('n2 appends a no-op, which replaces the last entries of n1.');
   await append(scene, n2, scene.at(1));
@@ -89,9 +89,9 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
   });
   judge.suspect(rules.ignoreOldResults, keepRunning, indexFromOne, ...before(7));
   scene.say(
-    `The results arrive. n6 and n7 have got the request only in term ${term}, and refuse it.`,
+    `The responses arrive. n6 and n7 have received the request only in term ${term}, and refuse it.`,
   );
-  // One at a time, so that the story ends with the result at which the node crashes.
+  // One at a time, so that the trace ends with the response at which the node crashes.
   for (const result of results) await scene.deliver(result);
 
   if (campaign !== null) {

@@ -28,7 +28,7 @@ export function commit(scene: Scene, leader: Peer, index: number = leader.log.le
   scene.clients.review();
 }
 
-/** The leader's request for the entries behind index `after`, up to index `upTo`. */
+/** The leader's request for the entries after index `after`, up to index `upTo`. */
 export function appendEntries(leader: Peer, after: number, upTo: number): BodyOf<'AppendEntries'> {
   return {
     type: 'AppendEntries',
@@ -42,7 +42,7 @@ export function appendEntries(leader: Peer, after: number, upTo: number): BodyOf
 }
 
 /**
- * The leader sends the entries behind index `after`. The node must accept them exactly if it has
+ * The leader sends the entries after index `after`. The node must accept them exactly if it has
  * the entry at that index.
  *
  * @returns whether it has accepted them
@@ -136,7 +136,7 @@ export async function keepLeading(
   return holds();
 }
 
-/** The leader sends heartbeats for a minute. The story shows this as one remark. */
+/** The leader sends heartbeats for a minute. The trace summarizes this in one line. */
 export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<void> {
   const start = scene.story.length;
   await scene.passLongWait(async () => {
@@ -147,7 +147,7 @@ export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<vo
   scene.say(`${leader.name} has sent heartbeats for a minute.`);
 }
 
-/** The leader commits its whole log, and gives the node time to apply it. The story keeps only a remark. */
+/** The leader commits its whole log, and gives the node time to apply it. The trace summarizes this in one line. */
 export async function letApply(scene: Scene, leader: Peer): Promise<void> {
   const start = scene.story.length;
   commit(scene, leader);

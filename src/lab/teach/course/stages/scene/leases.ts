@@ -32,12 +32,12 @@ async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
  * @param isRestarted whether the voter is restarted after it has answered its leader
  */
 export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promise<void> {
-  scene.situation('n1 hears a leader, and then n3 asks for its vote.');
+  scene.situation('n1 hears from a leader, and then n3 asks for its vote.');
   const waitMs = await loyaltyMs(scene, isRestarted);
   const when = waitMs === 0 ? 'right' : `${waitMs} ms`;
   const restarted = isRestarted ? ' and was restarted' : '';
   scene.situation(
-    `As a follower, n1 has granted a vote ${when} after it heard its leader${restarted}. Now n1 leads 5 nodes, and n4 and n5 do the same for n3.`,
+    `As a follower, n1 has granted a vote ${when} after it heard from its leader${restarted}. Now n1 leads 5 nodes, and n4 and n5 do the same for n3.`,
   );
   const n3 = scene.peer(3);
   const voters = scene.peers.slice(2);
@@ -47,7 +47,7 @@ export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promis
   cut(scene, [n3]);
   await scene.pass(maxLeaseMs);
   scene.story.rewind(0);
-  scene.say('In the map of n1, key 1 has the value 1. n3 is cut off, and its timer runs out.');
+  scene.say('In the map of n1, key 1 has the value 1. n3 is cut off, and its timer expires.');
   await holdResults(scene, voters);
   if (waitMs > 0) await scene.pass(waitMs + tickMs);
   await releaseResults(scene, voters);

@@ -23,12 +23,12 @@ export class Peer {
   link: 'up' | 'down' | 'only heartbeats' | 'only votes' = 'up';
   /** The peer automatically grants votes in terms above this one. In other terms, only the test case responds. */
   votesAfterTerm: number = Number.POSITIVE_INFINITY;
-  /** Whether its results go to `held`, until the check delivers them. */
+  /** Whether its responses go to `held`, until the check delivers them. */
   isSlow = false;
-  /** How often each of its results arrives. */
+  /** How often each of its responses arrives. */
   copies = 1;
   readonly held: Message[] = [];
-  /** The node's last message of each type, also if it was lost. */
+  /** The node's last message of each type, even if it was lost. */
   readonly last: Map<string, { readonly message: Message; readonly atMs: number }> = new Map();
   /** Answers a request, or returns null. A check may put its own function here. */
   answer: (request: Body) => Body | null = (request) => this.usualAnswer(request);

@@ -100,7 +100,7 @@ export class Scene {
     return this.past.length + number;
   }
 
-  /** A log of `past`, followed by entries with these terms. */
+  /** A log of `initialLog`, followed by entries with these terms. */
   logOf(terms: readonly number[]): Entry[] {
     return [...this.past, ...logOf(terms)];
   }
@@ -130,7 +130,7 @@ export class Scene {
     this.judge.forgetSuspects();
   }
 
-  /** Adds a remark to the story. */
+  /** Adds a remark to the trace. */
   say(text: string): void {
     this.story.add({ kind: 'remark', atMs: this.nowMs, text });
   }
@@ -207,7 +207,7 @@ export class Scene {
     }
   }
 
-  /** Delivers the answers that are under way, so that none arrives after the next step. */
+  /** Delivers the answers that are in flight, so that none arrives after the next step. */
   async drain(): Promise<void> {
     await this.deliver(...this.#underWay.splice(0));
   }

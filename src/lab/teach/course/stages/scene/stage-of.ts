@@ -11,7 +11,7 @@ export interface Check extends Omit<Setting, 'stage'> {
   readonly cases: readonly Case[];
 }
 
-/** Returns the first failure, or null. The rules of stages after `stage` are not watched. */
+/** Returns the first failure, or null. The rules of stages after `stage` are not enforced. */
 export async function playChecks(
   program: Program,
   stage: number,

@@ -18,7 +18,7 @@ interface Line {
 
 export class Story {
   readonly #lines: Line[] = [];
-  /** Each request of a client and each forwarded copy, including those that the story has dropped. */
+  /** Each request from a client and each forwarded copy, including those that the trace has dropped. */
   readonly #requests: { readonly happening: Happening; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
@@ -27,7 +27,7 @@ export class Story {
     return this.#lines.length;
   }
 
-  /** Forgets what has happened since the story had this length. */
+  /** Forgets what has happened since the trace had this length. */
   rewind(length: number): void {
     this.#lines.splice(length);
     this.#lastOnLink.clear();
@@ -60,7 +60,7 @@ export class Story {
    * Returns the trace without repeated messages. Each message is drawn as taking one millisecond.
    *
    * @param others peers whose messages do not matter
-   * @param verdict the story shows each request that this text names
+   * @param verdict the trace shows each request that this text names
    */
   tell(others: readonly string[], verdict: string): Happening[] {
     const matters = ({ src, dest }: Message): boolean =>

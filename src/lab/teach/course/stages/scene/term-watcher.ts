@@ -7,7 +7,7 @@ import type { Judge } from './judge.ts';
 import { type Body, type BodyOf, is, isOfLeader, termOf } from './messages.ts';
 import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './timing.ts';
 
-/** A request that the node has got. */
+/** A request that the node has received. */
 export interface Asked {
   readonly body: Body;
   readonly atMs: number;
@@ -35,10 +35,10 @@ export class TermWatcher {
   /** The latest term that it has been sent. */
   offered = 0;
   readonly campaigns: Campaign[] = [];
-  /** When the node last heard a leader or started, unless it has voted since. */
+  /** When the node last heard from a leader or started, unless it has voted since. */
   #heardLeaderMs: number | null = 0;
   readonly #votes = new Map<number, string>();
-  /** The last message that had to restart the election timer. */
+  /** The last message that had to reset the election timer. */
   #restart: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
   /** The term of the node's last PreVote. */
   #proposed = 0;

@@ -32,7 +32,7 @@ interface Pair {
 /** The node leads, and takes two snapshots of a map. Returns null if it sends them whole. */
 async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
   scene.situation(
-    `n1 leads, and sends a snapshot of ${keyCount} keys to n5 and n6. Before n6 has it, n1 compacts again.`,
+    `n1 is the leader, and sends a snapshot of ${keyCount} keys to n5 and n6. Before n6 has it, n1 compacts again.`,
   );
   const [n5, n6, n7] = [scene.peer(5), scene.peer(6), scene.peer(7)];
   const voters = scene.peers.slice(0, 3);
@@ -91,7 +91,9 @@ async function assembles(
   text: string,
   chunks: readonly Body[],
 ): Promise<void> {
-  scene.situation(`n1 gets ${text}. The leader sends the whole snapshot again. Then n1 leads.`);
+  scene.situation(
+    `n1 gets ${text}. The leader sends the whole snapshot again. Then n1 becomes leader.`,
+  );
   const isFirst = chunks.at(-1)?.['lastIncludedIndex'] === pair.first.log.length;
   const snapshot = isFirst ? pair.first : pair.second;
   const n2 = crown(scene, scene.peer(2), snapshot.log);

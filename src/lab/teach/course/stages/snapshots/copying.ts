@@ -60,7 +60,7 @@ async function installsAged(scene: Scene, aged: Aged, origin: Origin): Promise<v
   const snapshot = aged.get(origin);
   if (snapshot === undefined || snapshot.log.length === 0) return;
   scene.situation(
-    `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). Only then has it sent the snapshot. n1 gets it, and the entries behind it. Then n1 leads.`,
+    `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). Only then has it sent the snapshot. n1 gets it, and the entries after it. Then n1 becomes leader.`,
   );
   scene.judge.suspect(rules.installSnapshot, ...ofLog);
   const n2 = crown(scene, scene.peer(2), [...snapshot.log, ...notTwice.slice(snapshot.log.length)]);

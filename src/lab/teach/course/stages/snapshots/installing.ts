@@ -1,4 +1,4 @@
-/** Cases in which the node installs another process's snapshot, of `pastLog` and two writes of a later term. */
+/** Cases in which the node installs another process's snapshot, of `edgeCaseLog` and two writes of a later term. */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -42,7 +42,7 @@ import {
 
 export type Installing = (scene: Scene, snapshot: Snapshot) => Promise<void>;
 
-/** A log of this length that shares only `pastLog` with the snapshot. */
+/** A log of this length that shares only `edgeCaseLog` with the snapshot. */
 function conflicting(length: number): Entry[] {
   return [...pastLog, ...logOf(Array(length - pastLog.length).fill(1))];
 }
@@ -59,7 +59,9 @@ async function replacesItsLog(scene: Scene, snapshot: Snapshot): Promise<void> {
   await probe(scene, n3);
   await campaignsDespite(scene, () => install(scene, n2, snapshot));
 
-  scene.situation("The leader's snapshot conflicts with the longer log of n1. Then n1 leads.");
+  scene.situation(
+    "The leader's snapshot conflicts with the longer log of n1. Then n1 becomes leader.",
+  );
   judge.suspect(rules.installSnapshot, rules.answerRequests, ...ofLog);
   judge.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm);
   commit(scene, crown(scene, n2, snapshot.log));
@@ -70,7 +72,7 @@ async function replacesItsLog(scene: Scene, snapshot: Snapshot): Promise<void> {
 }
 
 async function savesSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
-  scene.situation('n1 crashes after it has acknowledged a snapshot. Then it leads.');
+  scene.situation('n1 crashes after it has acknowledged a snapshot. Then it becomes leader.');
   const n2 = crown(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
   let results = 0;
@@ -119,7 +121,7 @@ async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void
   }
 
   scene.situation(
-    'n1 compacts its log. An older snapshot and old entries arrive late, also after a restart. Then n1 leads.',
+    'n1 compacts its log. An older snapshot and old entries arrive late, before and after a restart. Then n1 becomes leader.',
   );
   scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
   await letApply(scene, n2);
@@ -139,7 +141,7 @@ async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void
 async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   const end = snapshot.log.length;
   scene.situation(
-    `n1 has a snapshot up to index ${end}, and two entries of a deposed leader. The requests of the new leader begin inside the snapshot. Then n1 leads.`,
+    `n1 has a snapshot up to index ${end}, and two entries from a deposed leader. The requests of the new leader begin inside the snapshot. Then n1 becomes leader.`,
   );
   const n2 = crown(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
@@ -200,7 +202,7 @@ function installsOver(
 
 async function installsTwice(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 gets a snapshot of two no-ops, applies write(1, 1), and gets a snapshot with write(1, 2). The entry behind that is replaced later. Then n1 leads.',
+    'n1 gets a snapshot of two no-ops, applies write(1, 1), and gets a snapshot with write(1, 2). The entry after that is replaced later. Then n1 becomes leader.',
   );
   const commands = [null, null, write(1, 1), write(1, 2), write(2, 1)];
   const log = commands.map((command) => ({ term: 1, command }));
@@ -221,7 +223,7 @@ async function installsTwice(scene: Scene): Promise<void> {
 
 async function installsOverItsMap(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
-    'n1 installs a snapshot of its first entry, and then a later one. Then it leads.',
+    'n1 installs a snapshot of its first entry, and then a later one. Then it becomes leader.',
   );
   const n2 = crown(scene, scene.peer(2), snapshot.log);
   scene.judge.suspect(rules.installSnapshot, ...ofLog);
@@ -263,7 +265,9 @@ async function savesInstalledWithLog(scene: Scene, snapshot: Snapshot): Promise<
 async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const ofRoles = [rules.heartbeatRestartsTimer, rules.stepDown, rules.leaderStepsDown];
-  scene.situation('The results of n1 get lost, so the leader n2 sends nothing but its snapshot.');
+  scene.situation(
+    'The responses from n1 get lost, so the leader n2 sends nothing but its snapshot.',
+  );
   scene.judge.suspect(rules.snapshotHasTerm, ...ofRoles);
   commit(scene, crown(scene, n2, snapshot.log));
   await repeat(scene, () => install(scene, n2, snapshot));
@@ -286,7 +290,7 @@ async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void>
   await scene.pass(maxLeaseMs);
   await askForVote(scene, n3, n2.term);
 
-  scene.situation('n1 has voted for n2. It gets a snapshot of n3 in a later term, and crashes.');
+  scene.situation('n1 has voted for n2. It gets a snapshot from n3 in a later term, and crashes.');
   scene.judge.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm, ...ofTerm);
   await install(scene, crown(scene, n3, n3.log), snapshot);
   await scene.restart();
@@ -296,7 +300,7 @@ async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void>
 
 async function keepsClientsInDoubt(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is deposed while two clients wait. The snapshot of the new leader n2 has the first write, and not the second.',
+    'n1 is deposed while two clients wait. The snapshot from the new leader n2 has the first write, and not the second.',
   );
   const n2 = scene.peer(2);
   await elect(scene);

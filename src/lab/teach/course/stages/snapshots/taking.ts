@@ -26,7 +26,7 @@ import { expectEnd, expectMap, fetchSnapshot, receiveSnapshot, type Snapshot } f
 /** Records the node's snapshot in `snapshot`, for the cases that install one. */
 export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
-    'n1 leads, and is told to compact its log. Then n3, whose log is empty, comes back.',
+    'n1 is the leader, and is told to compact its log. Then n3, whose log is empty, comes back.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, pastLog);
@@ -64,7 +64,7 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
 
 export async function compactsAgainAndAgain(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is told to compact before anything is committed, and then gets entries of terms 1 to 4. It compacts twice after index 2, and after the indexes 5 and 6. Then it leads.',
+    'n1 is told to compact before anything is committed, and then gets entries of terms 1 to 4. It compacts twice after index 2, and after the indexes 5 and 6. Then it becomes leader.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.judge.suspect(rules.takeSnapshot, ...ofLog, rules.acceptLeader);
@@ -94,7 +94,7 @@ export async function compactsAgainAndAgain(scene: Scene): Promise<void> {
 }
 
 export async function savesSnapshotWithLog(scene: Scene): Promise<void> {
-  scene.situation('n1 has entries behind those that it compacts, and crashes at its first save.');
+  scene.situation('n1 has entries after those that it compacts, and crashes at its first save.');
   const n2 = crown(scene, scene.peer(2), pastLog);
   await letApply(scene, n2);
   for (const key of [1, 2]) n2.add(write(key, 1));
@@ -138,7 +138,7 @@ function delayLastResult(peer: Peer): void {
 
 export async function confirmsNoReadLate(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads, and the result of its snapshot for n3 is delayed. n2 and n3 elect n2, which commits a write. Then a client reads at n1.',
+    'n1 is the leader, and the response to its snapshot for n3 is delayed. n2 and n3 elect n2, which commits a write. Then a client reads at n1.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   cut(scene, [n3]);
@@ -161,7 +161,7 @@ export async function confirmsNoReadLate(scene: Scene): Promise<void> {
 
 export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads, with a snapshot up to index 10. n3 has 9 entries, n4 has a different entry at index 9, and n5 has none.',
+    'n1 is the leader, with a snapshot up to index 10. n3 has 9 entries, n4 has a different entry at index 9, and n5 has none.',
   );
   const [n2, n3, n4, n5] = [scene.peer(2), scene.peer(3), scene.peer(4), scene.peer(5)];
   scene.judge.suspect(rules.indexesGoOn, ...ofLog);
@@ -176,7 +176,7 @@ export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
   await scene.until(() => n5.held.length > 0, patienceMs(10));
 
   scene.situation(
-    'n5 has installed the snapshot up to index 10. Before its result arrives, twice, n1 commits more and compacts again.',
+    'n5 has installed the snapshot up to index 10. Before its response arrives, twice, n1 commits more and compacts again.',
   );
   await expectResult(scene, write(1, 2), rules.indexesGoOn);
   await compact(scene);
@@ -189,7 +189,9 @@ export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
 }
 
 export async function learnsTermFromResult(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and only the result of its InstallSnapshot has a later term.');
+  scene.situation(
+    'n1 is the leader, and only the response to its InstallSnapshot has a later term.',
+  );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await letApply(scene, await giveLog(scene, n2, logOf([1])));
   await compact(scene);

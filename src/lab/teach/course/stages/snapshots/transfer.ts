@@ -39,7 +39,9 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
         scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
       }
       firstMs = scene.nowMs;
-      scene.say(`This snapshot gets lost${lossMs > 0 ? `, and so do all retries for ${lossMs} ms` : ''}.`);
+      scene.say(
+        `This snapshot gets lost${lossMs > 0 ? `, and so do all retries for ${lossMs} ms` : ''}.`,
+      );
     } else if (offset === 0 && scene.nowMs >= firstMs + lossMs) isLost = false;
     if (isLost) return null;
     chunks.set(offset, request);

@@ -7,7 +7,7 @@ export interface NodeProcess {
    * Hands messages to the node, and waits until it has finished with each.
    *
    * @returns for each message, what the node has sent and saved because of it, in order
-   * @throws RuleViolation when the process crashes, hangs, floods, or writes something else than a message
+   * @throws RuleViolation when the process crashes, hangs, floods, or writes something other than a message
    */
   deliver(messages: readonly Message[]): Promise<Message[][]>;
   /** Kills the process. */

@@ -3,7 +3,7 @@
 import { element } from '../../../observe/pages/browser/parts/data.ts';
 import { formatFragment, type Place, parseFragment } from './address.ts';
 import { renderMembers, renderRequests } from './captions.ts';
-import { renderCard } from './card.ts';
+import { type CardState, renderCard } from './card.ts';
 import { ClusterView } from './cluster-view.ts';
 import { cutLinks, nextMove } from './commands.ts';
 import { type Controlled, Controls } from './controls.ts';
@@ -293,7 +293,7 @@ export class Theatre implements Controlled, Pointed {
   }
 
   #renderWords(): void {
-    const state = {
+    const state: CardState = {
       playbill: this.#playbill,
       isOwn: this.#leftAt !== null,
       following: this.#playbill === null ? null : this.#programme.next(this.#playbill.path),

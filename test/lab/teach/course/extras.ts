@@ -52,7 +52,7 @@ export const withSnapshots: readonly Replacement[] = [
   ],
   ['this.log.at(-1)?.term ?? 0', 'this.log.entries.at(-1)?.term ?? this.snapshot.term'],
   after('Then they agree up to there.', 'if (prevLogIndex >= this.snapshot.index)'),
-  before('      // Keep what agrees', 'if (index <= this.snapshot.index) continue;'),
+  before('      // Keep matching entries', 'if (index <= this.snapshot.index) continue;'),
   before(
     "      case 'read':",
     `case 'compact':

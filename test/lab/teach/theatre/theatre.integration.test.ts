@@ -133,7 +133,7 @@ for (const [at, { path, title }] of guides.entries()) {
 }
 
 deepTest(
-  'a step back shows the earlier state, and a step forward the later one again',
+  'the Back and Next buttons of the theatre restore the earlier and later states',
   { skip },
   () =>
     visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {

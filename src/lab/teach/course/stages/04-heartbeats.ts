@@ -41,7 +41,7 @@ async function keepsVoteAsFollower(scene: Scene): Promise<void> {
   await askForVote(scene, n3, n2.term);
 
   scene.situation(
-    'n1 has voted for n2. It hears from the leader n3 of a later term, and then both candidates.',
+    'n1 has voted for n2. It hears from n3, the leader of a later term. Then n3 and n2 request its vote in that term.',
   );
   await probe(scene, crown(scene, n3, []));
   await expectNoOldVote(scene, n3.term, rules.newTermNewVote);

@@ -116,7 +116,7 @@ export const electionTimeout: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     "Compare a deadline with `now` at each tick. `now` is in milliseconds, and the grader's clock is the only one that runs.",
-    'The timer runs for followers and for candidates, even for a deposed leader. Starting an election resets it.',
+    'The timer runs for followers and for candidates, including a deposed leader. Starting an election resets it.',
   ],
 };
 
@@ -155,7 +155,7 @@ export const randomTimeouts: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     'Where do you choose the timeout: once, or whenever the timer is reset?',
-    'Seed your generator once, with the `seed` from `init`. Spread the timeouts over many ticks.',
+    'Seed your generator once, with the `seed` from `init`. Use a range that is at least 100 ms wide.',
   ],
 };
 

@@ -74,7 +74,7 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
   await giveLog(scene, n2, scene.logOf([1, 1, 1, 1, 1, 1]));
   const requests = await unansweredRequests(scene, type);
   n2.term = Number(requests.at(-1)?.body['term'] ?? n2.term);
-  scene.say(`n1 has sent ${type} with term ${n2.term}, and has received no result.`);
+  scene.say(`n1 has sent ${type} with term ${n2.term}, and has received no response.`);
   crown(scene, n2, scene.logOf([1])).add(null);
   scene.say('n2 appends a no-op, which replaces the last entries of n1.');
   await append(scene, n2, scene.at(1));

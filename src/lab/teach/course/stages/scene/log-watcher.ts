@@ -70,7 +70,7 @@ export class LogWatcher {
 
   /**
    * A follower may answer a request that begins among its committed entries with its commit index,
-   * and store nothing, as etcd's does. Returns that index if entries after it are left to send.
+   * and store nothing, as etcd does. Returns that index if entries after it are left to send.
    */
   restAfter(
     { prevLogIndex, entries }: BodyOf<'AppendEntries'>,

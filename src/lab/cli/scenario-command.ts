@@ -72,7 +72,7 @@ function play(file: string, trace: string | null): boolean {
  * Refuses a script in which a command is indented: indented lines are read as traces, and would be
  * skipped. No line of a trace begins like a command, except `tick 3:`.
  *
- * @throws ScriptFault when there is no command, or an indented one
+ * @throws ScriptError when there is no command, or an indented one
  */
 function demandCommands({ path, lines, text }: Scenario): void {
   if (lines.every(({ step }) => step === null)) {

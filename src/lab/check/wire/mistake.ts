@@ -17,7 +17,7 @@ export interface Rule {
   readonly harm: string;
   /** The section of the paper, such as `§5.2`, or null if the paper does not have the rule. */
   readonly paper: string | null;
-  /** The page and section that explain the rule, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
+  /** The page and section that explain the rule, below docs/learn: `guide/02-terms-and-elections.md#an-election`. */
   readonly guide: string;
   /** Hints, from general to specific. None contains solution code. */
   readonly hints: readonly string[];

@@ -35,7 +35,11 @@ export class MomentView {
   constructor(onChosen: (atMs: number) => void, pageOf: (node: string) => string | null) {
     this.#pageOf = pageOf;
     this.#slider.step = '50';
-    this.#slider.addEventListener('input', () => onChosen(this.#slider.valueAsNumber));
+    this.#slider.addEventListener('input', () => {
+      // The end of the range is seldom a multiple of the step.
+      const { valueAsNumber: atMs, step, max } = this.#slider;
+      onChosen(atMs + Number(step) > Number(max) ? Number(max) : atMs);
+    });
     this.#story.addEventListener('click', ({ target }) => {
       if (target instanceof HTMLButtonElement) onChosen(Number(target.value));
     });

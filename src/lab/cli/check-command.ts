@@ -12,7 +12,12 @@ import type { WorkloadDefinition } from '../check/workloads/workload-definition.
 import { judgeRecorded } from '../run/bench/judge-run.ts';
 import { type BenchResults, readBenchResults } from '../run/recorded/bench-results.ts';
 import { RunFiles } from '../run/recorded/files.ts';
-import { readHistoryEvents } from '../run/recorded/history-events.ts';
+import {
+  type HistoryText,
+  historyFromLog,
+  parseHistoryText,
+  rebuiltHistoryNote,
+} from '../run/recorded/maelstrom-log.ts';
 import { RunFault } from '../run/recorded/run-fault.ts';
 import { workloadIn } from '../run/recorded/workload-in.ts';
 import { aboutClients } from './about-clients.ts';
@@ -22,9 +27,9 @@ import { figuresLines, parseConsistencyModels, parseWorkload } from './workload-
 export const checkHelp = `Usage: raftwright check FILE [flags]
 
 Checks a recorded history against the guarantees of its workload. For lin-kv: are reads, writes and
-compare-and-sets linearizable? FILE is a history.jsonl of the bench, or a history.edn or history.txt
-of Jepsen or Maelstrom. The format is detected from the content, not from the name. docs/testing/bench.md
-describes the formats and what is checked for each workload.
+compare-and-sets linearizable? FILE is a history.jsonl from raftwright test, or a history.edn,
+history.txt or jepsen.log from Jepsen or Maelstrom. The format is detected from the content.
+docs/testing/bench.md describes the formats and what is checked for each workload.
 
   -w, --workload NAME             the workload of the history; default: the one in results.json in
                                   the same directory, or else detected from the operations
@@ -64,7 +69,8 @@ export function checkCommand(args: readonly string[]): number {
   if (file === undefined || positionals.length > 1) {
     throw new UsageError('check takes one file; see raftwright check --help');
   }
-  const text = read(file);
+  const history = readHistoryText(file);
+  const { text } = history;
   const results = resultsBeside(file, values.workload !== undefined);
   const told = values.workload ?? results?.options?.workload;
   const workload = told === undefined ? workloadIn(text) : parseWorkload(told);
@@ -76,11 +82,21 @@ export function checkCommand(args: readonly string[]): number {
   try {
     return workload === linKv
       ? checkRegisters(text, { ...values, strict })
-      : checkOther(workload, text, { results, asked });
+      : checkOther(workload, history, { results, asked });
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
     throw new UsageError(`${file} is not a history of ${workload.name}: ${error.message}`);
   }
+}
+
+/** Prints a note if the file is a Jepsen log. */
+function readHistoryText(file: string): HistoryText {
+  const text = read(file);
+  const rebuilt = historyFromLog(text);
+  if (rebuilt === null) return { text, isPartial: false };
+  if (rebuilt.isPartial) print('The run was interrupted, so its history is incomplete.');
+  print(rebuiltHistoryNote);
+  return rebuilt;
 }
 
 function read(file: string): string {
@@ -94,7 +110,7 @@ function read(file: string): string {
 
 /** Names the history file when `path` is a directory that has one. */
 function historyIn(path: string): string {
-  const names = ['history.jsonl', 'history.edn', 'history.txt'];
+  const names = ['history.jsonl', 'history.edn', 'history.txt', 'jepsen.log'];
   const name = names.find((it) => existsSync(join(path, it)));
   return name === undefined ? '' : `; its history is ${join(path, name)}`;
 }
@@ -118,10 +134,10 @@ interface Beside {
 
 function checkOther(
   workload: WorkloadDefinition,
-  text: string,
+  history: HistoryText,
   { results, asked }: Beside,
 ): number {
-  const { events, lines, clients } = readHistoryEvents(text, workload.functions);
+  const { events, lines, clients } = parseHistoryText(history, workload.functions);
   const { nodes = [], concurrency = 1, consistencyModels = [] } = results?.options ?? {};
   const models = asked.length > 0 ? asked : consistencyModels;
   const context = { nodes, concurrency, strict: false, consistencyModels: models };

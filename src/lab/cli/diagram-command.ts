@@ -1,7 +1,7 @@
 /** `raftwright diagram`: draws the messages of a run as a space-time diagram. */
 
 import { existsSync, realpathSync, writeFileSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { messageOf } from '../../common/message-of.ts';
@@ -59,6 +59,9 @@ function nameOf(path: string): string {
 function render(files: readonly string[], title: string): string {
   try {
     const paths = files.flatMap(tracesAt);
+    if (paths.length === 0 && files.some((path) => existsSync(join(path, 'jepsen.log')))) {
+      throw new UsageError('a Maelstrom run has no message trace; use raftwright report instead');
+    }
     const { header, events } = withoutPlaces(mergeTraces(paths.map(readPlacedTrace)));
     return renderDiagram({ title, header, events, links: [] });
   } catch (error) {

@@ -29,8 +29,9 @@ says how to read them.
 DIR is the directory of a run of raftwright test, such as store/latest, with history.jsonl,
 results.json, trace.jsonl and trace/; or of a run of Maelstrom, of any workload, with history.edn,
 results.edn, jepsen.log and node-logs/. If DIR has several runs, the newest is used. The history is
-checked again; a warning is printed if Maelstrom's verdict differs. For an aborted run, the pages
-show what its files contain. The report also shows the metrics that nodes have left in node-metrics/.
+checked again; a warning is printed if Maelstrom's verdict differs. If Maelstrom was interrupted,
+the history is rebuilt from jepsen.log, and the verdict is invalid or unknown. The report also shows
+the metrics that the nodes wrote to node-metrics/.
 
       --output DIR        where the pages are written; default: the directory of the run
       --openmetrics FILE  also write the nodes' metrics as OpenMetrics with timestamps, for

@@ -182,7 +182,7 @@ test('a run of Maelstrom that broke off gets what can be drawn; without its log 
   const { status, stdout } = report(crashed);
   assert.equal(status, 2, stdout);
   const text = pageText(crashed);
-  assert.match(text, /unknown .*results\.edn is missing: Maelstrom did not come to its end/);
+  assert.match(text, /unknown .*results\.edn is missing: the run was interrupted/);
   assert.match(text, /What any protocol could have answered is not known/);
   assert.match(text, /n2 \| n0 n1 n3 n4 \(partition\)/, 'nobody said which shape');
   assert.equal(dataOf(crashed).lanes.length, 5, 'nodes are known by their logs');

@@ -50,8 +50,8 @@ export class RunFiles {
     if (!existsSync(path)) return '';
     const file = openSync(path, 'r');
     try {
-      const buffer = Buffer.alloc(bytes);
-      return buffer.toString('utf8', 0, readSync(file, buffer, 0, bytes, 0));
+      const buffer = Buffer.alloc(Math.min(bytes, statSync(path).size));
+      return buffer.toString('utf8', 0, readSync(file, buffer, 0, buffer.length, 0));
     } catch (error) {
       throw new RunFault(`${path} cannot be read: ${(error as Error).message}`);
     } finally {

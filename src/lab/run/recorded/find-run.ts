@@ -4,6 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isBenchRun } from './bench-run.ts';
 import { RunFiles } from './files.ts';
+import { hasLoggedHistory } from './maelstrom-log.ts';
 import { isMaelstromRun } from './maelstrom-run.ts';
 
 export interface FoundRun {
@@ -30,7 +31,7 @@ function isRun(directory: string): boolean {
 
 function hasHistory(directory: string): boolean {
   const files = new RunFiles(directory);
-  return files.has('history.jsonl') || files.has('history.edn');
+  return files.has('history.jsonl') || files.has('history.edn') || hasLoggedHistory(files);
 }
 
 /** Both stores are `WORKLOAD/TIME`, with links such as `latest`, which lead to a run that is there. */

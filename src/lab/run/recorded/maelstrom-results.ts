@@ -54,7 +54,7 @@ export function opinionOf(
   const ofRun = verdictIn(at(results ?? undefined, 'valid?'));
   if (results === null) {
     const path = files.path('results.edn');
-    reasons.push(`${path} is missing: Maelstrom did not come to its end. This is what it left.`);
+    reasons.push(`${path} is missing: the run was interrupted before Maelstrom reached a verdict.`);
   }
   if (judgement === null) {
     reasons.push(`${files.path('history.edn')} is missing or empty: there is nothing to judge.`);

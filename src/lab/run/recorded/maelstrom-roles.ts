@@ -28,7 +28,7 @@ export function loggedRoles(
         .map(({ fromMs }): TraceEvent => ({ kind: 'crash', timeMs: fromMs, node })),
     ])
     // Nodes still hold elections while Maelstrom stops them, one after the other.
-    .filter(({ timeMs }) => timeMs < durationMs)
+    .filter(({ timeMs }) => events.length === 0 || timeMs < durationMs)
     .sort((a, b) => a.timeMs - b.timeMs);
   const spans = new RoleSpans();
   for (const change of changes) spans.note(change);

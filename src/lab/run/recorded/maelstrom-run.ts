@@ -26,7 +26,13 @@ import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { judgeRecorded } from '../bench/judge-run.ts';
 import { byNumber, type RunFiles } from './files.ts';
-import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
+import type { RecordedHistory } from './history-events.ts';
+import {
+  type HistoryText,
+  parseHistoryText,
+  readLoggedHistory,
+  rebuiltHistoryNote,
+} from './maelstrom-log.ts';
 import { factsOf, messagesIn, opinionOf, readResults } from './maelstrom-results.ts';
 import { loggedRoles } from './maelstrom-roles.ts';
 import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
@@ -41,23 +47,30 @@ export function isMaelstromRun(files: RunFiles): boolean {
 export function readMaelstromRun(files: RunFiles): RunRecord {
   const results = readResults(files);
   const test = readMaelstromTest(files);
-  const text = files.text('history.edn') ?? '';
-  const workload = maelstromWorkload(test.workload, files, text);
+  const history = findHistory(files);
+  const workload = maelstromWorkload(test.workload, files, history.text);
   const models = test.consistencyModels.filter((it) => workload.consistencyModels.includes(it));
-  const { events, lines } = readHistory(files, text, workload);
+  const { events, lines } = readHistory(history, workload);
   const nodes = test.nodes ?? nodesIn(files, events);
-  const judgement = judgeAgain(workload, { events, lines }, { ...test, nodes, models }, files);
+  const judgement = judgeAgain(
+    workload,
+    { events, lines },
+    { ...test, nodes, models },
+    history.path,
+  );
   const operations = judge(events, nodes, test, workload, models);
   const judged = operations.filter((it): it is JudgedOperation => 'attainability' in it);
   const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
   const statistics = computeStatistics(events, noMessages, workload.functions);
   const of = nodes.length === 0 ? '' : `: ${plural(nodes.length, 'node')}`;
+  const opinion = opinionOf(results, judgement, workload, files);
   const record = recordOfHistory({
-    ...opinionOf(results, judgement, workload, files),
+    ...opinion,
+    reasons: history.isRebuilt ? [...opinion.reasons, rebuiltHistoryNote] : opinion.reasons,
     title: `${workload.name} under Maelstrom${of}`,
     facts: [...test.facts, ...factsOf(results, judgement)],
     nodes,
-    leastDurationMs: 1000 * (test.timeLimitSeconds ?? 0),
+    leastDurationMs: history.isPartial ? 0 : 1000 * (test.timeLimitSeconds ?? 0),
     events,
     operations,
     statistics: {
@@ -88,14 +101,31 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
     ],
   });
   if (test.zeroMs === null) return record;
-  return { ...record, roles: loggedRoles(files, record, test.zeroMs) };
+  const roles = loggedRoles(files, record, test.zeroMs);
+  const roleEndsMs = [...roles.values()].map((spans) => spans.at(-1)?.toMs ?? 0);
+  return { ...record, roles, durationMs: Math.max(record.durationMs, ...roleEndsMs) };
+}
+
+interface HistoryFile extends HistoryText {
+  readonly path: string;
+  readonly isRebuilt: boolean;
+}
+
+/** Reads `history.edn`, or falls back to `jepsen.log`. The text is empty if neither has events. */
+function findHistory(files: RunFiles): HistoryFile {
+  const text = files.text('history.edn') ?? '';
+  const isMissing = text.trim() === '';
+  const rebuilt = isMissing ? readLoggedHistory(files) : null;
+  return rebuilt === null
+    ? { text, isPartial: isMissing, path: files.path('history.edn'), isRebuilt: false }
+    : { ...rebuilt, path: files.path('jepsen.log'), isRebuilt: true };
 }
 
 type Told = Pick<RecordedHistory, 'events' | 'lines'>;
 
-function readHistory(files: RunFiles, text: string, { name, functions }: WorkloadDefinition): Told {
-  if (text.trim() === '') return { events: [], lines: [] };
-  return orSayWhere(files, name, () => readHistoryEvents(text, functions));
+function readHistory(history: HistoryFile, { name, functions }: WorkloadDefinition): Told {
+  if (history.text.trim() === '') return { events: [], lines: [] };
+  return orSayWhere(history.path, name, () => parseHistoryText(history, functions));
 }
 
 /** Null when clients have done nothing. */
@@ -110,7 +140,7 @@ function judgeAgain(
     readonly nodes: readonly string[];
     readonly models: readonly string[];
   },
-  files: RunFiles,
+  path: string,
 ): WorkloadResult | null {
   if (events.every(({ process }) => process === 'nemesis')) return null;
   const context = {
@@ -120,15 +150,14 @@ function judgeAgain(
     strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };
-  return orSayWhere(files, workload.name, () => judgeRecorded(workload, events, context, lines));
+  return orSayWhere(path, workload.name, () => judgeRecorded(workload, events, context, lines));
 }
 
-function orSayWhere<T>(files: RunFiles, workload: string, act: () => T): T {
+function orSayWhere<T>(path: string, workload: string, act: () => T): T {
   try {
     return act();
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
-    const path = files.path('history.edn');
     throw new RunFault(`${path} is no history of ${workload}: ${error.message}`);
   }
 }

@@ -1,0 +1,109 @@
+/**
+ * Rebuilds the history of a Maelstrom run from `jepsen.log`. An interrupted run has no `history.edn`.
+ *
+ * A Jepsen worker logs an invocation before it sends the request, and a completion only after it has passed it to the
+ * scheduler. Each logged interval therefore contains the real one. A consistency violation in the rebuilt history is
+ * real, but operations that were sequential may appear concurrent, which can hide a violation.
+ */
+
+import { EdnError, readEdn } from '../../check/checker/edn.ts';
+import type { RunFiles } from './files.ts';
+import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
+
+export interface HistoryText {
+  readonly text: string;
+  /** Whether the history ends before the workload did. */
+  readonly isPartial: boolean;
+}
+
+/** Shown with every verdict on a rebuilt history. */
+export const rebuiltHistoryNote =
+  'The history was rebuilt from jepsen.log. Jepsen may log a completion late, so a violation in this history is real, but a violation can be missed.';
+
+/** `2026-12-27 00:29:22,719{GMT} INFO [jepsen worker 0] jepsen.util: MESSAGE`. Nodes' output has another logger. */
+const linePattern = /^(\S+) ([\d:]+),(\d{3})\S*\s+\w+\s+\[jepsen [^\]]*\] jepsen\.[\w.]+: (.*)$/s;
+const eventPattern = /^(\d+|:nemesis)\t(:(?:invoke|ok|fail|info))\t([^\t]+)\t([^\t]+)(?:\t(.*))?$/s;
+const startMessage = 'Relative time begins now';
+
+/** The first operation follows the test's options and the startup of the nodes. */
+const headBytes = 512 * 1024;
+/** The log must fit in a string. Any prefix of it is a valid partial history. */
+const maxLogBytes = 500 * 1024 * 1024;
+
+export function hasLoggedHistory(files: RunFiles): boolean {
+  return historyFromLog(files.beginning('jepsen.log', headBytes)) !== null;
+}
+
+/** Tolerates a log that ends in the middle of a UTF-8 character. */
+export function readLoggedHistory(files: RunFiles): HistoryText | null {
+  return historyFromLog(files.beginning('jepsen.log', maxLogBytes));
+}
+
+/** Converts a log to an EDN history with the same line numbers. Returns null if it has no start time or no events. */
+export function historyFromLog(log: string): HistoryText | null {
+  if (!log.includes(startMessage)) return null;
+  const invocations = new Map<string, string>();
+  let startMs: number | null = null;
+  let elapsedMs = 0;
+  let isPartial = true;
+  // A last line without a newline may be truncated and still parse: a read of 12 would become a read of 1.
+  const completeLines = log.split(/\r?\n/).slice(0, -1);
+  const events = completeLines.map((line) => {
+    const [, day, time, ms, message = ''] = linePattern.exec(line) ?? [];
+    const loggedMs = Date.parse(`${day}T${time}.${ms}Z`);
+    if (Number.isNaN(loggedMs)) return '';
+    if (message === startMessage) startMs ??= loggedMs;
+    if (message.startsWith('Run complete')) isPartial = false;
+    const fields = eventFields(message, invocations);
+    if (fields === null || startMs === null) return '';
+    // The line order is authoritative: threads read the clock before they lock the log.
+    elapsedMs = Math.max(elapsedMs, loggedMs - startMs);
+    return `{:time ${elapsedMs * 1e6}, ${fields}}`;
+  });
+  return events.some((event) => event !== '') ? { text: events.join('\n'), isPartial } : null;
+}
+
+/** @param invocations the function and value of each process's pending operation; updated by this call */
+function eventFields(message: string, invocations: Map<string, string>): string | null {
+  // If a client throws, Jepsen records an `:info` completion, but logs only this warning.
+  const [, crashed = ''] = /^Process (\d+) crashed/.exec(message) ?? [];
+  const pending = invocations.get(crashed);
+  if (invocations.delete(crashed)) {
+    return `:process ${crashed}, :type :info, ${pending}, :error "indeterminate"`;
+  }
+  const [, process, type, f, value, error] = eventPattern.exec(message) ?? [];
+  if (process === undefined) return null;
+  const operation = `:f ${f}, :value ${value}`;
+  if (type === ':invoke') invocations.set(process, operation);
+  else invocations.delete(process);
+  const fields = `:process ${process}, :type ${type}, ${operation}`;
+  return error === undefined ? fields : `${fields}, :error ${errorAsEdn(error)}`;
+}
+
+/** Clojure's `str` prints keywords and vectors as EDN, but a string without quotes. */
+function errorAsEdn(error: string): string {
+  try {
+    if (/^(:[\w-]+|\[.*\])$/s.test(error) && readEdn(error).length === 1) return error;
+  } catch (cause) {
+    if (!(cause instanceof EdnError)) throw cause;
+  }
+  return JSON.stringify(error);
+}
+
+/**
+ * Like `readHistoryEvents`, but treats no operation of a partial history as final. Its last reads did not wait for the
+ * cluster to converge, so they may be stale.
+ */
+export function parseHistoryText(
+  { text, isPartial }: HistoryText,
+  functions: readonly string[],
+): RecordedHistory {
+  const history = readHistoryEvents(text, functions);
+  if (!isPartial) return history;
+  const events = history.events.map((event) => {
+    if (event.process === 'nemesis') return event;
+    const { final: _, ...ordinary } = event;
+    return ordinary;
+  });
+  return { ...history, events };
+}

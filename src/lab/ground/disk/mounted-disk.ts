@@ -1,4 +1,4 @@
-/** A simulated disk, as a process has it: from its start to the next crash. */
+/** One process's view of a simulated disk, valid until the next crash. */
 
 import type { Disk, DiskFile } from '../../../persistence/disk.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
@@ -7,10 +7,10 @@ import { copyOf, SimulatedFile } from './simulated-file.ts';
 type Done = (failure: Error | null) => void;
 
 /**
- * For a process that starts now. After a crash nothing that it has begun will end.
+ * Mounts the disk for a new process. After a crash, its pending operations never complete.
  *
- * @param acts asked before each thing that changes the disk, and between a write and its sync: false
- *     when the process has crashed
+ * @param survivesStep called before each change to the disk, and between a write and its sync; returns false if the
+ * process has crashed
  */
 export function mountDisk(disk: SimulatedDisk, acts: () => boolean = () => true): Disk {
   const life = disk.crashes;
@@ -20,9 +20,9 @@ export function mountDisk(disk: SimulatedDisk, acts: () => boolean = () => true)
 
 interface Mount {
   readonly disk: SimulatedDisk;
-  /** Whether the process still lives. */
+  /** Whether the process is still running. */
   readonly isAlive: () => boolean;
-  /** Whether it lives to do one more thing. */
+  /** A crash point: returns whether the process survives to perform the next step. */
   readonly acts: () => boolean;
 }
 
@@ -91,7 +91,7 @@ class MountedDisk implements Disk {
     return this.#mount.acts() ? this.#look(action) : new Promise(() => {});
   }
 
-  /** Carries it out at once, unless this life is over: then it never ends. */
+  /** Runs the action immediately. If the process has crashed, the promise never settles. */
   #look<Result>(action: () => Result): Promise<Result> {
     if (!this.#mount.isAlive()) return new Promise(() => {});
     this.#disk.turn();
@@ -114,7 +114,7 @@ class OpenFile implements DiskFile {
     const { disk, isAlive, acts } = this.#mount;
     if (!isAlive()) return;
     this.#expectOpen();
-    if (this.#isPersisting) throw new Error('one call of persist at a time');
+    if (this.#isPersisting) throw new Error('persist must not be called concurrently');
     const file = this.#file;
     const { bytes, failure } = disk.admit(file, data.length, position);
     const end = (failed: Error | null): void => {

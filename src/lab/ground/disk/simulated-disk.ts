@@ -8,7 +8,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { SimulatedFile } from './simulated-file.ts';
 import { drawSurvival, type Survival, type SurvivalChances } from './survival.ts';
 
-/** How a disk behaves; times by the simulation's clock, chances from 0 to 1. */
+/** The disk's latency and faults. Times are in simulated milliseconds, and probabilities from 0 to 1. */
 export interface SimulatedDiskFaults extends SurvivalChances {
   /** The mean duration of a sync; 0 means none. */
   readonly diskMs: number;
@@ -44,14 +44,14 @@ type Names = Map<string, SimulatedFile>;
 export class SimulatedDisk {
   /** `code` is the error of the injected failures. Default: EIO. */
   faults: SimulatedDiskFaults & { readonly code?: 'EIO' | 'ENOSPC' };
-  /** The most bytes that its files may have together. */
+  /** The maximum total size of all files. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
   readonly #options: SimulatedDiskOptions;
   #names: Names = new Map();
   readonly #durableNames: Names = new Map();
-  /** Changes of names since the last sync, in order. */
+  /** Directory changes since the last sync, in order. */
   readonly #changes: NameChange[] = [];
-  /** The number of changes before these. */
+  /** The number of directory changes that precede `#changes`. */
   #changesBefore = 0;
   /** Changes that could not be made durable. */
   readonly #failedChanges: NameChange[] = [];
@@ -83,7 +83,7 @@ export class SimulatedDisk {
     return this.#names;
   }
 
-  /** The number of changes of names that are not durable. */
+  /** The number of directory changes that are not yet durable. */
   get pendingNameChanges(): number {
     return this.#changes.length;
   }
@@ -94,9 +94,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Only the process ends: unsynced data stays in the system's memory. The system does not retry
-   * failed writes of data, but it does retry changes of names, because a journal that cannot be
-   * written would stop it altogether.
+   * Kills only the process: unsynced data stays in the page cache. The OS does not retry failed data writes. It does
+   * retry directory changes, because a file system cannot continue without writing its journal.
    */
   kill(): void {
     this.#crashes++;
@@ -183,19 +182,17 @@ export class SimulatedDisk {
     this.#changes.push(change);
   }
 
-  /** The number of all changes of names so far. */
+  /** The total number of directory changes so far. */
   get nameChanges(): number {
     return this.#changesBefore + this.#changes.length;
   }
 
-  /** Makes the first `changes` of all changes of names durable. */
+  /** Makes the first `changes` directory changes durable. */
   syncNames(changes: number): void {
     for (const change of this.#takeChanges(changes)) carryOut(change, this.#durableNames);
   }
 
-  /**
-   * These changes failed to become durable. Some of them may still be, and they are not retried.
-   */
+  /** Fails the sync of the first `changes` directory changes. Some may be durable anyway; none is retried. */
   failNames(changes: number): void {
     const failed = this.#takeChanges(changes);
     this.#failedChanges.push(...failed);

@@ -1,7 +1,4 @@
-/**
- * A file on a machine that may lose its power: the data on the medium, and later writes that are
- * only in memory.
- */
+/** A simulated file: its durable data, and the cached writes that a power failure may lose. */
 
 import type { Survival } from './survival.ts';
 
@@ -64,7 +61,7 @@ export class SimulatedFile {
     this.#length = Math.max(this.#length, position + data.length);
   }
 
-  /** Makes the first `writes` of all writes durable. */
+  /** Makes the first `writes` writes durable. */
   sync(writes: number): void {
     const [first] = this.#cached;
     if (first !== undefined && this.#cached.length === 1 && !this.#hasLost) {
@@ -77,12 +74,12 @@ export class SimulatedFile {
       write.isClean = true;
       if (this.#hasLost) write.data = copyOf(write.data);
     }
-    // Readers still see failed writes below later ones.
+    // Failed writes stay in the cache, and remain readable unless overwritten.
     if (!this.#hasLost) this.#cached = this.#cached.filter(({ isClean }) => !isClean);
   }
 
   /**
-   * The first `writes` of all writes failed to become durable. Some of them may still be. They
+   * Fails the sync of the first `writes` writes. Some may be durable anyway. They
    * are not retried, although readers see them until the crash. (Rebello and others, "Can
    * Applications Recover from fsync Failures?", 2020)
    */
@@ -116,7 +113,7 @@ export class SimulatedFile {
     this.#medium[at] = (this.#medium[at] ?? 0) ^ (1 << (bit & 7));
   }
 
-  /** Removes the end of the durable data, and later writes to it. */
+  /** Truncates the durable data and the cached writes to `length`. */
   cut(length: number): void {
     for (const write of this.#cached)
       write.data = write.data.subarray(0, Math.max(0, length - write.position));

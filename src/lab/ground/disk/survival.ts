@@ -1,16 +1,13 @@
-/** What a crash leaves of data that was written and not synced. */
+/** Decides which unsynced data survives a crash. */
 
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 
 export interface Survival {
-  /** How many of the changes of names survive, from the first on. */
+  /** The length of the surviving prefix of directory changes. */
   names(changes: number): number;
-  /**
-   * How many of the bytes written to a file survive, from the first on; null when each sector
-   * survives or is lost independently.
-   */
+  /** The length of the surviving prefix of written bytes; null if each sector survives or is lost independently. */
   bytes(written: number): number | null;
-  /** How many of the writes to a sector have reached it, from the first on. */
+  /** The length of the surviving prefix of writes to one sector. */
   sector(writes: number): number;
 }
 
@@ -20,9 +17,9 @@ const same = (count: number): number => count;
 
 export const allSurvives: Survival = { names: same, bytes: same, sector: same };
 
-/** The chances for data that was written and not synced. */
+/** The probabilities that decide how much unsynced data survives a crash. */
 export interface SurvivalChances {
-  /** The chance that all is lost. */
+  /** The probability that all unsynced data is lost. */
   readonly lostWrites: number;
   /** If not all is lost: the chance that random sectors survive, instead of the first ones. */
   readonly looseSectors: number;

@@ -21,7 +21,7 @@ export interface LeaderIsolationOptions
   readonly startNext: () => Cancel;
 }
 
-/** Clients get this long before the partition, under the new leader, and after the partition. */
+/** The duration of each phase: before the partition, under the new leader, and after healing. */
 const phaseMs = 2000;
 const pollIntervalMs = 1000;
 

@@ -12,7 +12,7 @@ import { drawTarget, type Target } from './targets.ts';
 export const faultKinds = ['partition', 'kill', 'pause'] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
-/** Who chose a fault that is not random. Such a kill or pause hits one node, and may overlap with others. */
+/** The sources of non-random faults. Their kills and pauses affect one node each, and may overlap. */
 export const choosers = ['manual', 'grader'] as const;
 type Chooser = (typeof choosers)[number];
 
@@ -169,7 +169,7 @@ export function transitionOf(
   }
 }
 
-/** The list of whom each node hears grows with the square of their number. */
+/** Larger clusters get a summary, because the list of links grows quadratically. */
 const maxListedNodes = 9;
 
 /**

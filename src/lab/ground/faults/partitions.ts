@@ -73,10 +73,8 @@ function bridge([first = '', ...others]: readonly string[]): Grudge {
 }
 
 /**
- * Every node hears a majority, and no two nodes hear the same one. The nodes form a ring. In each
- * run of neighbours as long as a majority, the middle node hears exactly the others. With three
- * nodes a run has two, so each node hears only its neighbour on one side, and is heard by the
- * other.
+ * Arranges the nodes in a ring, so that each receives from a different majority: the window of neighbours centred on
+ * it. With three nodes the window has two, so each node receives only from one neighbour, and reaches only the other.
  */
 function smallRing(nodes: readonly string[]): Grudge {
   const majority = Math.floor(nodes.length / 2) + 1;

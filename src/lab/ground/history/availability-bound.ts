@@ -1,7 +1,7 @@
 /**
  * Computes how many requests any protocol could have answered under the injected faults, and how
- * many of these were answered. The difference is what the system itself loses: through elections,
- * timeouts, and links that it cannot do without.
+ * many of these were answered. The difference is unavailability caused by the system itself: by elections, timeouts,
+ * and its dependence on particular links.
  *
  * A request is *attainable* when, from some moment between its invocation and its deadline on,
  * its node has time for two round trips to a majority over working links between running nodes.
@@ -13,7 +13,7 @@
  *   1 delay, because the request may be held up behind a message that the network waits for,
  *   + 2 × the least number of links to a majority and back × 1 delay.
  *
- * A delay is the mean latency, and at least the time that a pipe and a turn of a process take.
+ * A delay is the mean latency, but at least the time for pipe I/O and one event loop iteration.
  * Without partitions a request needs five delays. A request is lost when its node is killed, and
  * counts as lost when its node is down. A request that waits for a paused node is not lost.
  *
@@ -52,10 +52,10 @@ export interface AvailabilityOptions {
 }
 
 export interface AvailabilityBound {
-  /** Requests that any protocol could have answered; of these, those that were. */
+  /** The number of requests that an ideal protocol could have answered; `attained` counts those that were. */
   readonly attainable: number;
   readonly attained: number;
-  /** `attained / attainable`, in ten-thousandths; 1 when nothing was attainable. */
+  /** `attained / attainable`, rounded to four decimals; 1 when nothing was attainable. */
   readonly attainedShare: number;
   /** Requests that no protocol could have answered. `answered` is above 0 only with lease reads. */
   readonly unattainable: { readonly invoked: number; readonly answered: number };
@@ -81,10 +81,10 @@ export interface JudgedOperation extends CompletedOperation {
   readonly attainability: Attainability;
 }
 
-/** The least time for a pipe to the node, a turn of its process, and a pipe back. */
+/** The minimum time to pipe a message to a node, process it, and pipe the reply back. */
 const leastDelayMs = 1;
 
-/** In the order of their invocations. */
+/** Classifies each completed operation by attainability. The result is in invocation order. */
 export function judgeOperations(
   events: readonly HistoryEvent[],
   options: AvailabilityOptions,

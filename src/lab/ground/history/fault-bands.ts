@@ -1,4 +1,4 @@
-/** Finds in a history when faults were in force. The report shades and lists these times. */
+/** Extracts the intervals in which faults were active from a history. The report shades and lists them. */
 
 import { choosers, describeGrudge, type FaultKind, transitionOf } from '../faults/nemesis.ts';
 import type { HistoryEvent, NemesisEvent } from './history.ts';
@@ -11,10 +11,10 @@ export interface FaultBand {
   readonly who: string;
 }
 
-/** In the order in which they began. A fault without an end lasts until the end of the run. */
+/** Returns the intervals by start time. A fault that was never stopped lasts until the end of the run. */
 export function faultBands(events: readonly HistoryEvent[], durationMs: number): FaultBand[] {
   const bands: FaultBand[] = [];
-  /** By kind. A chosen kill or pause ends independently of others, so its key also has the node. */
+  /** Active faults by kind. A non-random kill or pause ends independently, so its key includes the node. */
   const open = new Map<string, Omit<FaultBand, 'toMs'>>();
   const close = (key: string, toMs: number): void => {
     const band = open.get(key);

@@ -18,7 +18,7 @@ export interface ClientEvent {
   /** The value of the request; for an operation that ended ok, its result. */
   readonly value: Json;
   readonly error?: Json;
-  /** Asked when faults had ended and a quiet time had passed. */
+  /** Set if the operation was invoked after the faults ended and the recovery period passed. */
   readonly final?: true;
 }
 

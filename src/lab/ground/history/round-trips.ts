@@ -7,7 +7,7 @@ export interface Request {
   readonly node: string;
   readonly startMs: number;
   readonly deadlineMs: number;
-  /** The index of the situation at its invocation. */
+  /** The index of the fault period in which the request was invoked. */
   readonly first: number;
 }
 
@@ -71,10 +71,7 @@ export class RoundTrips {
     return this.#situations[position]?.conditions.get(node) ?? 'down';
   }
 
-  /**
-   * The number of links to a majority and back that work in all these situations; null if none
-   * do.
-   */
+  /** The hop count to a majority and back, over links that work throughout these periods; null if there is no route. */
   #roundTrip(node: string, from: number, to: number): number | null {
     return remembered(this.#linksOfTrips, `${node} ${from} ${to}`, () => {
       const lasting = this.#situations.slice(from, to + 1);
@@ -101,10 +98,9 @@ export class RoundTrips {
   }
 
   /**
-   * The nodes that can have learned by situation `last` what a node knows in situation `first`,
-   * and the earliest situation for each. Messages may take any time, or none. The sender must run
-   * when it sends; then, at the same time or later, there must be no partition between the two;
-   * and then, at the same time or later, the receiver must run.
+   * The nodes that information from `from` can reach between the periods `first` and `last`, each with its earliest
+   * period. Messages may have any delay, including zero. Each hop requires, in this order, a running sender, a working
+   * link, and a running receiver.
    */
   #toldBy(from: string, first: number, last: number): ReadonlyMap<string, number> {
     const told = new Map<string, number>();
@@ -125,7 +121,7 @@ export class RoundTrips {
     return this.#situations[position]?.grudge.get(receiver)?.has(sender) ?? false;
   }
 
-  /** The first situation in which a node runs. It may be initialised before the bench knows. */
+  /** The first period in which a node runs. A starting node counts: it may be ready before the harness notices. */
   #runsFrom(node: string, first: number, last: number): number | null {
     for (let position = first; position <= last; position++) {
       if (['up', 'starting'].includes(this.#condition(position, node))) return position;

@@ -6,7 +6,7 @@ import type { HistoryEvent, NemesisEvent } from './history.ts';
 /** A node is `starting` from its restart until it has answered `init`. */
 export type Condition = 'up' | 'paused' | 'down' | 'starting';
 
-/** Nothing changes from `fromMs` until `toMs`. The last situation has no end. */
+/** A period in which no node or link changes state. The last period is unbounded. */
 export interface Situation {
   readonly fromMs: number;
   readonly toMs: number;

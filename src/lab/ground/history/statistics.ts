@@ -1,4 +1,4 @@
-/** Computes the figures of a run from its history and its network traffic. */
+/** Computes the statistics of a run from its history and its network traffic. */
 
 import type { Json } from '../../../machine/json.ts';
 import { isAnswerOfRegister } from '../workload/observation.ts';
@@ -23,7 +23,7 @@ export interface OperationStatistics extends Counts {
   readonly latencyMs: LatencyMs | null;
 }
 
-/** An operation with its end, for plots and diagrams. */
+/** An operation with its completion, for plots and diagrams. */
 export interface CompletedOperation {
   /** The number of its invocation, from 0; traces refer to it by this. */
   readonly number: number;
@@ -39,15 +39,15 @@ export interface CompletedOperation {
   readonly error: Json;
   readonly startMs: number;
   readonly durationMs: number;
-  /** The operation was invoked after the quiet time at the end. */
+  /** The operation was invoked after the final recovery period. */
   readonly isFinal: boolean;
 }
 
 export interface MessageCounts {
-  /** Between nodes, or between nodes and services. */
+  /** Messages between nodes, or between nodes and services. */
   readonly servers: number;
   readonly clients: number;
-  /** To partitions, to nodes that were down, and to paused nodes with a full queue. */
+  /** Messages dropped by a partition, at a node that was down, or at a paused node with a full queue. */
   readonly lost: number;
   /** The part of `lost` that did not fit into the queue of a paused node. */
   readonly overflowed: number;
@@ -103,7 +103,7 @@ export function computeStatistics(
   };
 }
 
-/** Leaves out operations after the quiet time, because that time has no operations by design. */
+/** Excludes the recovery period, which has no operations by design, and the final operations after it. */
 function beforeTheEnd(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const isFinal = (event: HistoryEvent): boolean => 'final' in event;
   if (!events.some(isFinal)) return events;
@@ -141,7 +141,7 @@ function countFaults(events: readonly HistoryEvent[]): FaultStatistics {
   };
 }
 
-/** Pairs each invocation with its end. */
+/** Pairs each invocation with its completion. */
 export function completedOperations(events: readonly HistoryEvent[]): CompletedOperation[] {
   const open = new Map<number, { readonly number: number; readonly startNs: number }>();
   const operations: CompletedOperation[] = [];

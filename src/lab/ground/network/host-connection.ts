@@ -32,13 +32,15 @@ export interface Host {
 export interface ConnectionOptions {
   readonly caller: Host;
   readonly to: string;
-  /** The address that was called. */
+  /** The address that was dialled. */
   readonly address: string;
   readonly meter: LinkMeter;
   readonly again: (retryMs: number) => void;
 }
 
-/** The usual size of a later greeting, which is sent as a change. Compressing it would make a run depend on zlib's version. */
+/**
+ * The typical size of a delta-encoded handshake update. Real compression would make runs depend on the zlib version.
+ */
 const changeBytes = 50;
 
 /** One end of a connection. */
@@ -120,7 +122,7 @@ export class Connection {
     });
   }
 
-  /** @throws Error saying why the caller is refused */
+  /** @throws Error with the reason if the inbound connection is rejected */
   #welcome(far: End, greeting: string | null): void {
     const { place, options, addresses } = far.host;
     const { id, cluster } = this.caller.place;
@@ -144,7 +146,7 @@ export class Connection {
     options.observer?.onWelcomed?.(id, about);
   }
 
-  /** Runs when the caller receives the welcome. */
+  /** Runs when the dialling host receives the handshake response. */
   #begin(far: End): void {
     const { caller, to, meter } = this.#options;
     const { place, options } = caller;
@@ -172,7 +174,7 @@ export class Connection {
     return !this.#isBroken;
   }
 
-  /** Nothing arrives any more. Both ends notice that after a while. */
+  /** Stops all delivery. Both ends detect the failure after `afterMs`. */
   break(afterMs: number, retryMs: number = maxClosedPortRetryMs): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
@@ -202,7 +204,7 @@ export class Connection {
     this.#sockets.get(lane)?.sending.notePing(this.caller.place.clock.now());
   }
 
-  /** Sends a frame to the callee. @param take null for a ping */
+  /** Sends a frame to the accepting host. `onDelivered` is null for a ping. */
   #write(lane: Lane, bodyBytes: number, take: (() => void) | null): void {
     const [socket, far] = [this.#sockets.get(lane), this.#far];
     if (socket === undefined || far === null) return;
@@ -236,13 +238,13 @@ export class Connection {
     back?.write(bytes, (_, hasEnd) => hasEnd && this.#arrive(this.#near, take));
   }
 
-  /** Delivers data to one end. If `take` throws, that end refuses its peer. */
+  /** Delivers data to one end. If `onDelivered` throws, that end rejects the connection. */
   #arrive(end: End, take: () => void): void {
     if (this.#isBroken || end.isClosed) return;
     try {
       take();
     } catch (error) {
-      // A refusal is a plain error. Any other one is a defect.
+      // A rejection is a plain Error. Any subclass indicates a bug.
       if ((error as Error).constructor !== Error)
         throw new Error(messageOf(error), { cause: error });
       this.#refuse(end);

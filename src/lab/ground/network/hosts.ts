@@ -1,6 +1,6 @@
 /**
- * Hosts on virtual time, whose networks behave as `TcpNetwork` does. Each pair has a link: see wire.ts. An address can be
- * made to lead to another host.
+ * Simulated hosts whose networks behave like `TcpNetwork`, on virtual time. Each pair has a link: see wire.ts. An
+ * address can be redirected to another host.
  */
 
 import { nextFraction, type Random } from '../../../raft/index.ts';
@@ -123,7 +123,7 @@ export class Hosts {
   ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<Reply> {
     return new Promise((resolve) => {
       const callee = this.#hosts.get(address);
-      // One round trip connects, and the next one asks.
+      // One round trip to connect, and one for the request.
       const wayMs = this.#latencyMs + this.#wire(from, address).link.roundTripMs;
       const unreachable = (): void => resolve({ kind: 'unreachable', reason: 'no answer' });
       clock.after(callee === undefined ? wayMs : timeoutMs, unreachable);
@@ -171,7 +171,7 @@ export class Hosts {
     return this.#isolated.has(a.address) !== this.#isolated.has(b.address);
   }
 
-  /** A process has ended. After a power failure, the others notice that only by its silence. */
+  /** Removes a host whose process has exited. With `isSilent`, as in a power failure, peers notice only by timeout. */
   leave(address: string, isSilent: boolean): void {
     for (const connection of this.#hosts.get(address)?.connections ?? []) {
       const { link } = this.#wire(connection.caller.address, connection.address);
@@ -187,7 +187,7 @@ export class Hosts {
     this.#silenceAll(({ caller, callee }) => callee !== null && this.#isCut(caller, callee));
   }
 
-  /** Lets an address lead to another host, or with null to its own again. */
+  /** Redirects an address to another host. A null target removes the redirect. */
   redirect(address: string, target: string | null): void {
     this.#redirects.set(address, target ?? address);
     this.#silenceAll((connection) => connection.address === address);

@@ -47,14 +47,14 @@ export interface Disturbance {
 /** For each receiver, the senders whose messages it does not get. */
 export type Grudge = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** The receiver of a message has left; the text says what came too late. */
+/** Thrown on sending to a client that has left. The error describes the late message. */
 export class ReceiverGone extends Error {
   override readonly name: string = 'ReceiverGone';
 }
 
 export type EndpointKind = 'server' | 'service' | 'client';
 
-/** A message that was sent; `id` counts them. */
+/** A message that was sent; `id` is a sequence number. */
 export interface Envelope<B extends AnyBody = Body> {
   readonly id: number;
   readonly message: NetworkMessage<B>;
@@ -103,9 +103,9 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   #disturbance: Disturbance | null = null;
   #grudge: Grudge = new Map();
   #nextId = 0;
-  /** Messages between servers that the network carries in a second. */
+  /** The maximum number of messages per second between servers. */
   #capacity = Number.POSITIVE_INFINITY;
-  /** Messages that wait for capacity. The first one is being carried. */
+  /** Messages that wait for capacity. The first one is being transmitted. */
   readonly #congested: Envelope<B>[] = [];
   #cancelCarrying: Cancel = () => {};
   #sentAmongServers = 0;
@@ -116,8 +116,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * Registers a name, which can then send and receive. Messages that arrive while it cannot take
-   * them are lost.
+   * Registers an endpoint. Messages that arrive while `canTake` returns false are dropped.
    */
   add(
     name: string,
@@ -131,7 +130,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * Removes a client for good. From now on, sending to it is an error of the sender.
+   * Removes a client permanently. From now on, sending to it is an error of the sender.
    *
    * @param explain describes a message that came too late
    */
@@ -142,7 +141,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
 
   /**
    * The receiver goes down. As in Maelstrom, the first few messages that arrive are kept for its
-   * next life, and all others are lost.
+   * next incarnation, and all others are lost.
    */
   takeDown(name: string): void {
     this.#endpoint(name).backlog ??= [];
@@ -189,7 +188,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     this.#disturbance = disturbance;
   }
 
-  /** Carries at most this many messages between servers a second from now on; with 0, none. */
+  /** Limits traffic between servers to `capacity` messages per second. 0 stalls it. */
   limit(capacity: number): void {
     this.#capacity = capacity;
     this.#cancelCarrying();
@@ -260,7 +259,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   #enqueue(envelope: Envelope<B>, receiver: Endpoint<B>, delayMs: number): void {
-    // Most messages have an empty queue before them.
+    // Fast path: the queue is usually empty.
     const isFirst = receiver.queue.length === 0 && !receiver.isWaiting;
     if (delayMs <= 0 && isFirst) return this.#deliverUncut(receiver, envelope);
     insertByDue(receiver.queue, { dueMs: this.#options.clock.now() + delayMs, envelope });
@@ -277,7 +276,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     return drawLatencyMs(this.#latency, this.#options.random);
   }
 
-  /** Delivers what is due, and waits for the next. */
+  /** Delivers the messages that are due, and sets a timer for the next. */
   #advance(receiver: Endpoint<B>): void {
     while (!receiver.isWaiting) {
       const head = receiver.queue.shift();

@@ -1,5 +1,5 @@
 /**
- * The clock of one life of a simulated node. It has its own rate, stops while the node is paused,
+ * The clock of one incarnation of a simulated node. It has its own rate, stops while the node is paused,
  * and ends with the node.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A clock that advances only when it is told to. Timers run without waiting. Timers that are due
+ * A clock that is advanced explicitly. Timers run without waiting. Timers that are due
  * at the same moment run in the order in which they were set.
  */
 
@@ -57,7 +57,7 @@ export class VirtualClock implements Clock {
     this.#lastDeferred = deferred;
   }
 
-  /** Runs the next action that is due by then. Returns false when there is none. */
+  /** Runs the next action that is due by `untilMs`. Returns false when there is none. */
   runNext(untilMs: number): boolean {
     this.#runDeferred();
     const next = this.#timers[0];

@@ -1,15 +1,15 @@
-/** What clients ask in any workload, and how it ended, in the terms of histories. */
+/** Client operations and their completions, in the form that histories use for every workload. */
 
 import type { Json } from '../../../machine/json.ts';
 
-/** What a client is about to do. */
+/** An operation that a client is about to invoke. */
 export interface ClientOperation {
   readonly f: string;
   /** Null where a workload has no keys. */
   readonly key: Json;
   /** The value to write or add; null where there is none. */
   readonly value: Json;
-  /** Asked when faults have ended and a quiet time has passed. */
+  /** Set if the operation is invoked after the faults have ended and the recovery period has passed. */
   readonly final?: true;
 }
 

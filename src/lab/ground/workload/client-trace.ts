@@ -5,7 +5,7 @@ import type { Recorder } from './load.ts';
 import type { NumberedOperation, OperationEnding } from './numbered-operation.ts';
 import type { Ending } from './workload.ts';
 
-/** An operation in the trace's words. */
+/** An operation as recorded in a trace. */
 export interface TracedOperation {
   readonly f: string;
   readonly key: unknown;
@@ -50,7 +50,7 @@ export class ClientTrace<Operation, Completion extends Ending>
   }
 }
 
-/** An operation of a workload of the bench, or of a user's own state machine. */
+/** Converts an operation of a harness workload, or of a user's state machine, to its trace form. */
 function describeOperation(asked: unknown): TracedOperation {
   const told = asked as TracedOperation | NumberedOperation<unknown, unknown>;
   if ('f' in told) {

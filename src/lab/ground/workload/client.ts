@@ -27,7 +27,7 @@ export class Client<B extends AnyBody = Body> {
 
   /** Resolves with the reply, or null after the timeout. Only one request at a time. */
   call(dest: string, body: B, timeoutMs: number): Promise<B | null> {
-    if (this.#waitingFor !== null) throw new Error('a client asks one thing at a time');
+    if (this.#waitingFor !== null) throw new Error('a client can have only one pending request');
     const msgId = this.#nextMsgId++;
     return new Promise((resolve) => {
       const end = (reply: B | null): void => {
@@ -62,7 +62,7 @@ export class Client<B extends AnyBody = Body> {
   #describeLate({ src, dest, body }: NetworkMessage<B>): string {
     const givenUpMs = this.#givenUpMs.get(body.in_reply_to ?? 0);
     if (givenUpMs === undefined) {
-      return `${src} sent ${body.type} to ${dest}, which had its answer and was gone`;
+      return `${src} sent ${body.type} to ${dest}, which had already received its reply and left`;
     }
     const lateMs = Math.round(this.#clock.now() - givenUpMs);
     return `${src} answered ${dest} ${lateMs} ms after it had given up`;

@@ -24,12 +24,12 @@ export interface LoadOptions<Operation, Completion extends Ending, B extends Any
   readonly random: Random;
   readonly nodes: readonly string[];
   readonly concurrency: number;
-  /** Operations a second, over all clients. */
+  /** Total operations per second. */
   readonly rate: number;
   readonly clientTimeoutMs: number;
   /**
    * Whether a client leaves the network, and a new one takes its place, after an operation with
-   * an unknown end. Default: no.
+   * an unknown outcome. Default: no.
    */
   readonly replacesClients?: boolean;
   readonly workload: Workload<Operation, Completion>;
@@ -183,7 +183,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     });
   }
 
-  /** A client is free again. Time in which no client was free is not made up for. */
+  /** Marks a client as idle. The load does not catch up on time in which all clients were busy. */
   #release(worker: Worker<B>): void {
     const wasNoneFree = this.#free.length === 0;
     this.#free.push(worker);

@@ -4,9 +4,8 @@
 export type Observation = 'precondition-failed' | 'key-does-not-exist';
 
 /**
- * What an error tells, by Maelstrom's code or name: 22, precondition-failed, a cas found a value
- * other than the one it expected; 20, key-does-not-exist, there was no value. Any other error tells
- * nothing.
+ * Maps a Maelstrom error code or name to an observation. Error 22 (precondition-failed) means that a cas found an
+ * unexpected value, and error 20 (key-does-not-exist) that there was no value. Other errors reveal nothing.
  */
 export function observationOf(codeOrName: number | string): Observation | undefined {
   switch (codeOrName) {
@@ -22,8 +21,8 @@ export function observationOf(codeOrName: number | string): Observation | undefi
 }
 
 /**
- * What an event's error reveals about the register. The bench writes the code of an error, and Maelstrom its name, such
- * as `:precondition-failed`: alone, or before a text.
+ * Extracts the observation from an event's error. The harness records the error code, and Maelstrom its name, such as
+ * `:precondition-failed`. A message may follow either.
  */
 export function observationIn(error: unknown): Observation | undefined {
   const first: unknown = Array.isArray(error) ? error[0] : error;

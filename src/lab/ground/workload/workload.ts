@@ -6,7 +6,7 @@ import type { AnyBody } from '../network/maelstrom-network.ts';
 export interface Workload<Operation, Completion extends Ending = Ending> {
   /** The next operation of one of the clients, numbered from 0. */
   next(client: number): Operation;
-  /** A client continues as a new process, because the end of its last operation is unknown. */
+  /** A client continues as a new process, because the outcome of its last operation is unknown. */
   replaceProcess(client: number): void;
   /** Called for every operation that ends, if the next choice depends on it. */
   completed?(client: number, operation: Operation, completion: Completion): void;

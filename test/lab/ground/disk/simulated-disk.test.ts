@@ -33,14 +33,14 @@ function create(faults: Partial<SimulatedDiskFaults> = {}, seed = 1) {
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** What a file holds, or null when there is none. */
+/** The contents of a file, or null if it does not exist. */
 async function textOf(disk: SimulatedDisk, name: string): Promise<string | null> {
   const mounted = mountDisk(disk);
   if (!(await mounted.list()).includes(name)) return null;
   return new TextDecoder().decode(await mounted.read(name)).replaceAll('\0', '.');
 }
 
-/** A file that is there, with its name, and what was written to it synced. */
+/** Creates a file, and syncs its contents and its directory entry. */
 async function durableFile(disk: Disk, name: string, text: string): Promise<DiskFile> {
   const file = await disk.open(name);
   await disk.syncNames();
@@ -51,7 +51,7 @@ async function durableFile(disk: Disk, name: string, text: string): Promise<Disk
 
 const firstBytes = (count: number): Survival => ({ ...nothingSurvives, bytes: () => count });
 
-test('what is synced survives, and what is only written does not', async () => {
+test('a simulated disk keeps synced data across a crash, and loses unsynced data', async () => {
   const { disk } = create();
   const file = await durableFile(mountDisk(disk), 'log', 'abc');
   await file.write(bytes('XYdef'), 1);
@@ -60,7 +60,7 @@ test('what is synced survives, and what is only written does not', async () => {
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
 
-test('what is persisted is durable when that is said, and before it may be', async () => {
+test('data is durable once persist completes, and may be durable earlier', async () => {
   const { disk, clock } = create({ diskMs: 10 });
   const mounted = mountDisk(disk);
   const opened = mounted.open('log');
@@ -77,7 +77,7 @@ test('what is persisted is durable when that is said, and before it may be', asy
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
 
-test('of a write that a crash interrupts, a beginning may survive that ends at any byte', async () => {
+test('a crash during a write may keep a prefix of any length', async () => {
   for (let count = 0; count <= 5; count++) {
     const { disk } = create();
     const file = await durableFile(mountDisk(disk), 'log', '.....');
@@ -88,7 +88,7 @@ test('of a write that a crash interrupts, a beginning may survive that ends at a
   }
 });
 
-test('or any of the sectors, each as it was at some time', async () => {
+test('a crash may keep any subset of unsynced sectors, each in one of its versions', async () => {
   const { disk } = create();
   const file = await durableFile(mountDisk(disk), 'log', '.'.repeat(1536));
   await file.write(bytes('a'.repeat(1536)), 0);
@@ -99,7 +99,7 @@ test('or any of the sectors, each as it was at some time', async () => {
   assert.equal(text, 'a'.repeat(512) + '.'.repeat(512) + 'b'.repeat(512));
 });
 
-test('a new name is durable when names are synced; a file without one is gone', async () => {
+test('a new file survives a crash only if the directory was synced', async () => {
   const { disk } = create();
   const file = await mountDisk(disk).open('log');
   await file.write(bytes('abc'), 0);
@@ -108,7 +108,7 @@ test('a new name is durable when names are synced; a file without one is gone', 
   assert.equal(await textOf(disk, 'log'), null);
 });
 
-test('a removed file comes back unless names were synced', async () => {
+test('a removed file reappears after a crash unless the directory was synced', async () => {
   for (const isSynced of [false, true]) {
     const { disk } = create();
     const mounted = mountDisk(disk);
@@ -121,7 +121,7 @@ test('a removed file comes back unless names were synced', async () => {
   }
 });
 
-test('a crash comes before a rename or after it, and names change in their order', async () => {
+test('renames are atomic across a crash, and directory changes become durable in order', async () => {
   const left: unknown[] = [];
   for (const names of [0, 1, 2]) {
     const { disk } = create();
@@ -140,7 +140,7 @@ test('a crash comes before a rename or after it, and names change in their order
   ]);
 });
 
-test('after a crash nobody hears of what was under way, and nothing more is written', async () => {
+test('after a crash, pending disk operations never complete and nothing more is written', async () => {
   const { disk, clock } = create({ diskMs: 10 });
   const mounted = mountDisk(disk);
   const opening = mounted.open('log');
@@ -161,7 +161,7 @@ test('after a crash nobody hears of what was under way, and nothing more is writ
   assert.equal(await textOf(disk, 'log'), '');
 });
 
-test('a process has the disk alone, until it gives it up or crashes', async () => {
+test('a process has exclusive use of the disk until it releases it or crashes', async () => {
   const { disk } = create();
   const first = mountDisk(disk);
   await first.acquire();
@@ -172,7 +172,7 @@ test('a process has the disk alone, until it gives it up or crashes', async () =
   await mountDisk(disk).acquire();
 });
 
-test('a full disk takes what fits, or nothing, and says so; what is there may be overwritten', async () => {
+test('a full disk fails a write after storing part or none of it, but allows overwrites', async () => {
   const texts = new Set<string | null>();
   for (let seed = 1; seed <= 40; seed++) {
     const { disk } = create({}, seed);
@@ -186,7 +186,7 @@ test('a full disk takes what fits, or nothing, and says so; what is there may be
   assert.deepEqual([...texts].sort(), ['abcd', 'abcde', 'abcdef']);
 });
 
-test('a write that fails may have been carried out in part', async () => {
+test('a failed write may be partially applied', async () => {
   const texts = new Set<string | null>();
   for (let seed = 1; seed <= 40; seed++) {
     const { disk } = create({}, seed);
@@ -199,7 +199,7 @@ test('a write that fails may have been carried out in part', async () => {
   assert.deepEqual([...texts].sort(), ['...', 'a..', 'ab.']);
 });
 
-test('after a sync that failed, one that succeeds says nothing of what the first was for', async () => {
+test('a successful fsync does not make the data of an earlier failed fsync durable', async () => {
   const texts = new Set<string | null>();
   for (let seed = 1; seed <= 60; seed++) {
     const { disk } = create({}, seed);
@@ -217,7 +217,7 @@ test('after a sync that failed, one that succeeds says nothing of what the first
   assert.deepEqual([...texts].sort(), ['...de', 'a..de', 'ab.de', 'abcde']);
 });
 
-test('neither does one of names', async () => {
+test('a successful directory sync does not make the changes of an earlier failed one durable', async () => {
   const found = new Set<boolean>();
   for (let seed = 1; seed <= 40; seed++) {
     const { disk } = create({}, seed);
@@ -233,7 +233,7 @@ test('neither does one of names', async () => {
   assert.equal(found.size, 2);
 });
 
-test('rot turns one bit round, where it is let', async () => {
+test('bit rot flips one bit, and only in an eligible file', async () => {
   const { disk } = create();
   const mounted = mountDisk(disk);
   await durableFile(mounted, 'log', 'abcd');
@@ -253,7 +253,7 @@ test('rot turns one bit round, where it is let', async () => {
   );
 });
 
-test('whatever is persisted is there after any crash', async () => {
+test('persisted data survives any crash of the simulated disk', async () => {
   for (let seed = 1; seed <= 300; seed++) {
     const random = createRandom(seed);
     const { disk, clock } = create({ diskMs: seed % 2, looseSectors: 0.5, lostWrites: 0.3 }, seed);
@@ -285,7 +285,7 @@ test('whatever is persisted is there after any crash', async () => {
   }
 });
 
-test('a copy has the same, and goes its own way', async () => {
+test('a copy of a simulated disk has the same contents, and is independent of the original', async () => {
   const { disk } = create();
   const mounted = mountDisk(disk);
   const file = await durableFile(mounted, 'log', 'abc');
@@ -300,7 +300,7 @@ test('a copy has the same, and goes its own way', async () => {
   assert.equal(await textOf(disk, 'wal'), 'abcdef');
 });
 
-test('when only the process ends, the system still has what was not synced', async () => {
+test('unsynced data survives a process kill', async () => {
   const { disk } = create();
   const mounted = mountDisk(disk);
   const file = await durableFile(mounted, 'log', 'abc');
@@ -315,7 +315,7 @@ test('when only the process ends, the system still has what was not synced', asy
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
 
-test('what it could not write is still read then, and not tried again', async () => {
+test('after a process kill, data whose sync failed is still readable but is not written again', async () => {
   const { disk } = create({ lostWrites: 1 });
   const file = await durableFile(mountDisk(disk), 'log', 'abc');
   disk.faults = { ...sound, syncFailure: 1, lostWrites: 1 };

@@ -18,7 +18,7 @@ const names = (count: number) => Array.from({ length: count }, (_, position) => 
 
 type Noted = FaultEvent & { readonly atMs: number };
 
-/** Processes that are up, paused or down, without any process. */
+/** Fake processes that only track whether they are up, paused or down. */
 class PretendedProcesses implements Processes {
   readonly down = new Set<string>();
   readonly paused = new Set<string>();
@@ -82,7 +82,7 @@ const turns: [kind: FaultKind, begin: FaultEvent['f'], end: FaultEvent['f']][] =
 ];
 
 for (const [kind, begin, end] of turns) {
-  test(`${begin} and ${end} take turns, with random pauses around the interval`, async () => {
+  test(`the nemesis alternates ${begin} and ${end}, with random delays around the interval`, async () => {
     const { events } = await run([kind]);
     events.forEach(({ f }, position) => {
       assert.equal(f, position % 2 === 0 ? begin : end);
@@ -95,7 +95,7 @@ for (const [kind, begin, end] of turns) {
   });
 }
 
-test('a partition comes at once; kills and pauses when there is something to lose', async () => {
+test('the nemesis starts a partition immediately, but delays the first kill and pause', async () => {
   const { events } = await run(faultKinds, 10_000);
   const firstOf = (f: FaultEvent['f']) => events.find((event) => event.f === f)?.atMs ?? 0;
   assert.equal(firstOf('start-partition'), 0);
@@ -103,7 +103,7 @@ test('a partition comes at once; kills and pauses when there is something to los
   assert.ok(firstOf('pause') > 0);
 });
 
-test('each kind keeps its own time, whatever others there are', async () => {
+test('the schedule of each fault kind is independent of the other kinds', async () => {
   const together = await run(faultKinds);
   for (const [kind, begin, end] of turns) {
     const alone = await run([kind]);
@@ -117,7 +117,7 @@ test('each kind keeps its own time, whatever others there are', async () => {
   }
 });
 
-test('one node, a minority, a majority and all are hit; and each node', async () => {
+test('faults target one node, a minority, a majority or all, and eventually hit every node', async () => {
   for (const kind of ['kill', 'pause'] as const) {
     const { events } = await run([kind]);
     const hits = events.flatMap((event) => (event.f === kind ? [event] : []));
@@ -129,7 +129,7 @@ test('one node, a minority, a majority and all are hit; and each node', async ()
   }
 });
 
-test('somebody is hit in clusters of any size, and a majority is one', () => {
+test('a fault targets at least one node, and a majority target is a majority, in any cluster size', () => {
   for (const [size, minority, majority] of [
     [1, 1, 1],
     [2, 1, 2],
@@ -145,7 +145,7 @@ test('somebody is hit in clusters of any size, and a majority is one', () => {
   }
 });
 
-test('kills and pauses overlap; who is killed is paused no more', async () => {
+test('kills and pauses overlap, and a killed node is no longer paused', async () => {
   const { events } = await run(['kill', 'pause']);
   const down = new Set<string>();
   const paused = new Set<string>();
@@ -169,7 +169,7 @@ test('kills and pauses overlap; who is killed is paused no more', async () => {
   assert.ok(overlaps > 50, `${overlaps}`);
 });
 
-test('at the end who is paused goes on, and who is down stays down', async () => {
+test('stopping the nemesis resumes paused nodes, and leaves killed nodes down', async () => {
   let ends = 0;
   for (let durationMs = 1000; durationMs < 20_000; durationMs += 500) {
     const { events, processes } = await run(['kill', 'pause'], durationMs);
@@ -182,7 +182,7 @@ test('at the end who is paused goes on, and who is down stays down', async () =>
   assert.ok(ends > 5, 'and says so');
 });
 
-test('a line of progress names all faults in force, and those that came and went', () => {
+test('a progress line lists the active faults, and those that started and ended since the last line', () => {
   const faults = new FaultsInForce(names(3));
   const grudge = new Map([['n0', new Set(['n1', 'n2'])]]);
   faults.note({ f: 'start-partition', shape: 'one', grudge });

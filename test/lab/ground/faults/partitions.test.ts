@@ -7,18 +7,18 @@ import { createRandom } from '../../../../src/raft/index.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, position) => `n${position}`);
 
-/** For each node whom it hears, itself included. */
+/** For each node, the nodes that it receives from, including itself. */
 function heard(grudge: Grudge, nodes: readonly string[]): string[][] {
   return nodes.map((node) => nodes.filter((other) => !grudge.get(node)?.has(other)));
 }
 
-/** Sizes of the parts of a grudge that cuts the nodes into parts. */
+/** The sizes of the groups into which a partition splits the nodes. */
 function parts(grudge: Grudge, nodes: readonly string[]): number[] {
   const groups = new Set(heard(grudge, nodes).map((group) => group.join()));
   return [...groups].map((group) => group.split(',').length).sort();
 }
 
-test('shapes that cut the cluster into parts, for clusters of three to nine', () => {
+test('partition shapes split clusters of three to nine nodes into groups of the expected sizes', () => {
   const table: [size: number, one: number[], majority: number[], minorityThird: number[]][] = [
     [3, [1, 2], [1, 2], [3]],
     [4, [1, 3], [2, 2], [1, 3]],
@@ -38,7 +38,7 @@ test('shapes that cut the cluster into parts, for clusters of three to nine', ()
   }
 });
 
-test('majorities ring: everybody hears a majority, and no two the same', () => {
+test('in a majorities ring, each node receives from a different majority', () => {
   for (const size of [3, 5, 7, 9]) {
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
@@ -52,7 +52,7 @@ test('majorities ring: everybody hears a majority, and no two the same', () => {
   }
 });
 
-test('the ring of three is one-way: no pair can answer each other, yet all are connected', () => {
+test('a three-node ring partition has only one-way links, but stays connected', () => {
   const nodes = names(3);
   for (let seed = 0; seed < 20; seed++) {
     const grudge = drawPartition('majorities-ring', nodes, createRandom(seed));
@@ -67,7 +67,7 @@ test('the ring of three is one-way: no pair can answer each other, yet all are c
   }
 });
 
-test('the chosen nodes differ between seeds, and repeat for the same seed', () => {
+test('the partitioned nodes differ between seeds, and repeat for the same seed', () => {
   const nodes = names(5);
   const draw = (seed: number) =>
     describeGrudge(drawPartition('one', nodes, createRandom(seed)), nodes);

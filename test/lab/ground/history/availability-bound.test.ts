@@ -1,4 +1,4 @@
-/** Which requests any protocol could have answered: stories of faults, told in milliseconds. */
+/** Tests which requests an ideal protocol could have answered under given faults. Times are in milliseconds. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -25,7 +25,7 @@ interface Told {
   readonly latencyMs?: number;
   readonly answersAlone?: AnswersAlone;
   readonly faults: readonly (readonly [ms: number, event: FaultEvent])[];
-  /** When writes are invoked at which node; each times out after a second unless it ends. */
+  /** The time and node of each write. A write without a completion times out after one second. */
   readonly writes: readonly (readonly [
     ms: number,
     node: number,
@@ -69,10 +69,10 @@ const start = (...nodes: string[]): FaultEvent => ({ f: 'start', nodes });
 const restarted = (node: string): FaultEvent => ({ f: 'restarted', node, tookMs: 1 });
 const pause = (...nodes: string[]): FaultEvent => ({ f: 'pause', target: 'one', nodes });
 const resume = (...nodes: string[]): FaultEvent => ({ f: 'resume', nodes });
-/** n0 is heard by n1, n1 by n2, n2 by n0, and nobody by anybody else. */
+/** The only working links are n0 → n1, n1 → n2 and n2 → n0. */
 const oneWayRing = cut({ n0: ['n1'], n1: ['n2'], n2: ['n0'] });
 
-test('without faults everything could be answered', () => {
+test('availability bound: all requests are attainable without faults', () => {
   assert.deepEqual(
     attainability({
       faults: [],
@@ -86,7 +86,7 @@ test('without faults everything could be answered', () => {
   );
 });
 
-test('in a one-way ring of three all nodes reach each other over relays', () => {
+test('availability bound: the nodes of a one-way ring reach each other by relaying', () => {
   const writes = [
     [10, 0],
     [10, 1],
@@ -99,7 +99,7 @@ test('in a one-way ring of three all nodes reach each other over relays', () => 
   ]);
 });
 
-test('a round trip in the ring takes three delays, and two of them have to fit', () => {
+test('availability bound: a request in a ring needs time for two round trips of three hops', () => {
   const ringFor = (ms: number): string[] =>
     attainability({
       latencyMs: 20,
@@ -114,7 +114,7 @@ test('a round trip in the ring takes three delays, and two of them have to fit',
   assert.deepEqual(ringFor(120), ['attainable']);
 });
 
-test('a node that hears nobody, or that nobody hears, answers nothing; the others do', () => {
+test('availability bound: only the node that cannot send or cannot receive is unavailable', () => {
   const writes = [
     [10, 0],
     [10, 1],
@@ -128,12 +128,12 @@ test('a node that hears nobody, or that nobody hears, answers nothing; the other
   assert.deepEqual(attainability({ faults: mute, writes }), others);
 });
 
-test('a node that hears one other and is heard by a third works through both', () => {
+test('availability bound: a node may receive through one peer and send through another', () => {
   const faults = [[0, cut({ n0: ['n1'], n2: ['n0'] })]] as const;
   assert.deepEqual(attainability({ faults, writes: [[10, 0]] }), ['attainable']);
 });
 
-test('relays do not help a minority of five', () => {
+test('availability bound: relaying does not help the minority of a five-node cluster', () => {
   const faults = [
     [0, cut({ n0: ['n2', 'n3', 'n4'], n1: ['n2', 'n3', 'n4'], n2: ['n0', 'n1'] })],
   ] as const;
@@ -150,7 +150,7 @@ test('relays do not help a minority of five', () => {
   );
 });
 
-test('a majority that is killed leaves the rest with nothing until one is there again', () => {
+test('availability bound: requests are unattainable while a majority is down', () => {
   const faults = [
     [100, kill('n1', 'n2')],
     [1500, start('n1', 'n2')],
@@ -170,7 +170,7 @@ test('a majority that is killed leaves the rest with nothing until one is there 
   );
 });
 
-test('nothing is claimed of who may have been up again a little before the bench knew', () => {
+test('availability bound: a request that depends on a restarting node is uncertain', () => {
   const faults = [
     [100, kill('n1', 'n2')],
     [1150, start('n1', 'n2')],
@@ -179,7 +179,7 @@ test('nothing is claimed of who may have been up again a little before the bench
   assert.deepEqual(attainability({ faults, writes: [[200, 0]] }), ['uncertain']);
 });
 
-test('a request is lost with the node that had it, and at a node that is down', () => {
+test('availability bound: a request is lost if its node is killed or down', () => {
   const faults = [
     [100, kill('n0')],
     [200, start('n0')],
@@ -193,7 +193,7 @@ test('a request is lost with the node that had it, and at a node that is down', 
   assert.deepEqual(told(300), ['attainable']);
 });
 
-test('a pause that is shorter than the patience of clients is no excuse', () => {
+test('availability bound: requests stay attainable in a pause shorter than the client timeout', () => {
   const faults = [
     [100, pause('n0')],
     [900, resume('n0')],
@@ -210,7 +210,7 @@ test('a pause that is shorter than the patience of clients is no excuse', () => 
   );
 });
 
-test('a pause that outlasts the patience of clients is one, at the node that is paused', () => {
+test('availability bound: requests to a node paused beyond the client timeout are unattainable', () => {
   const faults = [
     [100, pause('n0')],
     [1900, resume('n0')],
@@ -227,7 +227,7 @@ test('a pause that outlasts the patience of clients is one, at the node that is 
   );
 });
 
-test('a partition that heals just before the deadline leaves time for two round trips, or not', () => {
+test('availability bound: a partition must heal two round trips before the deadline', () => {
   const healedAt = (ms: number): string[] =>
     attainability({
       latencyMs: 20,
@@ -242,7 +242,7 @@ test('a partition that heals just before the deadline leaves time for two round 
   assert.deepEqual(healedAt(1011), ['unattainable']);
 });
 
-test('faults that come one after the other leave a majority each, but never long enough', () => {
+test('availability bound: a request is not attainable if no majority stays connected long enough', () => {
   const faults: [number, FaultEvent][] = [];
   for (let ms = 0; ms < 2000; ms += 80) {
     faults.push([ms, cut({ n0: ['n1'], n1: ['n0'] })], [ms + 40, cut({ n0: ['n2'], n2: ['n0'] })]);
@@ -251,7 +251,7 @@ test('faults that come one after the other leave a majority each, but never long
   assert.deepEqual(attainability({ latencyMs: 10, faults, writes: [[0, 0]] }), ['attainable']);
 });
 
-test('one node alone is a majority of one', () => {
+test('availability bound: a single node is its own majority', () => {
   const faults = [[500, pause('n0')]] as const;
   const writes = [
     [10, 0],
@@ -264,22 +264,22 @@ test('one node alone is a majority of one', () => {
 });
 
 const answers: [what: string, isAnswer: boolean, completion: Completion][] = [
-  ['ok', true, { type: 'ok' }],
-  ['the register holds another value', true, { type: 'fail', error: [22, 'it is 4'] }],
-  ['there is no such key', true, { type: 'fail', error: [20, 'no such key'] }],
-  ['temporarily unavailable', false, { type: 'fail', error: [11, 'no leader'] }],
-  ['nobody knows', false, { type: 'info', error: [13, 'no leader any more'] }],
-  ['no reply', false, timedOut],
+  ['an ok reply', true, { type: 'ok' }],
+  ['a failed precondition', true, { type: 'fail', error: [22, 'it is 4'] }],
+  ['a missing key', true, { type: 'fail', error: [20, 'no such key'] }],
+  ['a temporarily-unavailable error', false, { type: 'fail', error: [11, 'no leader'] }],
+  ['an indefinite error', false, { type: 'info', error: [13, 'no leader any more'] }],
+  ['a timeout', false, timedOut],
 ];
 
 for (const [what, isAnswer, completion] of answers) {
-  test(`${what}: ${isAnswer ? 'an answer' : 'no answer'}`, () => {
+  test(`availability bound: ${what} counts as ${isAnswer ? 'answered' : 'unanswered'}`, () => {
     const { attainable, attained } = bound({ faults: [], writes: [[0, 0, [5, completion]]] });
     assert.deepEqual([attainable, attained], [1, isAnswer ? 1 : 0]);
   });
 }
 
-test('the figures: what could be answered and was, and what was answered against the bound', () => {
+test('availability bound: the totals count answered requests, both attainable and unattainable', () => {
   const faults = [
     [100, cut({ n0: ['n1', 'n2'] })],
     [1500, healed],
@@ -313,7 +313,7 @@ test('the figures: what could be answered and was, and what was answered against
   assert.equal(bound({ faults: [], writes: [] }).attainedShare, 1);
 });
 
-test('a node that may answer by itself could answer whenever it ran, cut off or not', () => {
+test('availability bound: partitions do not affect a node that may answer locally', () => {
   const faults: Told['faults'] = [
     [0, cut({ n0: ['n1', 'n2'] })],
     [0, { f: 'pause', target: 'one', nodes: ['n1'] }],
@@ -331,7 +331,7 @@ test('a node that may answer by itself could answer whenever it ran, cut off or 
   assert.deepEqual(attainability(told), Array(4).fill('unattainable'), 'a majority is not there');
 });
 
-test('where a node may answer some requests by itself, a partition makes none impossible', () => {
+test('availability bound: partitions make no request unattainable if some may be answered locally', () => {
   const told: Told = {
     faults: [[0, cut({ n0: ['n1', 'n2'], n1: ['n0'], n2: ['n0'] })]],
     writes: [
@@ -344,9 +344,9 @@ test('where a node may answer some requests by itself, a partition makes none im
   assert.deepEqual(attainability(told), ['unattainable', 'attainable']);
 });
 
-test('clients are bound to nodes in turn, however many there are', () => {
+test('availability bound: any number of clients is assigned to nodes round-robin', () => {
   const history = new History();
-  // Client 4 of five is bound to n1, and goes on as process 9.
+  // Client 4 of five is bound to n1, and continues as process 9.
   for (const process of [4, 9]) {
     history.invoke(process, process, write);
     history.complete(process + 1, process, write, timedOut);

@@ -34,7 +34,7 @@ function someHistory(): History {
   return history;
 }
 
-test('counts, quantiles of ok operations, availability and messages for each operation', () => {
+test('run statistics include counts, latency quantiles, availability and messages per operation', () => {
   const messages = { servers: 204, clients: 204, lost: 3, overflowed: 0 };
   const statistics = computeStatistics(someHistory().events, messages, functions);
   assert.deepEqual(statistics.all, {
@@ -50,7 +50,7 @@ test('counts, quantiles of ok operations, availability and messages for each ope
   assert.equal(statistics.messages.serverMessagesPerOperation, 2);
 });
 
-test('what the register itself says no to is answered, by the code of an error or by its name', () => {
+test('a missing key or failed precondition counts as answered, by error code or name', () => {
   const isAnswered = (error: Json): boolean | undefined => {
     const history = new History();
     history.invoke(1, 0, write);
@@ -70,7 +70,7 @@ test('what the register itself says no to is answered, by the code of an error o
   for (const error of others) assert.equal(isAnswered(error), false, JSON.stringify(error));
 });
 
-test('history events are what the checker reads', () => {
+test('History records events in the format that the checker reads', () => {
   const [fault, invoke, ok] = someHistory().events;
   assert.deepEqual(fault, {
     time: 0,
@@ -90,7 +90,7 @@ test('history events are what the checker reads', () => {
   assert.deepEqual(ok, { time: 2e6, process: 1, type: 'ok', f: 'read', key: 0, value: 3 });
 });
 
-/** A partition all along; n1 and n2 are killed and come back; n0 is paused, and again to the end. */
+/** A permanent partition; n1 and n2 are killed and restarted; n0 is paused twice, the second time until the end. */
 function someFaults(): History {
   const history = new History();
   const grudge = new Map([
@@ -109,7 +109,7 @@ function someFaults(): History {
   return history;
 }
 
-test('kills, pauses and restarts are counted by nodes, with how long restarts took', () => {
+test('run statistics count kills, pauses and restarts per node, and include restart times', () => {
   const { faults } = computeStatistics(someFaults().events, noMessages, functions);
   assert.deepEqual(faults, {
     partitions: 1,
@@ -121,7 +121,7 @@ test('kills, pauses and restarts are counted by nodes, with how long restarts to
   assert.equal(computeStatistics([], noMessages, functions).faults.restartMs, null);
 });
 
-test('the longest time without an ok is counted from the beginning and to the end, too', () => {
+test('the longest gap without a successful operation includes the start and end of the run', () => {
   const longest = (...okMs: number[]) => {
     const history = new History();
     for (const ms of okMs) {
@@ -137,7 +137,7 @@ test('the longest time without an ok is counted from the beginning and to the en
   assert.equal(longest(100, 200), 800);
 });
 
-test('the history says to whom faults were done', () => {
+test('the history records the nodes affected by each fault', () => {
   const recorded = someFaults().events.map((event) => ({ f: event.f, value: event.value }));
   assert.deepEqual(recorded.slice(1, 5), [
     { f: 'kill', value: { target: 'majority', nodes: ['n1', 'n2'] } },
@@ -147,7 +147,7 @@ test('the history says to whom faults were done', () => {
   ]);
 });
 
-test('faults that overlap are told apart, and one that nobody ended lasts to the end', () => {
+test('overlapping faults get separate intervals, and an unfinished fault lasts until the end', () => {
   const { events } = someFaults();
   assert.deepEqual(faultBands(events, 2000), [
     { kind: 'partition', fromMs: 0, toMs: 2000, who: 'n0 | n1 n2 (one)' },
@@ -157,7 +157,7 @@ test('faults that overlap are told apart, and one that nobody ended lasts to the
   ]);
 });
 
-test('the quiet time before the last questions is no time without an ok', () => {
+test('the recovery period before the final operations does not count as an outage', () => {
   const history = new History();
   for (const ms of [100, 400]) {
     history.invoke(ms, 1, read);
@@ -175,7 +175,7 @@ test('the quiet time before the last questions is no time without an ok', () => 
   );
 });
 
-test('functions are counted that nobody asked for, and those of any workload', () => {
+test('run statistics list every operation type of the workload, even if it was never invoked', () => {
   const history = new History();
   history.invoke(0, 1, { f: 'generate', key: null, value: null });
   history.complete(1, 1, { f: 'generate', key: null, value: null }, { type: 'ok', value: 'n1-1' });

@@ -36,7 +36,7 @@ function start(latency: Latency = { meanMs: 10, distribution: 'constant' }) {
   return { clock, network, send, events, deliveries };
 }
 
-test('messages between servers take their latency; from and to clients they take none', async () => {
+test('latency applies to messages between servers, but not to client messages', async () => {
   const { clock, send, deliveries } = start();
   send('n0', 'n1', 'servers');
   send('c0', 'n1', 'request');
@@ -55,7 +55,7 @@ test('messages between servers take their latency; from and to clients they take
   );
 });
 
-test('a delay blocks the head of its receiver, and of nobody else', async () => {
+test("a delayed message blocks only its own receiver's queue", async () => {
   const { clock, send, deliveries } = start();
   send('n0', 'n1', 'slow');
   await clock.advance(5);
@@ -72,7 +72,7 @@ test('a delay blocks the head of its receiver, and of nobody else', async () => 
   );
 });
 
-test('a partition is asked about when a message leaves the queue, and its latency comes after', async () => {
+test('partitions are checked when a message is dequeued, before its latency elapses', async () => {
   const { clock, network, send, events, deliveries } = start();
   const cutOff = new Map([['n1', new Set(['n0'])]]);
   send('n0', 'n1', 'waited for when it starts');
@@ -109,13 +109,13 @@ test('a partition has a direction, and clients are never cut off', async () => {
   assert.deepEqual(deliveries.map(({ type }) => type).sort(), ['client', 'heard']);
 });
 
-test('an unknown sender or receiver is a fault of the sending node', () => {
+test('sending a message with an unknown sender or receiver throws', () => {
   const { send } = start();
   assert.throws(() => send('n0', 'n9'), /no such node in the network: n9/);
   assert.throws(() => send('n9', 'n0'), /no such node in the network: n9/);
 });
 
-test('latencies have the mean and the shape that was asked for', () => {
+test('latencies have the configured mean and distribution', () => {
   const random = createRandom(5);
   const draw = (latency: Latency) =>
     Array.from({ length: 20_000 }, () => drawLatencyMs(latency, random));
@@ -132,7 +132,7 @@ test('latencies have the mean and the shape that was asked for', () => {
   assert.ok(Math.abs(beyondTwice - Math.exp(-2)) < 0.02);
 });
 
-test('the first ten messages to a node that is down wait for the next one; others are lost', async () => {
+test('the first ten messages to a stopped node are kept for its restart, and the rest are dropped', async () => {
   const { clock, network, send, events, deliveries } = start();
   network.takeDown('n1');
   for (let number = 0; number < 14; number++) send('n0', 'n1', `m${number}`);
@@ -149,7 +149,7 @@ test('the first ten messages to a node that is down wait for the next one; other
   assert.equal(events.filter((event) => event === 'receive').length, 11);
 });
 
-test('what was on its way to a node that died does not reach the next one before init', async () => {
+test('messages in flight to a killed node do not reach its next incarnation before init', async () => {
   const { clock, network, send, events, deliveries } = start();
   for (let number = 0; number < 13; number++) send('n0', 'n1', `m${number}`);
   network.takeDown('n1');
@@ -170,7 +170,7 @@ test('what was on its way to a node that died does not reach the next one before
   assert.equal(events.filter((event) => event === 'lose').length, 3);
 });
 
-test('a partition between them holds when what was kept is delivered', async () => {
+test('a partition also blocks the messages kept for a restarted node', async () => {
   const { clock, network, send, deliveries } = start();
   network.takeDown('n1');
   send('n0', 'n1', 'cut off');
@@ -184,7 +184,7 @@ test('a partition between them holds when what was kept is delivered', async () 
   );
 });
 
-test('what a receiver has no room for is lost', async () => {
+test('messages are dropped when the receiver cannot accept more', async () => {
   const { clock, network, send, events } = start();
   let hasRoom = true;
   const taken: string[] = [];
@@ -216,7 +216,7 @@ test('messages between servers wait for a limited capacity, and those of clients
   assert.equal(network.congestion, 0);
 });
 
-test('a new capacity applies at once, and a backlog keeps its order', async () => {
+test('a new network capacity applies immediately, and queued messages stay in order', async () => {
   const { clock, network, send, deliveries } = start();
   for (const slow of [0, 1]) {
     network.limit(slow);

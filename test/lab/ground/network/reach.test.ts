@@ -13,15 +13,15 @@ const isolated = (ignored: { readonly [receiver: string]: readonly string[] }): 
     nodes,
   );
 
-test('without a partition nobody is cut off', () => {
+test('no node is isolated without a partition', () => {
   assert.deepEqual(isolated({}), []);
 });
 
-test('a node that hears nobody is cut off, and so is one that nobody hears', () => {
+test('a node is isolated if it cannot receive or cannot send', () => {
   assert.deepEqual(isolated({ n0: ['n1', 'n2'] }), ['n0']);
   assert.deepEqual(isolated({ n1: ['n0'], n2: ['n0'] }), ['n0']);
 });
 
-test('one that reaches a majority through another node is not', () => {
+test('a node that reaches a majority through another node is not isolated', () => {
   assert.deepEqual(isolated({ n0: ['n1'], n1: ['n0'] }), []);
 });

@@ -29,7 +29,7 @@ function arrivals(link: Partial<Link>, streams: readonly (readonly number[])[]):
   return times;
 }
 
-test('a write takes half a round trip, and the time for its bytes', () => {
+test('a write on a simulated link arrives after half a round trip plus its transmission time', () => {
   const link = { roundTripMs: 600, bitsPerSecond: 1e6 };
   assert.deepEqual(arrivals(link, [[125_000, 125]]), [[1300, 1301]]);
 });
@@ -44,14 +44,14 @@ test('two streams share the bandwidth', () => {
   assert.deepEqual(other, [3000]);
 });
 
-test('a lost packet holds up its stream until the timer of TCP expires', () => {
+test('a lost packet blocks its stream until the TCP retransmission timeout', () => {
   const link = { roundTripMs: 100, bitsPerSecond: 1e12 };
   assert.deepEqual(arrivals({ ...link, loss: 1 }, [[100]]), [[350]]);
   const [times = []] = arrivals({ ...link, loss: 0.02 }, [Array(300).fill(100)]);
   assert.deepEqual([...new Set(times)], [50, 350]);
 });
 
-test('a loss within a long write costs one round trip', () => {
+test('a packet loss within a long write costs one round trip', () => {
   const link = { roundTripMs: 100, bitsPerSecond: 1e12, loss: 0.02 };
   assert.deepEqual(arrivals(link, [[300 * packetBytes]]), [[150]]);
 });

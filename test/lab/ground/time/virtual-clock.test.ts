@@ -10,7 +10,7 @@ function runAll(clock: VirtualClock, untilMs: number): void {
   while (clock.runNext(untilMs));
 }
 
-test('timers go off in order of time, and of being set, whichever others are cancelled', () => {
+test('virtual timers fire by due time and then creation order, regardless of cancellations', () => {
   const clock = new VirtualClock();
   const random = createRandom(1);
   const set = Array.from({ length: 2000 }, (_, order) => ({
@@ -31,7 +31,7 @@ test('timers go off in order of time, and of being set, whichever others are can
   assert.equal(clock.now(), 1000);
 });
 
-test('what is cancelled does not happen', () => {
+test('a cancelled virtual timer does not fire', () => {
   const clock = new VirtualClock();
   const seen: string[] = [];
   const cancel = clock.after(5, () => seen.push('once'));
@@ -44,7 +44,7 @@ test('what is cancelled does not happen', () => {
   assert.deepEqual(seen, ['at 2', 'at 4', 'at 6']);
 });
 
-test('what is deferred happens before time passes', () => {
+test('deferred actions run before virtual time advances', () => {
   const clock = new VirtualClock();
   const seen: string[] = [];
   clock.after(1, () => {
@@ -73,7 +73,7 @@ test("a node's clock runs at its own rate", () => {
   assert.equal(fast.now(), 90);
 });
 
-test('while a node stands still nothing happens; afterwards, what was due, and one tick', () => {
+test('a paused node clock runs overdue timers on resume, and each interval only once', () => {
   const clock = new VirtualClock();
   const paused = nodeClock(clock);
   const seen: string[] = [];
@@ -85,7 +85,7 @@ test('while a node stands still nothing happens; afterwards, what was due, and o
   assert.deepEqual(seen, ['tick at 10', 'tick at 52', 'timer at 52', 'tick at 60']);
 });
 
-test('a life that has ended does nothing more', () => {
+test('a node clock runs no actions after its node has stopped', () => {
   const clock = new VirtualClock();
   const ended = nodeClock(clock);
   const seen: string[] = [];
@@ -99,7 +99,7 @@ test('a life that has ended does nothing more', () => {
   assert.deepEqual(seen, []);
 });
 
-test('a node may be slow to act', () => {
+test('a node clock delays deferred actions by deferMs', () => {
   const clock = new VirtualClock();
   const slow = nodeClock(clock, 1, 7);
   const seen: number[] = [];

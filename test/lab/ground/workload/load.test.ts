@@ -21,15 +21,15 @@ import type { Clock } from '../../../../src/replica/index.ts';
 interface Conditions {
   readonly rate: number;
   readonly concurrency: number;
-  /** How long the one node takes for an answer. */
+  /** The node's response time. */
   readonly answerMs: number;
-  /** What it takes to start an operation, in which nothing else happens. */
+  /** The blocking time needed to start an operation. */
   readonly startMs?: number;
-  /** What `beforeStart` takes, in which other things happen. */
+  /** The non-blocking duration of `beforeStart`. */
   readonly beforeStartMs?: number;
 }
 
-/** How many operations start in each of some seconds. */
+/** Returns the number of operations started in each second. */
 async function startsEachSecond(conditions: Conditions): Promise<number[]> {
   const { rate, concurrency, answerMs, startMs = 0, beforeStartMs } = conditions;
   const virtual = new VirtualClock();
@@ -50,7 +50,7 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
   let served = 0;
   network.add('n1', 'server', ({ message: { src, dest, body } }) => {
     const reply = { type: 'write_ok', in_reply_to: body.msg_id ?? 0 };
-    // No two at the same moment.
+    // No two operations start at the same time.
     virtual.after(answerMs + 0.001 * (served++ % 10), () =>
       network.send({ src: dest, dest: src, body: reply }),
     );
@@ -88,12 +88,12 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
   return starts.slice(0, 3);
 }
 
-test('a rate beyond what timers can count holds', async () => {
+test('the load sustains a rate above the timer resolution', async () => {
   const starts = await startsEachSecond({ rate: 4000, concurrency: 100, answerMs: 5 });
   for (const count of starts) assert.ok(count > 3800 && count < 4200, `${starts} a second`);
 });
 
-test('the time that it takes to start operations is made up for', async () => {
+test('the load compensates for the time spent starting operations', async () => {
   const starts = await startsEachSecond({
     rate: 4000,
     concurrency: 100,
@@ -103,7 +103,7 @@ test('the time that it takes to start operations is made up for', async () => {
   for (const count of starts) assert.ok(count > 3800 && count < 4200, `${starts} a second`);
 });
 
-test('what comes before a start comes before one after the other', async () => {
+test('the load runs beforeStart hooks one at a time', async () => {
   const starts = await startsEachSecond({
     rate: 4000,
     concurrency: 100,
@@ -115,17 +115,17 @@ test('what comes before a start comes before one after the other', async () => {
   for (const count of await startsEachSecond(slow)) assert.ok(count > 80 && count < 120);
 });
 
-test('a slow system is asked less, and not more afterwards', async () => {
+test('a slow system receives fewer requests, with no burst afterwards', async () => {
   const starts = await startsEachSecond({ rate: 4000, concurrency: 10, answerMs: 100 });
   for (const count of starts) assert.ok(count > 95 && count <= 110, `${starts} a second`);
 });
 
-test('at a rate without end, clients ask again as soon as they are answered', async () => {
+test('at an unlimited rate, clients send the next request as soon as they get a reply', async () => {
   const starts = await startsEachSecond({ rate: 1e9, concurrency: 10, answerMs: 4 });
   for (const count of starts) assert.ok(count > 2480 && count <= 2510, `${starts} a second`);
 });
 
-test('at the end every client asks what it is given, in turn, as if nothing had gone before', async () => {
+test('each client sends its final operations sequentially, regardless of earlier outcomes', async () => {
   const clock = new VirtualClock();
   const network = new MaelstromNetwork({
     clock,
@@ -182,7 +182,7 @@ test('at the end every client asks what it is given, in turn, as if nothing had 
   ]);
 });
 
-/** A node that answers each write when it is told to, and a client that waits 1 s for it. */
+/** A node whose replies the test triggers, and a client with a timeout of 1 s. */
 function lateNode(replacesClients: boolean) {
   const clock = new VirtualClock();
   const network = new MaelstromNetwork({

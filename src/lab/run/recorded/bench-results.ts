@@ -1,4 +1,4 @@
-/** Reads `results.json` of the bench. */
+/** Reads the `results.json` written by the test harness. */
 
 import type { MessageCounts } from '../../ground/history/statistics.ts';
 import type { BenchFactsSource } from '../bench/bench-facts.ts';
@@ -11,11 +11,11 @@ export interface BenchResults {
   /** The verdict on the history alone, or null. */
   readonly history: 'valid' | 'invalid' | 'unknown' | null;
   readonly strict: boolean;
-  /** How long clients waited; null in runs of earlier versions, which did not say. */
+  /** The client timeout; null for runs of earlier versions, which did not record it. */
   readonly clientTimeoutMs: number | null;
-  /** Null when the run broke off. */
+  /** Null if the run was aborted. */
   readonly statistics: { readonly messages: MessageCounts } | null;
-  /** Null when there are none that make sense. */
+  /** Null if the options are missing or malformed. */
   readonly options: BenchResultsOptions | null;
 }
 
@@ -35,15 +35,15 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
   try {
     json = JSON.parse(text);
   } catch (error) {
-    throw new RunFault(`${path} is no JSON: ${(error as Error).message}`);
+    throw new RunFault(`${path} is not valid JSON: ${(error as Error).message}`);
   }
   if (!isObject(json)) throw new RunFault(`${path} is not an object`);
   const { verdict, reasons = [], history, strict, statistics, options, clientTimeoutMs } = json;
   if (!verdicts.includes(verdict)) {
-    throw new RunFault(`${path}: verdict is none: ${JSON.stringify(verdict)?.slice(0, 40)}`);
+    throw new RunFault(`${path}: invalid verdict: ${JSON.stringify(verdict)?.slice(0, 40)}`);
   }
   if (!Array.isArray(reasons) || !reasons.every((it) => typeof it === 'string')) {
-    throw new RunFault(`${path}: reasons are not texts`);
+    throw new RunFault(`${path}: reasons must be an array of strings`);
   }
   const messages = isObject(statistics) ? statistics['messages'] : null;
   // A run that was stopped early did not reach its time limit.
@@ -61,7 +61,7 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
   };
 }
 
-/** Runs of earlier versions say it in their reasons only. */
+/** Earlier versions recorded the verdict on the history only in `reasons`. */
 function historyVerdict(history: unknown, reasons: readonly string[]): BenchResults['history'] {
   if (history === 'valid' || history === 'invalid' || history === 'unknown') return history;
   return reasons.some((reason) => reason.startsWith('Not linearizable')) ? 'invalid' : null;

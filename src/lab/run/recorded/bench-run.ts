@@ -1,4 +1,4 @@
-/** Reads a run of the bench from its directory. */
+/** Reads a test harness run from its directory. */
 
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import { harnessTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
@@ -38,7 +38,7 @@ export function isBenchRun(files: RunFiles): boolean {
   return ['history.jsonl', 'results.json', harnessTraceName].some((name) => files.has(name));
 }
 
-/** @throws RunFault when a file of it is broken */
+/** @throws RunFileError if one of the run's files is malformed */
 export function readBenchRun(files: RunFiles): RunRecord {
   try {
     return readRun(files);
@@ -89,8 +89,10 @@ function readRun(files: RunFiles): RunRecord {
     samples: readSamples(files.directory, nodes, trace?.header.startedAtMs ?? null),
     whyNoRoles: noTraceOfNodes,
     omitted: [
-      ...(strange > 0 ? [`${strange} events of the nemesis in history.jsonl make no sense.`] : []),
-      ...(trace === null ? [`There is no ${harnessTraceName}, and so no diagram.`] : []),
+      ...(strange > 0
+        ? [`Ignored ${plural(strange, 'unrecognized nemesis event')} in history.jsonl.`]
+        : []),
+      ...(trace === null ? [`There is no diagram, because ${harnessTraceName} is missing.`] : []),
     ],
   });
 }
@@ -112,7 +114,7 @@ function workloadOf(
   const workload = findWorkload(name);
   if (workload !== undefined) return workload;
   const known = workloads.map((it) => it.name).join(', ');
-  throw new RunFault(`${files.directory} is of the workload ${name}, which is none of ${known}`);
+  throw new RunFault(`${files.directory}: unknown workload "${name}"; expected one of ${known}`);
 }
 
 interface Setting {
@@ -121,7 +123,7 @@ interface Setting {
   readonly workload: WorkloadDefinition;
 }
 
-/** The history; where a run broke off before it was written, what the trace has of clients. */
+/** Reads the history. If the run was aborted before writing it, uses the client events in the trace. */
 function readEvents(
   files: RunFiles,
   trace: RunTrace | null,
@@ -154,7 +156,7 @@ function judge(
   const options = results?.options ?? null;
   if (options === null || nodes.length === 0) return completedOperations(events);
   const { latency, concurrency } = options;
-  // Clients of earlier versions waited as those of lin-kv do, whatever the workload was.
+  // Earlier versions used the lin-kv client timeout for every workload.
   const timeoutMs = results?.clientTimeoutMs ?? clientTimeoutMs(linKv.name, latency.meanMs);
   return judgeOperations(events, {
     nodes,
@@ -165,7 +167,7 @@ function judge(
   });
 }
 
-/** The verdict that the run was given, and what the checker says of it now. */
+/** Combines the recorded verdict with the result of rechecking the history. */
 function opinionOf(
   results: BenchResults | null,
   judgement: WorkloadResult | null,
@@ -176,10 +178,10 @@ function opinionOf(
   const said = results === null || results.verdict === 'crashed' ? 'unknown' : results.verdict;
   if (results === null) {
     reasons.push(
-      `${files.path('results.json')} is missing: the run broke off. This is what it left.`,
+      `${files.path('results.json')} is missing: the run was aborted. The results are partial.`,
     );
   } else if (results.verdict === 'crashed') {
-    reasons.unshift('The run broke off. This is what it left.');
+    reasons.unshift('The run was aborted. The results are partial.');
   }
   const now = judgement?.verdict ?? 'unknown';
   const wasBlamed = results?.history === 'invalid';
@@ -195,5 +197,5 @@ function opinionOf(
 }
 
 function differing(said: string, now: string): string {
-  return `When it ran, this history was judged ${said}; now the checker says ${now}. The files have changed since, or one of the two checkers is wrong.`;
+  return `The recorded verdict on this history is ${said}, but the checker now reports ${now}. The files have changed since, or one of the two checkers is wrong.`;
 }

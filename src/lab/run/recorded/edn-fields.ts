@@ -10,7 +10,7 @@ import { fieldsOf } from '../../check/checker/event-fields.ts';
 
 export type EventFields = { readonly [name: string]: Json };
 
-/** @throws MalformedHistory when the form is no event */
+/** @throws MalformedHistory when the form is not an event */
 export function fieldsOfEdn(event: EdnEvent): EventFields {
   const fields: { [name: string]: Json } = {};
   for (const [name, form] of fieldsOf(event)) {

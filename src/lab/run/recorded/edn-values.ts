@@ -2,7 +2,7 @@
 
 import type { Edn } from '../../check/checker/edn.ts';
 
-/** A record prints as a map with the name of its class for a tag. */
+/** Strips tags. Clojure prints a record as a map tagged with its class name. */
 export function untagged(form: Edn): Edn {
   return form.kind === 'tagged' ? untagged(form.form) : form;
 }

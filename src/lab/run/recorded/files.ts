@@ -8,7 +8,7 @@ import { RunFault } from './run-fault.ts';
 export class RunFiles {
   readonly directory: string;
 
-  /** @throws RunFault when there is no such directory */
+  /** @throws RunFileError when there is no such directory */
   constructor(directory: string) {
     this.directory = directory;
     let isDirectory: boolean;
@@ -31,7 +31,7 @@ export class RunFiles {
   /**
    * Null when there is no such file.
    *
-   * @throws RunFault when it cannot be read
+   * @throws RunFileError when it cannot be read
    */
   text(name: string): string | null {
     const path = this.path(name);
@@ -59,7 +59,7 @@ export class RunFiles {
     }
   }
 
-  /** The names in a subdirectory that have this ending, without it; n2 before n10. */
+  /** Lists the files in a subdirectory that have this suffix, without the suffix, in natural order. */
   names(subdirectory: string, ending: string): string[] {
     const path = this.path(subdirectory);
     if (!existsSync(path)) return [];
@@ -70,7 +70,7 @@ export class RunFiles {
   }
 }
 
-/** n2 before n10. */
+/** Compares names in natural order: n2 sorts before n10. */
 export function byNumber(a: string, b: string): number {
   return a.localeCompare(b, 'en', { numeric: true });
 }

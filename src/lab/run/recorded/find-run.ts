@@ -9,11 +9,11 @@ import { isMaelstromRun } from './maelstrom-run.ts';
 
 export interface FoundRun {
   readonly directory: string;
-  /** How many runs there are in the store; null when the path is that of the run itself. */
+  /** The number of runs in the results directory; null if the path names a single run. */
   readonly among: number | null;
 }
 
-/** Null when there is none. Of a store, the newest run that has a history, if there is any. */
+/** Returns null if there is no run. Among several runs, prefers the newest that has a history. */
 export function findRun(path: string): FoundRun | null {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   const directory = isFile ? dirname(path) : path;
@@ -34,7 +34,7 @@ function hasHistory(directory: string): boolean {
   return files.has('history.jsonl') || files.has('history.edn') || hasLoggedHistory(files);
 }
 
-/** Both stores are `WORKLOAD/TIME`, with links such as `latest`, which lead to a run that is there. */
+/** The harness and Maelstrom both store runs as `WORKLOAD/TIME`. Symlinks such as `latest` are skipped. */
 function runsIn(directory: string, depth: number): string[] {
   return readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
@@ -42,7 +42,7 @@ function runsIn(directory: string, depth: number): string[] {
     .flatMap((path) => (isRun(path) ? [path] : depth > 1 ? runsIn(path, depth - 1) : []));
 }
 
-/** The bench names a run `2026-12-21T021043.713Z`, and Maelstrom `20261221T021043.713Z`. */
+/** The harness names a run `2026-12-21T021043.713Z`, and Maelstrom `20261221T021043.713Z`. */
 function timeOf(run: string): string {
   return basename(run).replaceAll('-', '');
 }

@@ -1,4 +1,4 @@
-/** Reads a history of any workload and format as events of the bench. */
+/** Parses a history of any workload and format into the test harness's events. */
 
 import {
   ExactNumber,
@@ -19,7 +19,7 @@ import { assign, idleFunctions } from './maelstrom-kafka.ts';
 import { NemesisReader } from './maelstrom-nemesis.ts';
 
 export interface RecordedHistory {
-  /** In the order of time. */
+  /** In chronological order. */
   readonly events: readonly HistoryEvent[];
   /** The line of the file where each event begins. */
   readonly lines: readonly number[];
@@ -30,11 +30,10 @@ export interface RecordedHistory {
 }
 
 /**
- * A completion without a key has that of its invocation; an invocation without one has null, as in
- * workloads that have no keys.
+ * Parses a history. A completion without a key inherits its invocation's key. An invocation without one gets null.
  *
- * @param functions what `f` can be
- * @throws MalformedHistory when something is no event, or the events do not tell one story
+ * @param functions the allowed values of `f`
+ * @throws MalformedHistory if an event is malformed or out of order, or if invocations and completions do not match
  */
 export function readHistoryEvents(text: string, functions: readonly string[]): RecordedHistory {
   const clients = new Clients();
@@ -82,7 +81,7 @@ function withInvocations(
   return { events: [...beginnings, ...ends], lines: [...lines, ...lines] };
 }
 
-/** The fields of one event after the other; `form` is the event itself if it is in EDN. */
+/** Yields the fields of each event. `form` is the parsed event if the history is in EDN. */
 export function* fieldsIn(text: string): Generator<{
   readonly fields: EventFields;
   readonly line: number;
@@ -106,7 +105,7 @@ function fieldsOfJson(text: string, line: number): EventFields {
     throw new MalformedHistory(line, (error as Error).message);
   }
   if (!isJsonObject(json))
-    throw new MalformedHistory(line, `an event is an object, not ${show(json)}`);
+    throw new MalformedHistory(line, `an event must be an object, not ${show(json)}`);
   if ('type' in json) return json;
   return Object.fromEntries(Object.entries(json).map(([name, it]) => [plainWord(name), it]));
 }
@@ -121,7 +120,7 @@ class ClientEventReader {
 
   #isFirst = true;
 
-  /** Whether events have a `key` field, even a null one, as those of the bench do. */
+  /** Whether events have a `key` field, even a null one, as those of the harness do. */
   hasKeys = false;
 
   /** Set if the history has only completions, as Elle's examples do. Thrown if an invocation follows. */
@@ -132,7 +131,7 @@ class ClientEventReader {
     this.#clients = clients;
   }
 
-  /** Null for an event that is not of a client. */
+  /** Returns null for a non-client event. */
   read(fields: EventFields, line: number): ClientEvent | null {
     if (idleFunctions.includes(fields['f']) && this.#functions.includes(assign)) return null;
     const type = wordOf(fields, 'type', types, line);
@@ -150,7 +149,7 @@ class ClientEventReader {
     if (fields['key'] !== undefined) this.hasKeys = true;
     const { key = open?.asked.key ?? null } = fields;
     const event: ClientEvent = {
-      // A history without times is taken; then everything is at once.
+      // Timestamps are optional, and default to 0.
       time: numberIn(time) ?? 0,
       process,
       type,
@@ -166,8 +165,8 @@ class ClientEventReader {
   }
 
   /**
-   * Where all operations are transactions, Jepsen's tests may call those that only read `read`, and
-   * those that only write `write`; histories of Elle leave it out.
+   * In transactional workloads, `f` is ignored: Jepsen tests may use `read` or `write` for read-only or write-only
+   * transactions, and Elle's histories omit it.
    */
   #functionIn(fields: EventFields, line: number): string {
     const [only, ...others] = this.#functions;
@@ -176,7 +175,7 @@ class ClientEventReader {
       : wordOf(fields, 'f', this.#functions, line);
   }
 
-  /** A process has one operation open at a time, and ends what it has begun. */
+  /** Requires each process to alternate between an invocation and its matching completion. */
   #demandAlternation(
     open: { readonly asked: ClientEvent; readonly line: number } | undefined,
     { process, type, f }: Pick<ClientEvent, 'process' | 'type' | 'f'>,
@@ -227,7 +226,7 @@ function wordOf<Word extends string>(
   throw new MalformedHistory(line, `${name} is ${show(value)}, not one of ${words.join(', ')}`);
 }
 
-/** A value in a message, bounded. */
+/** Formats a value for an error message, truncated to 40 characters. */
 function show(json: Json): string {
   const text = stringifyJson(json);
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`;

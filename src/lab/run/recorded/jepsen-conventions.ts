@@ -1,4 +1,4 @@
-/** Differences between the notation of Jepsen and Maelstrom tests and that of the bench. */
+/** Converts the history conventions of Jepsen and Maelstrom to those of the test harness. */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
@@ -6,11 +6,11 @@ import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts'
 import { fromMaelstromKafka } from './maelstrom-kafka.ts';
 
 /**
- * The events as the bench would have written them.
+ * Converts events to the harness's format.
  *
- * @param functions of the workload
- * @param lines where each event begins
- * @throws MalformedHistory when there are keys that the workload does not know
+ * @param functions the workload's operation names
+ * @param lines the line number of each event
+ * @throws MalformedHistory if the events have keys but the workload does not
  */
 export function fromJepsen(
   events: readonly HistoryEvent[],
@@ -24,13 +24,13 @@ export function fromJepsen(
   if (events.some((event) => event.type === 'invoke') && haveKeys(events)) {
     throw new MalformedHistory(
       lines[0],
-      "values are tuples [key value] of several tests; Jepsen's directory independent has a history for each key",
+      "values are [key value] tuples of several independent tests; use the per-key histories in Jepsen's independent/ directory",
     );
   }
   return functions.includes('read') ? withFinalReads(events) : events;
 }
 
-/** `[":append", 1, 5]` is `["append", 1, 5]`. */
+/** Converts `[":append", 1, 5]` to `["append", 1, 5]`. */
 function withPlainVerbs(event: HistoryEvent): HistoryEvent {
   if (event.process === 'nemesis' || !Array.isArray(event.value)) return event;
   const value = event.value.map((step: Json): Json => {
@@ -41,17 +41,14 @@ function withPlainVerbs(event: HistoryEvent): HistoryEvent {
   return { ...event, value };
 }
 
-/** Maelstrom keeps the whole reply to an echo. */
+/** Extracts the echoed value; Maelstrom records the whole reply. */
 function withEcho(event: HistoryEvent): HistoryEvent {
   if (event.process === 'nemesis' || event.type !== 'ok' || !isJsonObject(event.value))
     return event;
   return { ...event, value: event.value['echo'] ?? null };
 }
 
-/**
- * Not every test marks its final reads. They are the last that a client asks, when all adds have
- * ended.
- */
+/** If the test did not mark its final reads, marks each client's last read that began after all adds completed. */
 function withFinalReads(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   if (events.some((event) => 'final' in event)) return events;
   const isOfClient = (event: HistoryEvent): boolean => event.process !== 'nemesis';

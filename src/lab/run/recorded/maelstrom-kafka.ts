@@ -1,5 +1,5 @@
 /**
- * Converts histories of Maelstrom's kafka workload to operations of the bench. In them, an
+ * Converts histories of Maelstrom's kafka workload to the harness's format. In Maelstrom, an
  * operation is a list of one step, `[[:send "k" 5]]`, and its result is `[[:send "k" [0 5]]]` or
  * `[[:poll {"k" [[0 5]]}]]`. A poll has no offsets, because its client continues from its
  * position. `assign` reads the committed offsets of keys, and new keys start at 0.
@@ -9,19 +9,19 @@ import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
 import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
 
-/** What clients do there besides sending and polling. */
+/** The operation that subscribes a Maelstrom client to a set of keys. */
 export const assign = 'assign';
 /** Functions that do not affect the verdict on a history. */
 export const idleFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
 
-/** The next position that a client would poll, and whether it finally polled everything. */
+/** A client's next offset for each key, and whether it belongs to the final polling phase. */
 interface Client {
   positions: Map<string, number>;
   readonly isFinal: boolean;
 }
 
 /**
- * One event for each. Events that are as the bench writes them stay so.
+ * Converts events one to one. Events already in the harness's format are unchanged.
  *
  * @throws MalformedHistory when an operation has several steps, as in tests of transactions
  */
@@ -34,7 +34,7 @@ export function fromMaelstromKafka(
   return events.map((event, at) => {
     if (event.process === 'nemesis') return event;
     if (isOfSteps(event.value)) {
-      throw new MalformedHistory(lines[at], `a ${event.f} of several steps; here it has one`);
+      throw new MalformedHistory(lines[at], `a ${event.f} with several steps is not supported`);
     }
     const client = clients.get(event.process) ?? { positions: new Map(), isFinal: at > lastSend };
     clients.set(event.process, client);
@@ -75,7 +75,7 @@ function stepped(event: ClientEvent, { positions }: Client): ClientEvent {
   return { ...event, value: messages };
 }
 
-/** The keys of a map have no colons. */
+/** Strips a keyword's colon, to match the keys of parsed maps. */
 function topicOf(key: Json | undefined): string {
   return String(key).replace(/^:/, '');
 }

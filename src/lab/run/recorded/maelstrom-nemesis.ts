@@ -15,7 +15,7 @@ export class NemesisReader {
   readonly #down = new Set<string>();
   readonly #paused = new Set<string>();
 
-  /** Events of what was done; none for what is only to be done, or is not known here. */
+  /** Returns the events of a completed fault, and none for a planned or unrecognized one. */
   read(op: Edn): NemesisEvent[] {
     const f = textIn(at(op, 'f')) ?? '';
     const form = at(op, 'value');
@@ -66,12 +66,12 @@ export class NemesisReader {
   }
 }
 
-/** Takes names out of a set, and returns those that were in it: Jepsen starts and resumes all. */
+/** Removes names from a set, and returns those that were in it. Jepsen starts and resumes even unaffected nodes. */
 function taken(set: Set<string>, names: readonly string[]): string[] {
   return names.filter((name) => set.delete(name));
 }
 
-/** `[:isolated {"n1" #{"n2"}}]`: whom each node does not hear. */
+/** Parses `[:isolated {"n1" #{"n2"}}]`: for each node, the senders whose messages are dropped. */
 function grudgeIn(value: Edn | undefined): { readonly [node: string]: readonly string[] } | null {
   if (value?.kind !== 'sequence' || !isKeyword(value.items[0], 'isolated')) return null;
   const map = value.items[1];

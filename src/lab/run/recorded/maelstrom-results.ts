@@ -34,13 +34,13 @@ function verdictIn(form: Edn | undefined): Verdict | null {
   return textIn(form) === 'unknown' ? 'unknown' : null;
 }
 
-/** Maelstrom's verdict on the history alone. Older versions only judge the whole run. */
+/** Maelstrom's verdict on the history alone. Older versions have a verdict only for the whole run. */
 function theirs(results: Edn | null): Verdict | null {
   const form = results ?? undefined;
   return verdictIn(at(form, 'workload', 'valid?')) ?? verdictIn(at(form, 'valid?'));
 }
 
-/** Maelstrom's verdict beside ours; the badge shows the worse. */
+/** Combines Maelstrom's verdict with raftwright's. The worse of the two is reported. */
 export function opinionOf(
   results: Edn | null,
   judgement: WorkloadResult | null,
@@ -54,10 +54,12 @@ export function opinionOf(
   const ofRun = verdictIn(at(results ?? undefined, 'valid?'));
   if (results === null) {
     const path = files.path('results.edn');
-    reasons.push(`${path} is missing: the run was interrupted before Maelstrom reached a verdict.`);
+    reasons.push(
+      `${path} is missing: the run was interrupted or crashed before Maelstrom reached a verdict.`,
+    );
   }
   if (judgement === null) {
-    reasons.push(`${files.path('history.edn')} is missing or empty: there is nothing to judge.`);
+    reasons.push(`${files.path('history.edn')} is missing or empty: there is nothing to check.`);
   }
   const isDecided = ours !== 'unknown' && ofHistory !== null && ofHistory !== 'unknown';
   if (isDecided && ours !== ofHistory) {
@@ -130,9 +132,9 @@ export function factsOf(
   const facts: [string, string][] = [];
   const said = verdictIn(at(form, 'valid?'));
   const ofHistory = verdictIn(at(form, 'workload', 'valid?'));
-  facts.push(['Maelstrom says', said === null ? 'nothing' : `${said}`]);
-  if (ofHistory !== null) facts.push(['Maelstrom says of the history', ofHistory]);
-  facts.push(['raftwright says of the history', judgement?.verdict ?? 'nothing']);
+  facts.push(['Maelstrom’s verdict', said === null ? 'none' : `${said}`]);
+  if (ofHistory !== null) facts.push(['Maelstrom’s verdict on the history', ofHistory]);
+  facts.push(['raftwright’s verdict on the history', judgement?.verdict ?? 'none']);
   const fraction = numberIn(at(form, 'availability', 'ok-fraction'));
   if (fraction !== undefined) facts.push(['Maelstrom’s availability', `${fraction} ended ok`]);
   const ok = numberIn(at(form, 'stats', 'ok-count'));

@@ -10,7 +10,7 @@ import type { RunFiles } from './files.ts';
 const changePattern =
   /^(\S+Z) \S+: (?:(follower|preCandidate|candidate|leader) in term (\d+), (?:no leader|leader (\S+)) \((\w+)\)$|stopped for good: )/gm;
 
-/** No line of a change is longer. */
+/** An upper bound on the length of a role change line. */
 const maxLineLength = 1000;
 
 /** @param zeroMs the time 0 of the history, in milliseconds since 1970 */
@@ -32,7 +32,7 @@ export function loggedRoles(
     .sort((a, b) => a.timeMs - b.timeMs);
   const spans = new RoleSpans();
   for (const change of changes) spans.note(change);
-  // A run without a history broke off, and its nodes may be gone after the last change.
+  // A run without a history was aborted, so its nodes may have exited right after the last role change.
   return spans.finish(events.length === 0 ? (changes.at(-1)?.timeMs ?? 0) : durationMs);
 }
 
@@ -49,7 +49,7 @@ function* changesOf(node: string, path: string, zeroMs: number): Generator<Trace
   }
 }
 
-/** Many lines at a time. A log that is missing or is no text has none: a verdict does not need it. */
+/** Yields chunks of complete lines. A missing or binary log is ignored, because the verdict does not need it. */
 function* wholeLinesOf(path: string): Generator<string> {
   let rest = '';
   try {

@@ -43,7 +43,7 @@ export function isMaelstromRun(files: RunFiles): boolean {
   return ['history.edn', 'results.edn', 'jepsen.log'].some((name) => files.has(name));
 }
 
-/** @throws RunFault when a file of it is broken */
+/** @throws RunFileError if one of the run's files is malformed */
 export function readMaelstromRun(files: RunFiles): RunRecord {
   const results = readResults(files);
   const test = readMaelstromTest(files);
@@ -88,16 +88,16 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
     samples: readSamples(files.directory, nodes, test.zeroMs),
     whyNoRoles: `Roles are not known, because ${
       test.zeroMs === null
-        ? 'jepsen.log does not tell when the history began'
-        : 'node-logs/ has none'
-    }. The lanes show what was done to nodes.`,
+        ? 'jepsen.log does not record when the history began'
+        : 'node-logs/ contains no role changes'
+    }. The lanes show the injected faults.`,
     omitted: [
       ...(judged.length > 0 || operations.length === 0
         ? []
         : [
-            'What any protocol could have answered is not known: jepsen.log does not tell latency and nodes.',
+            'The availability bound is unknown: jepsen.log does not record the latency and the nodes.',
           ]),
-      'Maelstrom keeps messages in a journal of its own format, so there is no diagram here; its own is messages.svg.',
+      'There is no message diagram, because Maelstrom records messages in its own format. It draws messages.svg when a run completes.',
     ],
   });
   if (test.zeroMs === null) return record;
@@ -128,7 +128,7 @@ function readHistory(history: HistoryFile, { name, functions }: WorkloadDefiniti
   return orSayWhere(history.path, name, () => parseHistoryText(history, functions));
 }
 
-/** Null when clients have done nothing. */
+/** Checks the history with raftwright's checker. Returns null if it has no client operations. */
 function judgeAgain(
   workload: WorkloadDefinition,
   { events, lines }: Told,
@@ -146,7 +146,7 @@ function judgeAgain(
   const context = {
     nodes,
     concurrency: concurrency ?? 100 * Math.max(1, nodes.length),
-    // As in the bench, kills make the check strict. Otherwise a key that all nodes have lost would pass.
+    // As in the harness, kills make the check strict. Otherwise a key that all nodes have lost would pass.
     strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };
@@ -158,11 +158,11 @@ function orSayWhere<T>(path: string, workload: string, act: () => T): T {
     return act();
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
-    throw new RunFault(`${path} is no history of ${workload}: ${error.message}`);
+    throw new RunFault(`${path} is not a history of ${workload}: ${error.message}`);
   }
 }
 
-/** From the logs that nodes wrote, or from what was done to them. */
+/** Derives the node names from the log file names, or else from the partitions. */
 function nodesIn(files: RunFiles, events: readonly HistoryEvent[]): readonly string[] {
   const names = new Set([...files.names('node-logs', '.log'), ...files.names('log', '.log')]);
   if (names.size > 0) return [...names].sort(byNumber);
@@ -197,10 +197,7 @@ function judge(
   });
 }
 
-/**
- * By the log, or else by the directory, which Maelstrom names `store/WORKLOAD/TIME`, or else by what
- * clients did.
- */
+/** Detects the workload from the log, the directory name (`store/WORKLOAD/TIME`) or the operations, in that order. */
 function maelstromWorkload(
   logged: string | null,
   files: RunFiles,

@@ -6,20 +6,20 @@ export interface MaelstromTest {
   readonly workload: string | null;
   readonly nodes: readonly string[] | null;
   readonly concurrency: number | null;
-  /** The mean between servers. */
+  /** The mean latency between servers. */
   readonly latencyMs: number | null;
   readonly timeLimitSeconds: number | null;
   /** The time 0 of the history, in milliseconds since 1970. */
   readonly zeroMs: number | null;
-  /** Empty when it does not say. */
+  /** Empty if the log lists none. */
   readonly consistencyModels: readonly string[];
   readonly facts: readonly (readonly [name: string, value: string])[];
 }
 
-/** The map comes first; what nodes write comes after it, and may be long. */
+/** Only the head of the log is read: the test options precede the nodes' output, which may be long. */
 const readBytes = 512 * 1024;
 
-/** Facts that the log lacks are null. The log is meant for people, and changes with Jepsen's versions. */
+/** Missing values are null, because the log format is informal and varies between Jepsen versions. */
 export function readMaelstromTest(files: RunFiles): MaelstromTest {
   const log = files.beginning('jepsen.log', readBytes);
   const number = (pattern: RegExp): number | null => {
@@ -37,7 +37,7 @@ export function readMaelstromTest(files: RunFiles): MaelstromTest {
   if (argv !== null) facts.push(['command line', ['maelstrom', ...argv].join(' ')]);
   if (nodes !== null) facts.push(['nodes', nodes.join(' ')]);
   if (concurrency !== null) facts.push(['clients', String(concurrency)]);
-  if (rate !== null) facts.push(['rate', `${rate} operations a second`]);
+  if (rate !== null) facts.push(['rate', `${rate} operations per second`]);
   if (latencyMs !== null) facts.push(['latency between servers', `${latencyMs} ms on average`]);
   return {
     workload: /:workload\s+:([\w-]+)/.exec(log)?.[1] ?? null,
@@ -67,7 +67,7 @@ function zeroIn(log: string): number | null {
   return Number.isNaN(zeroMs) ? null : zeroMs;
 }
 
-/** Null when there are none. */
+/** Extracts the quoted strings, or returns null if there are none. */
 function stringsIn(text: string | undefined): readonly string[] | null {
   const strings = [...(text ?? '').matchAll(/"((?:[^"\\]|\\.)*)"/g)].map(([, it = '']) => it);
   return strings.length === 0 ? null : strings;

@@ -4,7 +4,7 @@ import { snakeCase } from '../../../observe/instruments/label-values.ts';
 import type { FamilyType } from '../../../observe/metrics/family.ts';
 import type { Counts, Durations, NodeSample } from '../../../observe/samples/sample.ts';
 
-/** Label values, and the value under them. */
+/** The label values and the value of one series. */
 export type Reading<Value> = readonly [labels: readonly string[], value: Value];
 
 interface FamilyOf<Type extends FamilyType, Value> {

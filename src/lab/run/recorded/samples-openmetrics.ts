@@ -14,7 +14,7 @@ import {
 } from '../../../observe/samples/sample.ts';
 import { type Reading, type SampleFamily, sampleFamilies } from './sample-families.ts';
 
-/** The reason of the sample that is added where a process has ended. */
+/** The `reason` of the synthetic sample that marks a process's exit. */
 const ended = 'ended';
 
 /** Prometheus adds this family to what it scrapes. */
@@ -42,7 +42,7 @@ export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Gene
   yield '# EOF\n';
 }
 
-/** Prometheus repeats a last value for five minutes. Without an end, a killed leader would still lead. */
+/** Appends an exit sample for each process. Otherwise Prometheus would show a killed leader for five more minutes. */
 function withEnds(samples: readonly NodeSample[]): NodeSample[] {
   return samples.flatMap((sample, position): NodeSample[] => {
     if (sample.startedMs === samples[position + 1]?.startedMs) return [sample];

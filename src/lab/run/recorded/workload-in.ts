@@ -19,7 +19,7 @@ const workloadOf: ReadonlyMap<string, string> = new Map([
   ['cas', linKv.name],
 ]);
 
-/** lin-kv when nothing speaks for another. Reads no further than it must. */
+/** Defaults to lin-kv. Stops reading as soon as the workload is identified. */
 export function workloadIn(history: string): WorkloadDefinition {
   return findWorkload(nameIn(history)) ?? linKv;
 }
@@ -46,7 +46,7 @@ function nameIn(history: string): string {
   return seen.has('add') ? 'g-counter' : linKv.name;
 }
 
-/** Transactions may have any function, or none. `txn` when the steps do not tell which they are. */
+/** Detects a transactional workload from its steps, since `f` is unreliable. Returns `txn` if they are ambiguous. */
 function transactionIn(value: Json): string | undefined {
   if (!Array.isArray(value)) return undefined;
   for (const step of value) {

@@ -1,4 +1,4 @@
-/** Histories of any workload are read as they were written, and errors are named. */
+/** Parsing of recorded histories, and the errors for malformed ones. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { stringifyJson } from '../../../../src/machine/json.ts';
 
 const functions = ['add', 'read'];
 
-test('what a run has written is read as it was', () => {
+test('a recorded history is read back unchanged', () => {
   const history = new History();
   const add = { f: 'add', key: null, value: { any: ['thing'] } };
   const read = { f: 'read', key: null, value: null, final: true } as const;
@@ -24,7 +24,7 @@ test('what a run has written is read as it was', () => {
   assert.equal(again.strange, 0);
 });
 
-test('an event of the nemesis that makes no sense is left out, and counted', () => {
+test('an unrecognized nemesis event is skipped and counted', () => {
   const line = '{"process":"nemesis","type":"info","f":"kill","time":1,"value":"who knows"}';
   const { events, strange } = readHistoryEvents(line, functions);
   assert.deepEqual([events, strange], [[], 1]);
@@ -46,7 +46,7 @@ const wrong: readonly (readonly [lines: readonly string[], fault: RegExp])[] = [
   ],
 ];
 
-test('what is no history is refused, with the line and what is wrong there', () => {
+test('a malformed history is rejected with the line number and the problem', () => {
   for (const [lines, fault] of wrong)
     assert.throws(() => readHistoryEvents(lines.join('\n'), functions), fault);
 });

@@ -10,7 +10,7 @@ import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts
 import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';
 
-/** As Jepsen writes them: with and without the name of its record, faults in between. */
+/** Events in Jepsen's format, with and without a record tag, interleaved with faults. */
 const staleRead = `{:type :invoke, :f :txn, :value [[:append 1 5] [:r 2 nil]], :process 0, :time 1, :index 0}
 {:type :ok, :f :txn, :value [[:append 1 5] [:r 2 nil]], :process 0, :time 2, :index 1}
 {:type :info, :f :start-partition, :value :majority, :process :nemesis, :time 3, :index 2}
@@ -32,7 +32,7 @@ function verdictOn(
   return { verdict, reasons: reasons.join('\n') };
 }
 
-test('micro-operations are read as the bench writes them; faults are left out', () => {
+test("Jepsen micro-operations are converted to the harness's format, and faults are skipped", () => {
   const [asked, ...others] = eventsOf(staleRead);
   assert.deepEqual(asked, {
     time: 1,
@@ -48,7 +48,7 @@ test('micro-operations are read as the bench writes them; faults are left out', 
   assert.equal(others.length, 3);
 });
 
-test('a stale read in a history of Maelstrom is found, and the right one passes', () => {
+test('a stale read in a Maelstrom history is detected, and a current read passes', () => {
   const { verdict, reasons } = verdictOn(staleRead);
   assert.equal(verdict, 'invalid');
   assert.match(reasons, /G-single-realtime: a stale read/);
@@ -61,7 +61,7 @@ test('a stale read in a history of Maelstrom is found, and the right one passes'
   assert.equal(verdictOn(right).verdict, 'valid');
 });
 
-test('a read of a value that nobody wrote is found, whatever :process, :type and :f look like', () => {
+test('a read of an unwritten value is detected in any notation of :process, :type and :f', () => {
   const clients = [...['0', '"0"', '"client-a"', ':a', 'nil', '']].map((process) =>
     process === '' ? '' : `:process ${process}, `,
   );
@@ -82,7 +82,7 @@ test('a read of a value that nobody wrote is found, whatever :process, :type and
   }
 });
 
-test('steps may be called read and write, as in the models of Knossos', () => {
+test('transaction steps may be called read and write, as in the models of Knossos', () => {
   const text = (read: string): string => `
     {:process 0, :type :invoke, :f :write, :value [[:write :x 1]]}
     {:process 0, :type :ok, :f :write, :value [[:write :x 1]]}
@@ -92,7 +92,7 @@ test('steps may be called read and write, as in the models of Knossos', () => {
   assert.equal(verdictOn(text('2'), txnRwRegister).verdict, 'invalid');
 });
 
-test('a keyword and a string are different values, and so are keys', () => {
+test('EDN keywords and strings are distinct, as values and as keys', () => {
   const text = (written: string, read: string): string => `
     {:process 0, :type :invoke, :f :txn, :value [[:w 1 ${written}]]}
     {:process 0, :type :ok, :f :txn, :value [[:w 1 ${written}]]}
@@ -102,7 +102,7 @@ test('a keyword and a string are different values, and so are keys', () => {
   assert.equal(verdictOn(text('"a"', ':a'), txnRwRegister).verdict, 'invalid');
 });
 
-test('transactions of which only the ends are told are judged without real time', () => {
+test('a transaction history with only completions is checked without real-time order', () => {
   const ends = (read: string): string => `
     {:type :ok, :value [[:append :x 1] [:r :y ${read}]]}
     {:type :ok, :value [[:append :y 1] [:r :x [1]]]}`;
@@ -112,7 +112,7 @@ test('transactions of which only the ends are told are judged without real time'
   assert.throws(() => eventsOf(ends('nil') + begins), /line 2: .* that it has not invoked/);
 });
 
-test('an answer with other steps than were asked is refused', () => {
+test('a transaction whose completion has different steps than its invocation is rejected', () => {
   const text = (answer: string): string => `
     {:process 0, :type :invoke, :f :txn, :value [[:append 1 5] [:r 2 nil]]}
     {:process 0, :type :ok, :f :txn, :value [${answer}]}`;
@@ -125,11 +125,11 @@ test('an answer with other steps than were asked is refused', () => {
   }
 });
 
-test('all events may stand in one list', () => {
+test('an EDN history may be a single list of events', () => {
   assert.equal(eventsOf(`[${staleRead}]`).length, 4);
 });
 
-test('what is no EDN, or no transaction, is said to be none', () => {
+test('invalid EDN and values that are not transactions are rejected', () => {
   assert.throws(() => eventsOf('{:type'), MalformedHistory);
   assert.throws(
     () => verdictOn('\n{:type :invoke, :f :create-table, :value nil, :process 0}'),

@@ -32,7 +32,7 @@ function laneOf({ roles }: RunRecord, node: string): string[] {
   );
 }
 
-test('roles are on the time axis of the history and its faults', () => {
+test('roles from node logs are aligned with the times of the history and its faults', () => {
   const run = runWith();
   // n0 is cut off, and learns of term 2 when the partition ends.
   assert.deepEqual(
@@ -53,7 +53,7 @@ test('roles are on the time axis of the history and its faults', () => {
   });
 });
 
-test('the time zone does not matter, also if it changes while nodes start', () => {
+test('role times are independent of the time zone, even if it changes during startup', () => {
   for (const [start, zero] of [
     ['2026-12-26T18:44:15.000Z', '2026-12-26 18:44'],
     ['2026-12-26T13:44:15.000-05:00', '2026-12-26 13:44'],
@@ -67,7 +67,7 @@ test('the time zone does not matter, also if it changes while nodes start', () =
   }
 });
 
-test('other lines, long lines and CRLF change nothing, nor does what came after the run', () => {
+test('role parsing ignores unrelated lines, long lines, CRLF and changes after the run', () => {
   const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
   const run = runWith({
     'jepsen.log': crlf,
@@ -80,7 +80,7 @@ test('other lines, long lines and CRLF change nothing, nor does what came after 
   assert.deepEqual(run.roles, runWith().roles);
 });
 
-test('a role ends when the node halts or is killed, whether its next life appends or overwrites', () => {
+test('a role ends when the node halts or is killed, whether its next incarnation appends to the log or overwrites it', () => {
   const fault = (f: string, ms: number): string =>
     `{:time ${ms}000000, :type :info, :process :nemesis, :f :${f}, :value {"n0" :done, "n1" :done}}\n`;
   const again = (node: string): string =>
@@ -96,19 +96,19 @@ test('a role ends when the node halts or is killed, whether its next life append
   assert.equal(laneOf(run, 'n2').at(-1), '11297-11950 follower 3');
 });
 
-test('in a run that broke off, roles end with the last change of any node', () => {
+test('in an aborted run without a history, roles end at the last logged role change', () => {
   assert.equal(laneOf(runWith({ 'history.edn': () => null }), 'n1').at(-1), '10003-11297 leader 3');
 });
 
-test('logs of other programs, missing logs and an unknown time 0 give no roles, and a reason', () => {
+test('the report explains absent roles if node logs are foreign or missing, or the start time is unknown', () => {
   const other = runWith({
     'node-logs/n0.log': () => 'Became leader for term 1\n',
     'node-logs/n1.log': () => '\x1f\x8b no text',
     'node-logs/n2.log': () => null,
   });
   assert.equal(other.roles.size, 0);
-  assert.match(other.whyNoRoles, /node-logs\/ has none/);
+  assert.match(other.whyNoRoles, /node-logs\/ contains no role changes/);
   const untimed = runWith({ 'jepsen.log': (log) => log.replace('Relative time', 'Time') });
   assert.equal(untimed.roles.size, 0);
-  assert.match(untimed.whyNoRoles, /jepsen\.log does not tell/);
+  assert.match(untimed.whyNoRoles, /jepsen\.log does not record/);
 });

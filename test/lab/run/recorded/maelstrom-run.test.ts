@@ -95,7 +95,7 @@ const stories: readonly (readonly [
 ];
 
 for (const [workload, good, bad] of stories) {
-  test(`${workload}: the history is judged again, and the workload found without a log`, () => {
+  test(`a Maelstrom ${workload} history is detected and rechecked without jepsen.log`, () => {
     const run = runOf(`by-content/${workload}-run`, ...good);
     assert.equal(run.title, `${workload} under Maelstrom`);
     assert.deepEqual([run.verdict, run.warnings], ['valid', []], run.reasons.join('\n'));

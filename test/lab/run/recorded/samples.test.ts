@@ -42,13 +42,13 @@ function edit(run: string, node: string, change: (text: string) => string | Buff
   writeFileSync(file, change(readFileSync(file, 'utf8')));
 }
 
-test('the report cuts links exactly when the nemesis did', () => {
+test('the report shows links as cut exactly during the partitions', () => {
   const history = clusterOfRun(recordedRun) ?? assert.fail();
   const links = [8000, 8100, 9800, 9900].map((ms) => clusterAt(history, [], ms)[2]?.links);
   assert.deepEqual(links, ['>>.', 'xx.', 'xx.', '>>.']);
 });
 
-test('samples are read with other line ends and encodings', (t) => {
+test('metric samples are read with other line endings and encodings', (t) => {
   const run = copyOfRun(t);
   edit(run, 'n0', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`);
   edit(run, 'n1', (text) => Buffer.from(`\ufeff${text}`, 'utf16le'));
@@ -56,7 +56,7 @@ test('samples are read with other line ends and encodings', (t) => {
   assert.deepEqual(readSamples(run, recordedRun.nodes, 0), expected);
 });
 
-test('a torn, empty or missing file is named, and the rest is shown', (t) => {
+test('the report names a truncated, empty or missing samples file, and shows the remaining data', (t) => {
   const run = copyOfRun(t);
   edit(run, 'n0', (text) => text.slice(0, -20));
   edit(run, 'n1', () => '');
@@ -91,7 +91,7 @@ test('exported families have the types, labels and buckets of /metrics', () => {
 });
 
 integrationTest(
-  'Prometheus takes the export, and the dashboard finds it',
+  'Prometheus imports the OpenMetrics export, and the dashboard queries return its data',
   { skip: withoutPrometheus },
   async (t) => {
     const run = copyOfRun(t);
@@ -132,7 +132,7 @@ integrationTest(
 );
 
 integrationTest(
-  'the report shows who led, what was cut, and what was replaced',
+  'the report shows leaders, cut links and replaced log entries',
   { skip: withoutChromium },
   async (t) => {
     const run = copyOfRun(t);
@@ -166,7 +166,7 @@ integrationTest(
 );
 
 integrationTest(
-  'under the bench, a node leaves samples of each life, and none in its log',
+  'under the harness, a node writes samples for each incarnation, and none to its log',
   {},
   async () => {
     const flags = [

@@ -2,17 +2,17 @@
 
 import type { Clients } from '../check/checker/index.ts';
 
-/** Which processes had their events left out, and how clients are numbered where the history has names. */
+/** Lists the processes whose events were ignored, and the numbers assigned to named clients. */
 export function aboutClients({ others, names }: Clients): readonly string[] {
   const left = [...others].map(([name, count]) => `${count} of ${name}`);
   const numbered = names.map((name, number) => `${number} is ${name}`);
   return [
-    ...(left.length === 0 ? [] : [`Events that are not of clients, left out: ${few(left)}.`]),
+    ...(left.length === 0 ? [] : [`Ignored events of non-client processes: ${few(left)}.`]),
     ...(names[0] === ''
-      ? ['Events name no process, so they are taken for those of one client, process 0.']
+      ? ['The events have no process field, so all are assigned to one client, process 0.']
       : names.length === 0
         ? []
-        : [`Processes are numbered as they come: ${few(numbered)}.`]),
+        : [`Processes are numbered in order of appearance: ${few(numbered)}.`]),
   ];
 }
 

@@ -67,7 +67,7 @@ export function checkCommand(args: readonly string[]): number {
   }
   const [file] = positionals;
   if (file === undefined || positionals.length > 1) {
-    throw new UsageError('check takes one file; see raftwright check --help');
+    throw new UsageError('check requires exactly one file; see raftwright check --help');
   }
   const history = readHistoryText(file);
   const { text } = history;
@@ -76,7 +76,7 @@ export function checkCommand(args: readonly string[]): number {
   const workload = told === undefined ? workloadIn(text) : parseWorkload(told);
   const asked = parseConsistencyModels(values['consistency-models'], workload);
   if (workload !== linKv && (values['initial-value'] ?? values['ignore-nil-reads'])) {
-    throw new UsageError(`--initial-value and --ignore-nil-reads are for ${linKv.name}`);
+    throw new UsageError(`--initial-value and --ignore-nil-reads apply only to ${linKv.name}`);
   }
   const strict = values.strict || results?.strict === true;
   try {
@@ -115,7 +115,7 @@ function historyIn(path: string): string {
   return name === undefined ? '' : `; its history is ${join(path, name)}`;
 }
 
-/** Null when there is no results.json, or when it is broken and the workload is known anyway. */
+/** Returns null if results.json is missing, or if it is malformed and --workload was given. */
 function resultsBeside(file: string, isWorkloadKnown: boolean): BenchResults | null {
   if (!basename(file).startsWith('history.jsonl')) return null;
   try {

@@ -1,6 +1,4 @@
-/**
- * Checks registers for `raftwright check`. If they are not linearizable, tries other flags, too.
- */
+/** Checks register histories for `raftwright check`, and suggests flags under which an invalid one would pass. */
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import type { FlagValues } from '../../cli/flags.ts';
@@ -72,17 +70,17 @@ function formsIn(text: string): ReturnType<typeof readEdn> {
     return readEdn(text);
   } catch (error) {
     if (!(error instanceof EdnError)) throw error;
-    throw new UsageError(`--initial-value is a value such as 0 or "a": ${text}`);
+    throw new UsageError(`--initial-value must be a value such as 0 or "a": ${text}`);
   }
 }
 
-/** A hint is worth less work than a verdict. */
+/** The search limit for hints, which is lower than the limit for the verdict. */
 const maxConfigurationsOfHint = 200_000;
 
 const onlyStrict = `
-Only failed operations show this, by errors 20 and 22. Maelstrom ignores them, and accepts the history.`;
+The violation is visible only in errors 20 and 22. Maelstrom ignores them, and accepts the history.`;
 
-/** Flags under which a history is linearizable that is not without them; mostly none. */
+/** Suggests flags that would make an invalid history linearizable. Usually there are none. */
 function hintOf(history: History, result: CheckResult, rules: RegisterRules): readonly string[] {
   if (result.verdict !== 'invalid') return [];
   const judge = (others: RegisterRules): CheckResult =>
@@ -106,7 +104,7 @@ function hintOf(history: History, result: CheckResult, rules: RegisterRules): re
   return isOnlyStrict ? [onlyStrict] : [];
 }
 
-/** What an impossible operation found where no value can have been. */
+/** Guesses the initial value: one that the offending operation observed while the key could still be absent. */
 function seenAtFirst({ keys }: CheckResult): Value | undefined {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;
@@ -123,8 +121,8 @@ function told({ initialValue, ignoreNullReads }: RegisterRules): string {
   const conditions = [
     ...(value === null
       ? []
-      : [`every key held ${value} at first (--initial-value ${shellWord(value)})`]),
-    ...(ignoreNullReads === true ? ['reads of nil tell nothing (--ignore-nil-reads)'] : []),
+      : [`every key initially held ${value} (--initial-value ${shellWord(value)})`]),
+    ...(ignoreNullReads === true ? ['reads of nil are ignored (--ignore-nil-reads)'] : []),
   ];
   return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/testing/bench.md.`;
 }

@@ -20,7 +20,7 @@ Draws a run as one HTML page: time runs to the right, each node has a lane, each
 arrow. FILE is a trace from simulate, scenario, test or a node. Several traces of one run, such as
 those of the network and of each node, become one diagram. docs/testing/reports.md says how to read it.
 
-      --output FILE    the page; default: diagram.html
+      --output FILE    the output file; default: diagram.html
       --title TEXT     the title of the page; default: the name of the first file
 
 Exit status: 0 written, 254 a file cannot be read or is not a trace.
@@ -42,7 +42,7 @@ export function diagramCommand(args: readonly string[]): number {
   }
   const [first, ...more] = positionals;
   if (first === undefined) {
-    throw new UsageError('diagram takes traces; see raftwright diagram --help');
+    throw new UsageError('diagram requires at least one trace file; see raftwright diagram --help');
   }
   const page = render([first, ...more], values.title ?? nameOf(first));
   orUsageError(`${values.output} cannot be written`, () => writeFileSync(values.output, page));

@@ -1,4 +1,4 @@
-/** `raftwright explore`: visits every state of small worlds and checks the rules of Raft there. */
+/** `raftwright explore`: exhaustively checks Raft's invariants in small models, which the CLI calls worlds. */
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
@@ -11,9 +11,9 @@ import {
 
 export const exploreHelp = `Usage: raftwright explore [WORLD...] [flags]
 
-Visits every reachable state of a small world of two or three nodes, in every order of messages,
-timeouts, disk writes and crashes, and checks the rules of Raft in each state. Without a name, it
-explores all worlds. See docs/testing/exploration.md.
+Model-checks the Raft core. A world is a small model with two or three nodes. The command visits
+every reachable state, in every order of messages, timeouts, disk writes and crashes, and checks
+Raft's invariants in each. By default it explores all worlds. See docs/testing/exploration.md.
 
       --list            list the worlds
       --max-states N    stop after N distinct states of a world; default 5000000
@@ -22,8 +22,8 @@ explores all worlds. See docs/testing/exploration.md.
 A cut is a step that was skipped because it would leave more messages in flight than the world
 allows.
 
-Exit status: 0 all states visited and no rule broken, 1 a rule is broken, 2 stopped by --max-states
-first, 254 wrong flags.
+Exit status: 0 all states visited without a violation, 1 an invariant was violated, 2 stopped by
+--max-states, 254 invalid flags.
 `;
 
 export function exploreCommand(args: readonly string[]): number {
@@ -71,7 +71,9 @@ export function exploreCommand(args: readonly string[]): number {
 function worldNamed(name: string): (typeof worlds)[number] {
   const world = worlds.find((candidate) => candidate.name === name);
   if (world === undefined) {
-    throw new UsageError(`no world ${name}; there are ${worlds.map((it) => it.name).join(', ')}`);
+    throw new UsageError(
+      `unknown world "${name}"; available worlds: ${worlds.map((it) => it.name).join(', ')}`,
+    );
   }
   return world;
 }
@@ -102,7 +104,7 @@ function reportOf({ world, verdict, figures }: Exploration, seconds: number): st
   if (verdict.kind === 'bounded') return `${row}  stopped by --max-states\n`;
   const { rule, tale } = verdict;
   const lines = [
-    `A rule is broken: ${rule}`,
+    `Invariant violated: ${rule}`,
     ...tale.beginning.map((line) => `     ${line}`),
     ...tale.steps.map(
       (line, i) => `${String(i + 1).padStart(3)}. ${line.replace(' -> ', '\n     ')}`,

@@ -1,4 +1,4 @@
-/** The file that `--bin` names. */
+/** Resolves `--bin` to an executable. */
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
@@ -19,7 +19,7 @@ export function findProgram(bin: string, searchPath: string = process.env['PATH'
   return paths.find((path) => isFile(path, constants.X_OK)) ?? bin;
 }
 
-/** Splits a `--bin` that names no file, but a program followed by arguments. Null for any other. */
+/** Splits a `--bin` value into a program and its arguments. Returns null if it is not such a command line. */
 export function splitCommandLine(
   bin: string,
 ): { readonly program: string; readonly args: string } | null {

@@ -3,10 +3,11 @@
 import { simulateIdentity } from '../simulate/identity/run.ts';
 import { runSeedLoop } from './seed-loop.ts';
 
-const description = `Starts two clusters whose nodes have the same names, on virtual time. Its nodes crash, are wiped,
-get older copies of their directories, and are cloned, and addresses lead to the other cluster. Two
-histories must never mix. While a majority keeps its data, no acknowledged write may be lost, and every
-node must come back. A single run prints all that happens.`;
+const description = `Simulates two clusters with the same node names, on virtual time. Nodes are crashed, wiped, rolled
+back to older copies of their data and cloned, and addresses are redirected to the other cluster.
+The clusters' histories must never mix. While a majority keeps its data, no acknowledged write may be
+lost, and every node must recover. A "reckless" run injects any fault into any node, so it may lose
+writes. A single run prints its trace.`;
 
 export function identityCommand(args: readonly string[]): Promise<number> {
   return runSeedLoop(args, {

@@ -6,10 +6,7 @@ import { realClock } from '../../replica/index.ts';
 /** Some programs, such as `timeout`, send a signal twice: to this process, and to its group. */
 const sameSignalMs = 1000;
 
-/**
- * Does some work with a signal that is aborted at the first SIGINT or SIGTERM. The second one ends this
- * process.
- */
+/** Runs `work` with a signal that is aborted on the first SIGINT or SIGTERM. A second one exits the process. */
 export async function interruptible<Result>(
   print: (line: string) => void,
   work: (interrupt: AbortSignal) => Promise<Result>,

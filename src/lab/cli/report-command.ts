@@ -1,4 +1,4 @@
-/** `raftwright report`: writes the pages of a run again, from the files of the run. */
+/** `raftwright report`: regenerates the HTML pages of a recorded run. */
 
 import { closeSync, openSync, realpathSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -22,7 +22,7 @@ import { describeInvariants } from './test-summary.ts';
 
 export const reportHelp = `Usage: raftwright report DIR [--output DIR] [--openmetrics FILE]
 
-Writes the pages of a run again, from the files in its directory: report.html; diagram.html, if
+Regenerates a run's HTML pages from the files in its directory: report.html; diagram.html, if
 there is a trace; and counterexample.html, if a lin-kv history is not linearizable. docs/testing/reports.md
 says how to read them.
 
@@ -37,8 +37,8 @@ the metrics that the nodes wrote to node-metrics/.
       --openmetrics FILE  also write the nodes' metrics as OpenMetrics with timestamps, for
                           promtool tsdb create-blocks-from openmetrics. See monitoring/README.md
 
-Exit status: the pages are written and the run is 0 valid, 1 invalid, 2 unknown; 254 the directory
-has no run, or a file in it is broken.
+Exit status: 0 valid, 1 invalid, 2 unknown (the pages are written in all three cases); 254 the
+directory contains no run, or a file in it is malformed.
 `;
 
 export function reportCommand(args: readonly string[]): number {
@@ -57,7 +57,7 @@ export function reportCommand(args: readonly string[]): number {
   }
   const [directory] = positionals;
   if (directory === undefined || positionals.length > 1) {
-    throw new UsageError('report takes one directory; see raftwright report --help');
+    throw new UsageError('report requires exactly one directory; see raftwright report --help');
   }
   if (values.openmetrics === '') throw new UsageError('--openmetrics must name a file');
   const { found, run } = readRun(directory);
@@ -102,14 +102,12 @@ function readRun(path: string): { readonly found: FoundRun; readonly run: RunRec
     const found = findRun(path);
     if (found === null) {
       throw new UsageError(
-        `${path} has no run: it has neither history.jsonl, results.json or trace.jsonl of the bench, nor history.edn, results.edn or jepsen.log of Maelstrom`,
+        `no run found in ${path}: expected history.jsonl, results.json or trace.jsonl from raftwright test, or history.edn, results.edn or jepsen.log from Maelstrom`,
       );
     }
     const files = new RunFiles(found.directory);
     if (files.has(storeCallsName)) {
-      throw new UsageError(
-        `${found.directory}: only the test itself can write the pages of a store test`,
-      );
+      throw new UsageError(`${found.directory}: the report of a store test cannot be regenerated`);
     }
     return { found, run: isBenchRun(files) ? readBenchRun(files) : readMaelstromRun(files) };
   } catch (error) {

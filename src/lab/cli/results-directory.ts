@@ -3,9 +3,9 @@ import { orUsageError } from '../../cli/exit-status.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
 
 /**
- * Makes the directory of `--store`, before a run begins that could not leave anything in it.
+ * Creates the `--store` directory before the run, so that an unwritable path fails early.
  *
- * @throws UsageError when it cannot be made or written
+ * @throws UsageError if the directory cannot be created or written
  */
 export function demandResultsDirectory(path: string): void {
   orUsageError('--store cannot be written', () => {

@@ -18,8 +18,8 @@ forges messages or logs.
 
       --trace FILE    also write a trace of all events, for a single script: docs/testing/reports.md
 
-Exit status: 0 all expectations hold, 1 an expectation does not hold or a rule is broken, 254 a file
-cannot be read, or a command in it cannot be run.
+Exit status: 0 all expectations hold, 1 an expectation failed or an invariant was violated, 254 a
+file cannot be read, or a command in it cannot be run.
 `;
 
 export function scenarioCommand(args: readonly string[]): number {
@@ -36,7 +36,7 @@ export function scenarioCommand(args: readonly string[]): number {
     return exitStatus.valid;
   }
   if (positionals.length === 0) {
-    throw new UsageError('scenario takes files; see raftwright scenario --help');
+    throw new UsageError('scenario requires at least one file; see raftwright scenario --help');
   }
   const { trace } = values;
   if (trace !== undefined && positionals.length > 1) {
@@ -48,7 +48,7 @@ export function scenarioCommand(args: readonly string[]): number {
   return isValid ? exitStatus.valid : exitStatus.invalid;
 }
 
-/** Returns whether every expectation and every rule held. */
+/** Returns whether all expectations and invariants held. */
 function play(file: string, trace: string | null): boolean {
   const text = read(file);
   const recorder = trace === null ? null : new ScenarioRecorder();
@@ -69,7 +69,7 @@ function play(file: string, trace: string | null): boolean {
 }
 
 /**
- * Refuses a script in which a command is indented: indented lines are read as traces, and would be
+ * Rejects a script in which a command is indented: indented lines are read as traces, and would be
  * skipped. No line of a trace begins like a command, except `tick 3:`.
  *
  * @throws ScriptError when there is no command, or an indented one
@@ -87,7 +87,7 @@ function demandCommands({ path, lines, text }: Scenario): void {
   }
 }
 
-/** Called also when the script stopped before its end. */
+/** Writes the trace file, even if the script stopped early. */
 function writeDown(recorder: ScenarioRecorder, script: string, path: string): void {
   orUsageError('the trace cannot be written', () =>
     writeTrace({ header: recorder.header({ script }), events: recorder.events }, path),

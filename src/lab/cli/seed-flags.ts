@@ -10,7 +10,7 @@ export function parseSeeds(
   seeds: string | undefined,
 ): { readonly from: number; readonly to: number } {
   if (seed !== undefined && seeds !== undefined) {
-    throw new UsageError('either --seed or --seeds, not both');
+    throw new UsageError('--seed and --seeds are mutually exclusive');
   }
   if (seeds === undefined) {
     const only = seed === undefined ? randomInt(2 ** 31) : integerFlag('seed', seed, 0, maxSeed);
@@ -20,7 +20,7 @@ export function parseSeeds(
   const range = /^[0-9]+$/.test(seeds) ? `1..${seeds}` : seeds;
   const [first, last, ...more] = range.split('..');
   if (first === undefined || last === undefined || more.length > 0) {
-    throw new UsageError(`--seeds must be like 1..1000, or a number: ${seeds}`);
+    throw new UsageError(`--seeds must be a range such as 1..1000, or a number: ${seeds}`);
   }
   const from = integerFlag('seeds', first, 0, maxSeed);
   return { from, to: integerFlag('seeds', last, from, maxSeed) };

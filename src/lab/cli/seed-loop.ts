@@ -23,12 +23,12 @@ export interface SeedLoop<Count extends string> {
   summarize(totals: Partial<Record<Count, number>>): string;
 }
 
-const flagsHelp = `      --seed N           one run; default: a new seed
+const flagsHelp = `      --seed N           one run; default: a random seed
       --seeds FROM..TO   many runs; a single number N means 1..N
       --max-failures N   stop after N failing seeds; default 10
       --json             print only the results, as one line of JSON
 
-Exit status: 0 all valid, 1 a run was invalid, 254 wrong flags.`;
+Exit status: 0 all valid, 1 a run was invalid, 254 invalid flags.`;
 
 export async function runSeedLoop<Count extends string>(
   args: readonly string[],

@@ -30,23 +30,23 @@ export const simulateHelp: string = `Usage: raftwright simulate [--seed N | --se
 
 Runs a cluster of lin-kv nodes and its clients on virtual time, in one process, with random faults.
 After every step it checks the invariants of the whole cluster. Then the faults stop: the cluster
-must come to rest, and the history of the clients must be linearizable. The same seed gives the same
+must converge, and the history of the clients must be linearizable. The same seed gives the same
 run on every machine.
 
-      --seed N           one run; default: a new seed
+      --seed N           one run; default: a random seed
       --seeds FROM..TO   many runs, on all cores; a single number N means 1..N
-      --jobs N           runs at a time; default: the number of cores
-      --nodes N          number of nodes, up to ${maxNodes}; default: from the seed, as for the next two flags
-      --rate N           operations per second, all clients together
-      --time-limit S     how long faults go on, in simulated seconds
+      --jobs N           parallel runs; default: the number of cores
+      --nodes N          number of nodes, up to ${maxNodes}; default: derived from the seed
+      --rate N           total operations per second; default: derived from the seed
+      --time-limit S     simulated seconds of fault injection; default: derived from the seed
       --no-faults        run without faults
       --no-specification do not check each transition against the specification
       --net NAME         report only failures that this check finds; may be repeated: invariants,
                          specification, linearizability, machine, node, liveness
-      --set NAME=VALUE   set a number of the plan, such as faults.loss=0.1; may be repeated
+      --set NAME=VALUE   override a run parameter, such as faults.loss=0.1; may be repeated
       --max-failures N   stop after N failing seeds; default 10
-      --no-pages         write no report.html and diagram.html; see below
-      --no-shrink        do not search for the shortest run that breaks the same rule as the first
+      --no-pages         do not write report.html and diagram.html; see below
+      --no-shrink        do not search for the shortest run with the same violation as the first
                          failing seed; see docs/testing/simulation-failures.md
       --trace FILE       write a trace of all events, for a single run: docs/testing/reports.md
       --json             print only the results, as one line of JSON; write no pages
@@ -60,8 +60,8 @@ A single run writes its pages to STORE/simulation/seed-N/: report.html, diagram.
 counterexample.html when the history is not linearizable. Many runs write
 STORE/simulation/report.html, and the pages of the seeds that failed.
 
-Exit status: 0 all valid, 1 a run was invalid, 2 a history could not be decided or a signal ended
-the command before all seeds had run, 254 wrong flags.
+Exit status: 0 all valid, 1 a run was invalid, 2 a history check was inconclusive or the command
+was interrupted before all seeds had run, 254 invalid flags.
 `;
 
 interface SimulateFlags {
@@ -89,17 +89,16 @@ export async function simulateCommand(args: readonly string[]): Promise<number> 
     return exitStatus.valid;
   }
   if (flags.hasPages) demandResultsDirectory(flags.store);
-  // Much of the processor time goes into compiling. Functions that include fewer others compile faster,
-  // and run about as fast.
+  // Much of the CPU time is spent in the JIT compiler. With less inlining, code compiles faster and runs about as fast.
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=300');
-  // When V8 collects all garbage, it drops the machine code of functions that are not in use at that
-  // moment, such as callbacks. So it should do that rarely.
+  // Make full garbage collections rare: each discards the machine code of functions that are not in use at that moment,
+  // such as callbacks.
   setFlagsFromString('--heap-growing-percent=1000');
   const summary = new SimulationSummary(flags);
   if (flags.from === flags.to) summary.add(await runOne(flags));
   else {
     const onResult = (result: SeedResult): void => summary.add(result);
-    // After a signal, only the seeds that have begun are run to their end.
+    // After a signal, the running seeds finish and no new ones start.
     await interruptible(
       () => {},
       (interrupt) => soak({ ...flags, onResult, interrupt }),
@@ -126,7 +125,7 @@ async function runOne(flags: SimulateFlags): Promise<SeedResult> {
   return await writingTo(trace, simulationHeader(drawPlan(seed, changes)), run);
 }
 
-/** Shows the shortest way to the same violation that can be found. */
+/** Shrinks a failing run, and prints the shortest reproduction found. */
 async function explain(
   { seed }: SeedResult,
   { changes, options, store }: SimulateFlags,
@@ -135,7 +134,9 @@ async function explain(
   const run: RunPlan = (plan, more) => runPlan(plan, { ...options, ...more });
   const report = await explainFailure(drawPlan(seed, changes), run);
   const { command, script, trace, runs, scriptRuns } = report;
-  print(`${runs} runs, ${scriptRuns} of scripts. To repeat what is left:\n\n${command}\n`);
+  print(
+    `${runs} runs, ${scriptRuns} script runs. To reproduce the shrunk failure:\n\n${command}\n`,
+  );
   print(trace);
   if (script === null) return;
   const file = join(store, 'simulation', `seed-${seed}.txt`);

@@ -14,7 +14,7 @@ import type { SimulationSummary } from './simulation-summary.ts';
 /** The maximum number of failed seeds that get pages. Each of them must run again for that. */
 const maxWithPages = 10;
 
-/** Runs a seed and writes its pages. The links begin in the directory of all simulations. */
+/** Runs a seed and writes its pages. The returned links are relative to `STORE/simulation`. */
 export async function runWithPages(
   task: SeedTask,
   store: string,
@@ -37,7 +37,7 @@ export async function runWithPages(
   return { result, links };
 }
 
-/** Runs the seeds that failed again, for their pages, and writes the page of all. */
+/** Reruns the failed seeds to generate their pages, and writes the summary page. */
 export async function writeSoakPages(
   summary: SimulationSummary,
   { changes, options, store }: Omit<SeedTask, 'seed'> & { readonly store: string },

@@ -1,4 +1,4 @@
-/** Prints the progress and the result of a soak. */
+/** Prints the progress and the result of simulating a range of seeds. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ export class SimulationSummary {
   #seeds = 0;
   #simulatedMs = 0;
   readonly #counts = new Map<string, number>();
-  /** By seed. */
+  /** The trace hash of each seed. */
   readonly #traceHashes = new Map<number, string>();
 
   constructor(options: SummaryOptions) {
@@ -58,7 +58,7 @@ export class SimulationSummary {
     this.#print(`${this.#seeds} of ${to - from + 1} seeds; ${this.#speed()}`);
   }
 
-  /** The runs that broke a rule, in the order of their seeds. */
+  /** The failed runs, sorted by seed. */
   get failures(): readonly SeedResult[] {
     return [...this.#failures].sort((a, b) => a.seed - b.seed);
   }
@@ -91,7 +91,7 @@ export class SimulationSummary {
     return to - from + 1 - this.#seeds;
   }
 
-  /** Says how it went; returns the exit status. */
+  /** Prints the summary, and returns the exit status. */
   finish(): number {
     const { failures } = this;
     if (this.#options.isJson) this.#printJson(failures);
@@ -101,7 +101,7 @@ export class SimulationSummary {
     this.#print(`trace hash ${this.#traceHash()}`);
     this.#print(this.#speed());
     if (this.#undecided.length > 0) {
-      this.#print(`not decided: seeds ${this.#undecided.slice(0, 20).join(' ')}`);
+      this.#print(`inconclusive: seeds ${this.#undecided.slice(0, 20).join(' ')}`);
     }
     this.#print('');
     const missing = this.#missing > 0 ? ` ${plural(this.#missing, 'more seed')} did not run.` : '';
@@ -111,8 +111,8 @@ export class SimulationSummary {
 
   get #claim(): string {
     if (this.#verdict === 'valid') return 'every rule held, and every history is linearizable.';
-    if (this.#verdict === 'unknown') return 'nothing is wrong as far as could be decided.';
-    return `${this.#failures.length} of ${this.#seeds} seeds broke a rule; see above.`;
+    if (this.#verdict === 'unknown') return 'no violation was found, but the check is incomplete.';
+    return `${this.#failures.length} of ${this.#seeds} seeds failed; see above.`;
   }
 
   #fail(result: SeedResult): void {
@@ -147,7 +147,7 @@ export class SimulationSummary {
     process.stdout.write(`${JSON.stringify(summary)}\n`);
   }
 
-  /** The same wherever these seeds are run: a seed's own, or one of those of all seeds. */
+  /** The seed's trace hash, or a combined hash for several seeds. It is the same on every machine. */
   #traceHash(): string {
     const hashes = [...this.#traceHashes].sort(([a], [b]) => a - b).map(([, hash]) => hash);
     const [only = ''] = hashes;
@@ -162,8 +162,8 @@ export class SimulationSummary {
     const perCpuSecond = this.#simulatedMs / 1000 / this.#cpuSeconds();
     return [
       `${seconds.toFixed(1)} s`,
-      `${(this.#seeds / seconds).toFixed(1)} seeds a second`,
-      `${perCpuSecond.toFixed(0)} simulated seconds a CPU second`,
+      `${(this.#seeds / seconds).toFixed(1)} seeds per second`,
+      `${perCpuSecond.toFixed(0)} simulated seconds per CPU second`,
       `${this.#failures.length} failures`,
     ].join('; ');
   }

@@ -20,25 +20,28 @@ const help = `Usage: raftwright simulate --store [--seed N | --seeds FROM..TO] [
 
 Runs a cluster of the store and its clients on virtual time, in one process. The members run the code of
 \`raftwright serve\` without sockets, each with its own small thresholds. They crash, pause, lose their
-disks and are cut off. Every answer, event and size must match a simple model. Every fifth seed draws far,
-thin or lossy links, on which the cluster must make progress without needless elections or copies. Every
-third seed damages files, and its members must heal. Every fourth has small disks, which clients fill.
-Half of the seeds try faults that pass, and rolling replacements. The cluster must recover by itself.
-The same seed gives the same run. A single run prints all that happens. Many runs show their progress on
-stderr. The summary counts the modes that were reached, and the exemptions that the judges have made.
+disks and are partitioned. Every response, watch event and size must match a reference model.
 
-      --seed N           one run; default: a new seed
+Every fifth seed uses high-latency, low-bandwidth or lossy links, on which the cluster must make progress
+without needless elections or retransmissions. Every third seed corrupts files, which the members must
+repair. Every fourth has small disks, which clients fill. Half of the seeds inject transient faults and
+rolling replacements, from which the cluster must recover without an operator.
+
+The same seed gives the same run. A single run prints its trace; multiple runs print progress on stderr.
+The summary counts the modes (situations of interest) that were reached, and the checkers' exemptions.
+
+      --seed N           one run; default: a random seed
       --seeds FROM..TO   many runs, on all cores; a single number N means 1..N
-      --jobs N           runs at a time; default: the number of cores
+      --jobs N           parallel runs; default: the number of cores
       --max-failures N   stop after N failing seeds; default 10
-      --no-shrink        do not reduce the first failing seed to few steps, thresholds and links
-      --steps LIST       for one run: take only these steps, such as 3,17,40
-      --thresholds LIST  for one run: draw only these thresholds, such as cacheBytes,countedKeys
-      --links LIST       for one run: draw only these links, such as n1-n2,n2-n3
+      --no-shrink        do not minimize the steps, thresholds and links of the first failing seed
+      --steps LIST       for one run: execute only these steps, such as 3,17,40
+      --thresholds LIST  for one run: randomize only these thresholds, such as cacheBytes,countedKeys
+      --links LIST       for one run: randomize only these links, such as n1-n2,n2-n3
       --json             print only the results, as one line of JSON
 
-Exit status: 0 all valid, 1 a run was invalid, 2 a signal ended the command before all seeds had run,
-254 wrong flags.
+Exit status: 0 all valid, 1 a run was invalid, 2 interrupted before all seeds had run,
+254 invalid flags.
 `;
 
 /** Whether `--store` selects the store's simulation. With a value, the flag names the directory for results. */
@@ -73,7 +76,7 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   const selection = selectionOf(values, from);
   const isWhole = Object.keys(selection).length === 0;
   if (!isWhole && from !== to)
-    throw new UsageError('--steps, --thresholds and --links are for one --seed');
+    throw new UsageError('--steps, --thresholds and --links require a single --seed');
   const tally = new Tally(values.json ? () => {} : print);
   if (from === to) tally.add(await simulateStore(from, selection));
   else {
@@ -107,7 +110,7 @@ function selectionOf(
   const { steps, thresholds, links } = values;
   const drawnLinks = [...drawPlan(seed).network.links.keys()];
   if (links && drawnLinks.length === 0)
-    throw new UsageError(`--links: seed ${seed} draws no links`);
+    throw new UsageError(`--links: seed ${seed} has no randomized links`);
   return {
     ...(steps !== undefined && {
       steps: items(steps).map((step) => integerFlag('steps', step, 1, drawPlan(seed).steps.length)),
@@ -121,7 +124,7 @@ function selectionOf(
   };
 }
 
-/** A pipe gets a line of progress at most this often. */
+/** The minimum interval between progress lines when stderr is not a terminal. */
 const progressMs = 10_000;
 
 class Progress {
@@ -149,7 +152,7 @@ class Progress {
   }
 }
 
-/** How often each thing has happened, and in how many runs. */
+/** How often each mode or exemption occurred, and in how many runs. */
 type Counts<Name> = ReadonlyMap<Name, { times: number; runs: number }>;
 
 const noCounts = <Name>(names: readonly Name[]): Counts<Name> =>

@@ -15,52 +15,52 @@ import { demandResultsDirectory } from './results-directory.ts';
 
 export const storeTestHelp: string = `Usage: raftwright test -w store [flags]
 
-Runs members of the store, clients that read, write and watch, and faults. Meanwhile it compacts the
-history, and makes backups. Afterwards it checks that all answers are strictly serializable, that each range
-has the pairs of its revision, that each watch got each event once and in order, that each lease ended
-on time, that each backup has the state of its revision, and that all members have the same keys. No member
-may lose an acknowledged write, have a key of another cluster, or change its cluster_id, and all must be ready
-voters at the end. Results go to store/store/<time>/.
+Runs a cluster of the store under faults, with clients that read, write and watch, and with compactions
+and backups. Afterwards it checks that all responses are strictly serializable, that each range response
+and backup matches the state at its revision, that each watch received each event once and in order, that
+each lease expired on time, and that all members have the same keys. No member may lose an acknowledged
+write, hold a key of another cluster, or change its cluster_id, and all must be ready voters at the end.
+Results are written to store/store/<time>/.
 
       --bin FILE              another program that takes etcd's flags, such as etcd. Without it, the
                               store of this package
       --node-count N          number of members; default 3
       --time-limit SECONDS    default 60
-      --rate N                calls a second, all clients together; default 100
+      --rate N                total requests per second; default 100
       --concurrency N         number of clients; default 8
       --nemesis FAULTS        none, or any of these, separated by commas; default: all
                               that are possible:
-                              partition  links are cut, also in one direction
+                              partition  links are cut, in one or both directions
                               slow       all messages of a member take up to a second longer
                               thin       a member's links carry 0.5 to 8 Mbit/s, and large writes
-                                         fill them
+                                         saturate them
                               kill       some members are killed, and restarted
                               pause      some members are stopped for a while
                               disk       the disk of some members is full, fails, stalls, or loses
-                                         what is not synced, as in a power failure
-                              corrupt    a file of a member gets a changed bit, is cut, or is
+                                         unsynced data, as in a power failure
+                              corrupt    a member's file has a bit flipped, is truncated, or is
                                          deleted. The member has --rejoin, and must heal itself
                               space      clients fill small disks, and then delete and compact.
-                                         Sometimes another program takes the last byte
+                                         Sometimes another program uses all remaining space
                               member     a member is replaced by an empty one
-                              clock      a member's time of day jumps ahead or back
-                              wipe       a member starts without its data. Later it gets them
-                                         back, or starts with --rejoin
-                              rollback   the same with an older copy of its data
+                              clock      a member's wall clock jumps ahead or back
+                              wipe       a member starts without its data. Later the data is
+                                         restored, or the member starts with --rejoin
+                              rollback   like wipe, but with an older copy of the data
                               clone      a copy of a member runs beside it, at another address
                               stranger   addresses get mixed up with those of a second cluster
                                          that has the same token and names
                               One of the last four also occurs at the cluster's first start.
                               corrupt, member, wipe, rollback and clone need at least 3 members.
                               With --bin, only kill, pause and member
-      --nemesis-interval S    average seconds between the beginnings and ends of faults; default 5
-      --seed N                seed of load and faults; default: a new one
-      --store DIRECTORY       default: store
+      --nemesis-interval S    mean seconds between fault starts and stops; default 5
+      --seed N                seed for the workload and faults; default: random
+      --store DIRECTORY       where results are written; default: store
 
-Exit status: 0 valid, 1 invalid, 254 wrong flags.
+Exit status: 0 valid, 1 invalid, 254 invalid flags.
 `;
 
-/** The most faults that are printed. */
+/** The maximum number of violations to print. */
 const maxShown = 10;
 
 function parseBin(bin: string): string {
@@ -149,7 +149,7 @@ function describe(result: StoreTestResult): string[] {
     `report: ${join(relative(process.cwd(), directory), 'report.html')}`,
     ...faults.slice(0, maxShown).map((fault) => `FAULT: ${fault}`),
     ...(more > 0 ? [`and ${more} more`] : []),
-    ...(result.smallest.length > 0 ? ['', 'The smallest part that shows a fault:'] : []),
+    ...(result.smallest.length > 0 ? ['', 'Minimal counterexample:'] : []),
     ...result.smallest,
     '',
     faults.length === 0 ? 'VALID' : 'INVALID',

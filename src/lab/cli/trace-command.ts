@@ -35,9 +35,9 @@ import { explainNode } from './trace-explanation.ts';
 
 export const traceHelp = `Usage: raftwright trace COMMAND FILE... [flags]
 
-Reads traces that a simulation, the bench, a scenario or a node has written with --trace. Several
-files of one run are merged by time. The directory of a bench run stands for all traces in it. The
-format is in docs/testing/reports.md.
+Reads traces written by a simulation, the test harness, a scenario or a node with --trace. Several
+files of one run are merged by time. Pass the directory of a harness run to read all its traces. The
+format is described in docs/testing/reports.md.
 
   show FILE...      print the events, one per line, without ticks and finished disk writes
       --node NAME     only events that involve this node or client; may be repeated
@@ -45,7 +45,7 @@ format is in docs/testing/reports.md.
       --from MS       only events from this time on, in milliseconds
       --to MS         only events up to this time
       --all           all events, with the state of the node's core after each step
-  merge FILE...     write one trace, for other programs; the commands here read several files
+  merge FILE...     merge the files into one trace, for use by other programs
       --output FILE   default: stdout
   shiviz FILE...    write a log for ShiViz (https://bestchai.bitbucket.io/shiviz/), with a vector
                     clock for each event; takes --from, --to and --output
@@ -56,8 +56,8 @@ format is in docs/testing/reports.md.
   check FILE...     replay all cores, and check that they behave as recorded, that Raft allows each
                     transition, and that Raft's invariants hold for all nodes together
 
-Exit status: 0 success; 1 a rule is broken, or a replayed core behaves differently; 254 wrong flags,
-or a file is not a trace.
+Exit status: 0 success; 1 a violation was found, or a replayed core behaves differently; 254 invalid
+flags, or a file is not a trace.
 `;
 
 const subcommands = ['show', 'merge', 'shiviz', 'explain', 'check'] as const;
@@ -97,7 +97,8 @@ export function traceCommand(args: readonly string[]): number {
   }
   const subcommand = choiceFlag('trace', word, subcommands);
   demandOwnFlags(subcommand, values);
-  if (files.length === 0) throw new UsageError(`trace ${word} takes files; see --help`);
+  if (files.length === 0)
+    throw new UsageError(`trace ${word} requires at least one file; see --help`);
   try {
     return run(subcommand, open(files, values.output), values);
   } catch (error) {
@@ -112,7 +113,7 @@ function demandOwnFlags(subcommand: (typeof subcommands)[number], values: object
       ? value.length > 0
       : value !== undefined && value !== false;
     if (!isGiven || flagsOf[subcommand].includes(name)) continue;
-    throw new UsageError(`trace ${subcommand} has no --${name}`);
+    throw new UsageError(`trace ${subcommand} does not accept --${name}`);
   }
 }
 
@@ -152,13 +153,13 @@ function show({ header, events }: PlacedTrace, values: Values): number {
   const { fromMs, toMs } = windowOf(values);
   const hasNetwork = hasNetworkEvents(header);
   const teller = new TraceFormatter({ isAll: values.all || kinds.length > 0, hasNetwork });
-  // The header names the nodes; whether there is such a client, only the events tell.
+  // The header lists only nodes. Client names are found in the events.
   const unknown = new Set(names);
   for (const node of header.nodes) unknown.delete(node);
   writeLines(null, function* told() {
     for (const { event } of events) {
       if (event.timeMs > toMs && unknown.size === 0) break;
-      // The teller needs every event, because later events refer to earlier ones.
+      // The formatter needs every event, because later events refer to earlier ones.
       const lines = teller.format(event);
       const involved = names.size === 0 ? [] : teller.nodesOf(event);
       for (const name of involved) unknown.delete(name);
@@ -217,7 +218,8 @@ function* between(
 
 function explain(trace: PlacedTrace, { node = [], at, index }: Values): number {
   const [name, ...more] = node;
-  if (name === undefined || more.length > 0) throw new UsageError('explain takes one --node');
+  if (name === undefined || more.length > 0)
+    throw new UsageError('explain requires exactly one --node');
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : millisFlag('at', at);
   const wanted = index === undefined ? null : integerFlag('index', index, 1, 2 ** 53 - 1);
   const { text, isFaithful } = explainNode(trace, { node: name, atMs, index: wanted });
@@ -239,7 +241,7 @@ function check(trace: PlacedTrace): number {
   return judgement.breach === null ? exitStatus.valid : exitStatus.invalid;
 }
 
-/** @param whyNotWhole why rules about all nodes were not applied; null when they were */
+/** @param skipReason why the cluster-wide invariants were not checked; null if they were */
 function linesOfJudgement(
   judgement: TraceCheckResult,
   whyNotWhole: string | null,
@@ -293,7 +295,7 @@ function hasNetworkEvents({ source }: TraceHeader): boolean {
   return source !== 'node';
 }
 
-/** To a file, or to stdout. */
+/** Writes to `path`, or to stdout if it is null. */
 function writeLines(path: string | null, lines: () => Iterable<string>): void {
   const file = path === null ? null : orSayWhy(() => new FileSink(path));
   const stdout = { write: (text: string) => void process.stdout.write(text) };

@@ -18,7 +18,7 @@ export interface Question {
 
 export interface Explanation {
   readonly text: string;
-  /** Whether the core did the same again until then. */
+  /** Whether the replay matched the recording up to that time. */
   readonly isFaithful: boolean;
 }
 
@@ -32,7 +32,7 @@ class Explainer {
   #core: CoreReplay | null = null;
   #lastMs: number | null = null;
   #lastPlace = '';
-  /** Why there is no core. */
+  /** Why the node is not running. */
   #absence = 'it has not started yet';
 
   constructor(question: Question) {
@@ -62,7 +62,7 @@ class Explainer {
     }
     const when = Number.isFinite(atMs) ? `at ${shown(atMs)}` : 'at the end';
     if (this.#core === null) {
-      return { text: `${node} is not there ${when}: ${this.#absence}`, isFaithful: true };
+      return { text: `${node} is not running ${when}: ${this.#absence}`, isFaithful: true };
     }
     const last = `${when}, its last event ${this.#lastPlace} at ${shown(this.#lastMs ?? 0)}:`;
     const told = this.#core.explain(index ?? undefined);
@@ -78,7 +78,9 @@ class Explainer {
     switch (event.kind) {
       case 'start':
         if (event.core === null) {
-          throw new TraceFault(`${place}: ${event.node} has written down its roles alone, not all`);
+          throw new TraceFault(
+            `${place}: ${event.node} traced only its role changes; a full trace is required`,
+          );
         }
         this.#core = new CoreReplay(event);
         return;
@@ -89,7 +91,7 @@ class Explainer {
         return;
       case 'halt':
         if (event.input !== null) this.#core?.halt(event.input);
-        return this.#end(`it stopped itself at ${shown(timeMs)}: ${event.reason.split('\n')[0]}`);
+        return this.#end(`it halted at ${shown(timeMs)}: ${event.reason.split('\n')[0]}`);
       case 'crash':
         return this.#end(`it crashed at ${shown(timeMs)}`);
       default:

@@ -1,4 +1,4 @@
-/** Parses the flags that depend on the workload, and prints the figures of its checker. */
+/** Parses the flags that depend on the workload, and prints the statistics of its checker. */
 
 import { UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, type FlagValues, integerFlag, numberFlag } from '../../cli/flags.ts';
@@ -60,7 +60,7 @@ export function parseWorkloadFlags(
 }
 
 /**
- * Transactions may be called as in Elle: `list-append`.
+ * Also accepts Elle's names for transactional workloads, such as `list-append`.
  *
  * @throws UsageError that names all workloads
  */
@@ -72,7 +72,7 @@ export function parseWorkload(name: string): WorkloadDefinition {
   throw new UsageError(`--workload must be one of ${known}: ${name}`);
 }
 
-/** Without the flag: the least that the workload can use, with a client at every node. */
+/** Defaults to the smallest concurrency that the workload supports and that gives every node a client. */
 function parseConcurrency(
   text: string | undefined,
   { name, concurrencyUnit }: WorkloadDefinition,
@@ -101,7 +101,7 @@ function parseAvailability(text: string | undefined): Availability | null {
   throw new UsageError(`--availability must be total, or a number from 0 to 1: ${text}`);
 }
 
-/** @throws UsageError that says which there are */
+/** @throws UsageError that lists the supported models */
 export function parseConsistencyModels(
   text: string | undefined,
   { name, consistencyModels: known }: WorkloadDefinition,
@@ -115,12 +115,12 @@ export function parseConsistencyModels(
   if (unknown === undefined) return [...new Set(asked)];
   const what =
     known.length === 0
-      ? `${name} is judged by no consistency model`
-      : `for ${name} it can be ${known.join(', ')}`;
-  throw new UsageError(`--consistency-models: ${what}, not ${unknown || '""'}`);
+      ? `${name} supports no consistency models`
+      : `${name} supports ${known.join(', ')}`;
+  throw new UsageError(`--consistency-models: unsupported model "${unknown}"; ${what}`);
 }
 
-/** The checker's figures, wrapped into lines. Empty when there are none. */
+/** The checker's statistics, wrapped into lines. Empty when there are none. */
 export function figuresLines(figures: { readonly [name: string]: Json }): readonly string[] {
   const lines: string[] = [];
   for (const [name, figure] of Object.entries(figures)) {

@@ -25,7 +25,7 @@ function check(
   return runHere(checkCommand, path, ...flags);
 }
 
-/** A write of 7, and a read of this. */
+/** A history with a write of 7, followed by a read that returns `read`. */
 const edn = (read: string): string => `{:process 0, :type :invoke, :f :write, :value 7}
 {:process 0, :type :ok, :f :write, :value 7}
 {:process :nemesis, :type :info, :f :kill, :value nil}
@@ -51,7 +51,7 @@ const columns = (read: string): string =>
     '',
   ].join('\n');
 
-test('the content decides what a history is, not its name', () => {
+test('check detects the history format from the content, not the file name', () => {
   const forms: readonly (readonly [name: string, of: (read: string) => string | Buffer])[] = [
     ['history.edn.txt', edn],
     ['HISTORY.EDN', (read) => `[${edn(read)}]`],
@@ -64,7 +64,7 @@ test('the content decides what a history is, not its name', () => {
   for (const [name, of] of forms) {
     const right = check(name, of('7'));
     assert.equal(right.status, 0, `${name}: ${right.said}`);
-    assert.match(right.said, /left out: 1 of nemesis/);
+    assert.match(right.said, /Ignored events of non-client processes: 1 of nemesis/);
     const wrong = check(name, of('8'));
     assert.equal(wrong.status, 1, `${name}: ${wrong.said}`);
     assert.match(wrong.said, /\.json$|\.md$/.test(name) ? /lines 5–6/ : /lines 4–5/);
@@ -92,7 +92,7 @@ test('after a kill, a lost key is detected without --strict, in every format', (
   }
 });
 
-test('in columns, a line separator in a value hides no event', () => {
+test('check loses no event of history.txt when a value contains a Unicode line separator', () => {
   const events = [
     '0\t:invoke\t:write\t"a"',
     '0\t:info\t:write\t"a"\t:timed-out',
@@ -104,7 +104,7 @@ test('in columns, a line separator in a value hides no event', () => {
   assert.match(check('history.txt', events.join('\n')).said, /^Not linearizable/);
 });
 
-test('a history in which nothing ended ok is unknown, whatever the workload', () => {
+test('check reports unknown for a history without successful operations, in any workload', () => {
   for (const { name, functions } of workloads) {
     const empty = check('empty.jsonl', '', '-w', name);
     assert.equal(empty.status, 2, `${name}: ${empty.said}`);
@@ -118,7 +118,7 @@ test('a history in which nothing ended ok is unknown, whatever the workload', ()
   }
 });
 
-test('without --workload, what clients did tells whose history it is', () => {
+test('check detects the workload from the operations if --workload is absent', () => {
   const cases: readonly (readonly [f: string, asked: string, got: string, said: RegExp])[] = [
     [':write', '7', '7', /^Linearizable/m],
     [':echo', '"hello"', '{:type "echo_ok", :echo "hello"}', /every echo matched its request/],
@@ -139,7 +139,7 @@ test('without --workload, what clients did tells whose history it is', () => {
   }
 });
 
-test('the order of fields, commas and lines do not matter to that', () => {
+test('workload detection ignores field order, commas and line breaks', () => {
   const set = (type: string, f: string, value: string): string =>
     `{:value ${value}\n :f ${f} :type ${type} :process 0}\n`;
   const added =
@@ -160,13 +160,13 @@ test('the order of fields, commas and lines do not matter to that', () => {
   );
 });
 
-test('the first fenced block of a page in Markdown is read, and lines are those of the page', () => {
+test('check reads the first fenced block of a Markdown file, and reports line numbers of the file', () => {
   const page = (read: string): string => `It went wrong:\n\n~~~clojure\n${edn(read)}~~~\nWhy?\n`;
   assert.equal(check('issue.md', page('7')).status, 0);
   assert.match(check('issue.md', page('8')).said, /lines 7–8/);
 });
 
-test('a list of events stands alone: a second history is refused', () => {
+test('check rejects a second history after a list of events', () => {
   const list = `[${edn('7')}]`;
   const array = `[${jsonEvents('7').join(',')}]`;
   for (const [text, fault] of [
@@ -181,7 +181,7 @@ test('a list of events stands alone: a second history is refused', () => {
   }
 });
 
-test('workloads and models may be named as in Elle', () => {
+test("check accepts Elle's names for workloads and consistency models", () => {
   const event = (type: string): string =>
     `{:process 0, :type ${type}, :f :txn, :value [[:append 5 1]]}\n`;
   const text = event(':invoke') + event(':ok');
@@ -189,7 +189,7 @@ test('workloads and models may be named as in Elle', () => {
   assert.match(check('elle.edn', text, ...flags).said, /the history is snapshot-isolation/);
 });
 
-test('names may be those of a struct in Go, or of keywords in JSON', () => {
+test('check accepts Go-style and keyword-style names in JSON histories', () => {
   const go = (type: string, f: string, value: string): string =>
     `{"Process":0,"Type":"${type}","F":"${f}","Value":${value}}\n`;
   const clojure = (type: string, f: string, value: string): string =>
@@ -207,14 +207,14 @@ test('names may be those of a struct in Go, or of keywords in JSON', () => {
   }
 });
 
-test('an operation of kafka with several steps is refused, not read in part', () => {
+test('check rejects a kafka operation with several steps', () => {
   const steps = '[[:send "k" 1] [:send "k" 2]]';
   const { status, said } = check('k.edn', `{:process 0 :type :invoke :f :send :value ${steps}}`);
   assert.equal(status, 254);
-  assert.match(said, /line 1: a send of several steps/);
+  assert.match(said, /line 1: a send with several steps/);
 });
 
-test('nil that is written to a register is refused, not taken for no value', () => {
+test('check rejects a write of nil to a register', () => {
   const event = (type: string, f: string): string =>
     `{:process 0, :type ${type}, :f :txn, :value [[${f} 1 nil]]}\n`;
   const ended = (f: string): string => event(':invoke', f) + event(':ok', f);
@@ -223,25 +223,25 @@ test('nil that is written to a register is refused, not taken for no value', () 
   assert.match(said, /line 3: null is written to key 1/);
 });
 
-test('a register can start at a value, and a read of nil can tell nothing', () => {
+test('check supports --initial-value and --ignore-nil-reads', () => {
   const zeroFirst = `{:process 2, :type :invoke, :f :read, :value nil}
 {:process 2, :type :ok, :f :read, :value 0}
 `;
   const hinted = check('zero.edn', zeroFirst + edn('7'));
   assert.equal(hinted.status, 1);
-  assert.match(hinted.said, /linearizable if every key held 0 at first \(--initial-value 0\)/);
+  assert.match(hinted.said, /linearizable if every key initially held 0 \(--initial-value 0\)/);
   assert.equal(check('zero.edn', zeroFirst + edn('7'), '--initial-value', '0').status, 0);
   assert.equal(check('zero.edn', zeroFirst + edn('0'), '--initial-value', '0').status, 1);
 
   const nil = check('nil.edn', edn('nil'));
   assert.equal(nil.status, 1);
-  assert.match(nil.said, /linearizable if reads of nil tell nothing \(--ignore-nil-reads\)/);
+  assert.match(nil.said, /linearizable if reads of nil are ignored \(--ignore-nil-reads\)/);
   assert.equal(check('nil.edn', edn('nil'), '--ignore-nil-reads').status, 0);
   assert.match(check('both.edn', zeroFirst + edn('nil')).said, /--initial-value 0.*--ignore-nil/);
   assert.doesNotMatch(check('wrong.edn', edn('8')).said, /linearizable if/);
 });
 
-test('a run is judged as strictly as when it ran', () => {
+test('check is strict if the recorded run was strict', () => {
   const event = (type: string, f: string, error = ''): string =>
     `{"process":0,"type":"${type}","f":"${f}","key":0,"value":7${error}}\n`;
   const write = event('invoke', 'write') + event('ok', 'write');
@@ -254,7 +254,7 @@ test('a run is judged as strictly as when it ran', () => {
   rmSync(results);
 });
 
-test('what is no history is named', () => {
+test('check explains why a file is not a history', () => {
   const cases: readonly (readonly [content: string | Buffer, message: RegExp])[] = [
     ['{:stats {:valid? true},\n :valid? true}', /this is a results file/],
     ['{"format":"raftwright-trace","version":1}\n', /this is a trace/],
@@ -280,7 +280,7 @@ test('what is no history is named', () => {
   );
 });
 
-test('a history of another workload is refused, not read as an empty one', () => {
+test('check rejects a history of another workload instead of treating it as empty', () => {
   const history = (value: string): string => `{:process 0, :type :invoke, :f :read, :value nil}
 {:process 0, :type :ok, :f :read, :value ${value}}
 `;
@@ -297,11 +297,11 @@ test('a history of another workload is refused, not read as an empty one', () =>
   }
 });
 
-test('the exit status tells the verdict also when nobody reads the output to its end', () => {
+test('the exit status of check reflects the verdict even if stdout is closed early', () => {
   const path = join(scratch, 'unread.edn');
   writeFileSync(path, edn('8'));
   const check = `"${process.execPath}" "${repositoryFile('bin/raftwright')}" check "${path}"`;
-  // The reader has gone before anything is written.
+  // The reader closes the pipe before anything is written.
   const script = `{ sleep 1; ${check}; echo "status $?" >&2; } | true`;
   assert.equal(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stderr, 'status 1\n');
 });

@@ -15,7 +15,7 @@ import { deepTest } from '../../support/tiers.ts';
 const inside = (name: string): string => join(directory, name);
 
 deepTest(
-  'a simulated run becomes one page, with its elections, crashes, faults and operations',
+  'diagram renders a simulated run with its elections, crashes, faults and operations',
   async () => {
     const trace = fileOf((await simulatedTrace(17, {})).lines);
     const page = inside('page.html');
@@ -42,7 +42,7 @@ deepTest(
     assert.ok(model.faults.some(({ kind, toMs, fromMs }) => kind === 'kill' && toMs > fromMs));
     assert.ok(model.operations.some(({ outcome }) => outcome === 'ok'));
     assert.ok(model.marks.some(({ kind }) => kind === 'crash'));
-    // Nothing arrives before it was sent, and what a leader sends is of a term that it leads.
+    // No message arrives before it was sent, and a leader's messages carry a term in which it leads.
     const { sentMs, endMs, term, from, fate } = model.messages;
     assert.ok(sentMs.every((ms, message) => (endMs[message] ?? 0) >= ms));
     assert.ok(fate.some((one) => one === 0) && fate.some((one) => one === 2));
@@ -56,7 +56,7 @@ deepTest(
   },
 );
 
-test('a scenario becomes a page, too', () => {
+test('diagram renders the trace of a scenario', () => {
   const [trace, page] = [inside('scenario.jsonl'), inside('scenario.html')];
   const script = repositoryFile('test/scenarios/elections/candidate-refuses-its-rivals.txt');
   assert.equal(runHere(scenarioCommand, script, '--trace', trace).status, 0);
@@ -68,10 +68,14 @@ test('a scenario becomes a page, too', () => {
   assert.ok(model.spans.flat().some(({ role }) => role === 'candidate'));
 });
 
-test('what is no trace, or is not there, is an error that names it', async () => {
+test('diagram names a missing or invalid trace file in its error', async () => {
   const { status, stderr } = await run(repositoryFile('bin/raftwright'), ['diagram']);
   assert.equal(status, 254);
-  assert.match(stderr, /^raftwright diagram: diagram takes traces; .*\n$/, 'no stack');
+  assert.match(
+    stderr,
+    /^raftwright diagram: diagram requires at least one trace file; .*\n$/,
+    'no stack',
+  );
   const wrong = fileOf(['{"a":1}']);
   const cases: [args: string[], message: RegExp][] = [
     [[wrong], /\.jsonl:1: not a trace/],
@@ -85,7 +89,7 @@ test('what is no trace, or is not there, is an error that names it', async () =>
   }
 });
 
-test('a page that cannot be written is an error, too', async () => {
+test('diagram reports an unwritable output file', async () => {
   const trace = fileOf((await simulatedTrace(5, { faultyMs: 300 })).lines);
   const { status, said } = runHere(diagramCommand, trace, '--output', inside('no/such/page.html'));
   assert.equal(status, 254, said);

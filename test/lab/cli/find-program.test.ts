@@ -8,7 +8,7 @@ const searchPath = [repositoryFile('docs'), repositoryFile('bin'), repositoryFil
   delimiter,
 );
 
-test('--bin finds a name in PATH, if it is a program and the working directory lacks it', () => {
+test('--bin looks up an executable in PATH if it is not in the working directory', () => {
   process.chdir(repositoryFile('src'));
   assert.equal(findProgram('lin-kv', searchPath), repositoryFile('bin/lin-kv'));
   for (const bin of ['./lin-kv', 'bin/lin-kv', 'README.md', 'store', 'missing', ''])

@@ -26,7 +26,7 @@ after(() => rmSync(scratch, { recursive: true }));
 const maelstrom = repositoryFile('test/lab/run/recorded/maelstrom');
 let copies = 0;
 
-/** A copy of a run of Maelstrom, changed. */
+/** Copies the Maelstrom fixture, and applies `change` to the copy. */
 function copyOfMaelstrom(change: (directory: string) => void): string {
   const directory = join(scratch, `maelstrom-${copies++}`);
   cpSync(maelstrom, directory, { recursive: true });
@@ -62,13 +62,13 @@ function pageText(directory: string, name = 'report.html'): string {
     .replace(/[ \n]+/g, ' ');
 }
 
-/** What a page's script draws. */
+/** The chart data embedded in the report. */
 function dataOf(directory: string) {
   const html = readFileSync(join(directory, 'report.html'), 'utf8');
   return JSON.parse(/id="data">(.*?)<\/script>/s.exec(html)?.[1] ?? 'null');
 }
 
-test('a run of Maelstrom: its figures, both verdicts, its faults and its nodes', () => {
+test('the report of a Maelstrom run shows statistics, both verdicts, faults and nodes', () => {
   const output = join(scratch, 'pages of maelstrom');
   const { status, stdout } = report(maelstrom, '--output', output);
   assert.equal(status, 0, stdout);
@@ -78,17 +78,17 @@ test('a run of Maelstrom: its figures, both verdicts, its faults and its nodes',
     'lin-kv under Maelstrom: 5 nodes linearizable',
     'invoked ok answered no fail info',
     'all 159 116 39 2 2',
-    'Maelstrom says valid',
-    'Maelstrom says of the history valid',
-    'raftwright says of the history valid',
+    'Maelstrom’s verdict valid',
+    'Maelstrom’s verdict on the history valid',
+    'raftwright’s verdict on the history valid',
     'Maelstrom counts 116 ok, 41 fail, 2 info',
     'Messages between servers: 1\u202f840, 50 lost to faults. Nodes killed: 1, paused: 2.',
     'n2 | n0 n1 n3 n4 (one)',
     'n4 (one)',
     'n1 n3 (some)',
     'command line maelstrom test -w lin-kv --bin bin/lin-kv',
-    'Roles are not known, because jepsen.log does not tell when the history began.',
-    'there is no diagram here',
+    'Roles are not known, because jepsen.log does not record when the history began.',
+    'There is no message diagram',
   ]) {
     assert.ok(text.includes(said), `${said}\n${text}`);
   }
@@ -96,7 +96,7 @@ test('a run of Maelstrom: its figures, both verdicts, its faults and its nodes',
   const conditions = lanes.map((lane: { conditions: { condition: string }[] }) =>
     lane.conditions.map(({ condition }) => condition).join(' '),
   );
-  // Of n2 | n0 n1 n3 n4, only n2 is cut off.
+  // In the partition n2 | n0 n1 n3 n4, only n2 is isolated.
   assert.deepEqual(conditions, ['', 'paused', 'cut-off', 'paused', 'down']);
   assert.deepEqual(
     faults.map(({ kind, fromMs, toMs }: { kind: string; fromMs: number; toMs: number }) => [
@@ -111,7 +111,7 @@ test('a run of Maelstrom: its figures, both verdicts, its faults and its nodes',
   assert.ok(!existsSync(join(output, 'diagram.html')));
 });
 
-test('where Maelstrom and this checker differ, the page says so first', () => {
+test("the report begins with a warning if Maelstrom's verdict differs from raftwright's", () => {
   // A read of a value that nobody has written.
   const lies = copyOfMaelstrom((directory) =>
     edit(
@@ -136,7 +136,7 @@ test('where Maelstrom and this checker differ, the page says so first', () => {
   assert.equal(differing.status, 1);
   assert.match(differing.stdout, /Maelstrom says that the history is not linearizable/);
   assert.match(pageText(stricter), /Maelstrom: workload is not valid\./);
-  // Pages that do not apply any more go.
+  // Obsolete pages are deleted.
   cpSync(join(maelstrom, 'history.edn'), join(lies, 'history.edn'));
   assert.equal(report(lies).status, 0);
   assert.ok(!existsSync(join(lies, 'counterexample.html')));
@@ -158,7 +158,7 @@ test('a key that is lost after a kill makes a run invalid, although Maelstrom ac
   assert.equal(readMaelstromOutcome(new RunFiles(maelstrom)).results.verdict, 'valid');
 });
 
-test('both agree that it is wrong: no warning', () => {
+test('the report has no warning if both checkers find the history invalid', () => {
   const directory = copyOfMaelstrom((copy) => {
     edit(
       join(copy, 'history.edn'),
@@ -173,7 +173,7 @@ test('both agree that it is wrong: no warning', () => {
   assert.doesNotMatch(stdout, /WARNING/);
 });
 
-test('a run of Maelstrom that broke off gets what can be drawn; without its log less is known', () => {
+test('report renders an aborted Maelstrom run from the files that exist', () => {
   const crashed = copyOfMaelstrom((directory) => {
     rmSync(join(directory, 'results.edn'));
     rmSync(join(directory, 'jepsen.log'));
@@ -183,14 +183,14 @@ test('a run of Maelstrom that broke off gets what can be drawn; without its log 
   assert.equal(status, 2, stdout);
   const text = pageText(crashed);
   assert.match(text, /unknown .*results\.edn is missing: the run was interrupted/);
-  assert.match(text, /What any protocol could have answered is not known/);
+  assert.match(text, /The availability bound is unknown/);
   assert.match(text, /n2 \| n0 n1 n3 n4 \(partition\)/, 'nobody said which shape');
   assert.equal(dataOf(crashed).lanes.length, 5, 'nodes are known by their logs');
   const onlyResults = copyOfMaelstrom((directory) => rmSync(join(directory, 'history.edn')));
   assert.equal(report(onlyResults).status, 2);
   assert.match(
     pageText(onlyResults),
-    /history\.edn is missing or empty: there is nothing to judge/,
+    /history\.edn is missing or empty: there is nothing to check/,
   );
 });
 
@@ -238,17 +238,17 @@ const trace = [
   .map((event) => `${JSON.stringify(event)}\n`)
   .join('');
 
-test('a run of the bench that broke off: its history, or what its trace tells of clients', () => {
+test('report renders an aborted harness run from its history, or else from its trace', () => {
   const broken = directoryOf({ 'history.jsonl': history });
   assert.equal(report(broken).status, 2);
   const text = pageText(broken);
-  assert.match(text, /results\.json is missing: the run broke off/);
-  assert.match(text, /1 events of the nemesis in history\.jsonl make no sense/);
+  assert.match(text, /results\.json is missing: the run was aborted/);
+  assert.match(text, /Ignored 1 unrecognized nemesis event in history\.jsonl/);
   assert.match(text, /all 2 2 0 0 2\.00 ms/);
 
   const early = directoryOf({ 'trace.jsonl': '' });
   assert.equal(report(early).status, 2);
-  assert.match(pageText(early), /the run broke off/);
+  assert.match(pageText(early), /the run was aborted/);
 
   const what = { fault: 'kill', phase: 'begin', nodes: ['n1'], text: 'n1 (one)' };
   const crashed = directoryOf({
@@ -257,7 +257,10 @@ test('a run of the bench that broke off: its history, or what its trace tells of
   });
   const { status, stdout } = report(crashed);
   assert.equal(status, 2, stdout);
-  assert.match(pageText(crashed), /The run broke off\. This is what it left\. node n1 has ended/);
+  assert.match(
+    pageText(crashed),
+    /The run was aborted\. The results are partial\. node n1 has ended/,
+  );
   assert.match(pageText(crashed), /appendRequest 1 1\.00/);
   assert.match(pageText(crashed), /The run clients 2/);
   assert.match(pageText(crashed), /killed 0\.00 0\.00 n1 \(one\)/);
@@ -267,7 +270,7 @@ test('a run of the bench that broke off: its history, or what its trace tells of
   assert.match(readFileSync(join(crashed, 'report.html'), 'utf8'), links);
 });
 
-test('a history that was judged otherwise when it ran is told of', () => {
+test('report warns if the recorded verdict differs from the current one', () => {
   const results = (verdict: string, reasons: readonly string[]): string =>
     JSON.stringify({ verdict, reasons, strict: false, statistics: null, options: null });
   const valid = directoryOf({
@@ -278,9 +281,9 @@ test('a history that was judged otherwise when it ran is told of', () => {
   assert.equal(status, 1);
   assert.match(
     stdout,
-    /WARNING: When it ran, this history was judged valid; now the checker says invalid/,
+    /WARNING: The recorded verdict on this history is valid, but the checker now reports invalid/,
   );
-  // What else was wrong with the run stays so, whatever the history is.
+  // A run that failed for another reason stays invalid, even if its history is valid.
   const faulty = directoryOf({
     'history.jsonl': history,
     'results.json': results('invalid', ['node n0 printed a line to stdout that is no message']),
@@ -289,29 +292,29 @@ test('a history that was judged otherwise when it ran is told of', () => {
   assert.doesNotMatch(report(faulty).stdout, /WARNING/);
 });
 
-test('a broken file is an error that names it, and where', () => {
+test('report names a malformed file and the location of the error', () => {
   const cases: [directory: string, message: RegExp][] = [
     [join(scratch, 'nowhere'), /nowhere: there is no such directory/],
-    [directoryOf({ 'notes.txt': '' }), /has no run: it has neither history\.jsonl/],
+    [directoryOf({ 'notes.txt': '' }), /no run found in .*: expected history\.jsonl/],
     [directoryOf({ 'history.jsonl': '{"process":0}\n' }), /history\.jsonl: line 1: no type/],
-    [directoryOf({ 'results.json': '{' }), /results\.json is no JSON/],
+    [directoryOf({ 'results.json': '{' }), /results\.json is not valid JSON/],
     [
       directoryOf({ 'results.json': '{"verdict":"fine"}' }),
-      /results\.json: verdict is none: "fine"/,
+      /results\.json: invalid verdict: "fine"/,
     ],
     [directoryOf({ 'results.json': '[]' }), /results\.json is not an object/],
     [directoryOf({ 'trace.jsonl': `${trace}{"kind"\n` }), /trace\.jsonl:6: /],
     [directoryOf({ 'trace.jsonl': 'hello\n' }), /trace\.jsonl/],
     [
       directoryOf({ 'history.edn': '{:process 0,\n :type' }),
-      /history\.edn is no history of lin-kv: line \d/,
+      /history\.edn is not a history of lin-kv: line \d/,
     ],
     [
       directoryOf({ 'history.edn': '{:process 0, :type :invoke, :f :dance, :value "a"}' }),
-      /history\.edn is no history of lin-kv: line 1: f is "dance"/,
+      /history\.edn is not a history of lin-kv: line 1: f is "dance"/,
     ],
     [directoryOf({ 'results.edn': '{:valid? \n}' }), /results\.edn: line 1: /],
-    [directoryOf({ 'history.jsonl': '', 'calls.jsonl': '' }), /pages of a store test/],
+    [directoryOf({ 'history.jsonl': '', 'calls.jsonl': '' }), /report of a store test/],
   ];
   for (const [directory, message] of cases) {
     const { status, stderr } = report(directory);
@@ -319,15 +322,15 @@ test('a broken file is an error that names it, and where', () => {
     assert.match(stderr, message);
     assert.doesNotMatch(stderr, /\n {4}at /, 'no stack');
   }
-  assert.match(report().stderr, /report takes one directory/);
-  assert.match(report('a', 'b').stderr, /report takes one directory/);
+  assert.match(report().stderr, /report requires exactly one directory/);
+  assert.match(report('a', 'b').stderr, /report requires exactly one directory/);
   assert.equal(report('--help').status, 0);
   assert.match(report('--help').stdout, /Usage: raftwright report DIR/);
   const file = join(directoryOf({ 'a file': '' }), 'a file');
   assert.match(report(maelstrom, '--output', file).stderr, /--output: /);
 });
 
-test('store/latest is followed, and the pages go beside what they are made from', () => {
+test('report follows store/latest, and writes the pages to the run directory', () => {
   const directory = copyOfMaelstrom(() => {});
   const latest = join(scratch, 'latest');
   symlinkSync(directory, latest);
@@ -337,7 +340,7 @@ test('store/latest is followed, and the pages go beside what they are made from'
   assert.ok(existsSync(join(directory, 'report.html')));
 });
 
-test('of a store the newest run with a history is taken; a file stands for its run', () => {
+test('report picks the newest run with a history, and accepts a file in a run directory', () => {
   const store = join(scratch, 'store');
   const [older, newer, broken] = ['20261221T02', '20261221T03', '20261221T04'].map((time) =>
     join(store, 'lin-kv', time),

@@ -39,7 +39,7 @@ const forms: readonly (readonly [how: string, of: (text: string) => string | Buf
   ['with its trace', (text) => play(text).said.replace(/^\S.*:\d+: expect.*\n {2}but.*$/m, '')],
 ];
 
-test('a script is carried out in every way that people save it', () => {
+test('scenario runs a script regardless of encoding, line endings and indentation', () => {
   for (const [how, of] of forms) {
     const right = play(of(script('n1')));
     assert.equal(right.status, 0, `${how}: ${right.said}`);
@@ -50,7 +50,7 @@ test('a script is carried out in every way that people save it', () => {
   }
 });
 
-test('a script of which something would not be carried out is refused', () => {
+test('scenario rejects a script whose commands would be skipped', () => {
   const cases: readonly (readonly [script: string, fault: RegExp])[] = [
     ['', /the script has no command/],
     ['# only words\n\n', /the script has no command/],
@@ -64,7 +64,7 @@ test('a script of which something would not be carried out is refused', () => {
   }
 });
 
-test('nodes that contradict each other fail a script, also one that made up their logs', () => {
+test("scenario fails if the nodes' states conflict, even if the script forged their logs", () => {
   const logs = 'cluster n1 n2 n3\nlog n1 1:a\nlog n2 1:b\nlog n3 1:b\nelect n1 by n3\ntick\n';
   const { status, said } = play(logs);
   assert.equal(status, 1, said);

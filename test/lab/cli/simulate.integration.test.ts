@@ -30,7 +30,7 @@ function run(...args: readonly string[]): { readonly status: number | null; read
 
 const short = ['--set', 'faultyMs=300'];
 
-test('a seed without a broken rule ends with 0, and has the same trace hash each time', () => {
+test('simulate exits with 0 for a passing seed, and its trace hash is reproducible', () => {
   const first = run('--seed', '5', ...short);
   assert.equal(first.status, 0);
   assert.match(first.out, /^VALID: every rule held/m);
@@ -40,7 +40,7 @@ test('a seed without a broken rule ends with 0, and has the same trace hash each
   assert.notEqual(hashOf(run('--seed', '6', ...short).out), hashOf(first.out));
 });
 
-deepTest('--json prints one line, which is the same with one thread and with two', () => {
+deepTest('simulate --json prints one line, which is the same with one thread and with two', () => {
   const read = (jobs: string) => {
     const { status, out } = run('--seeds', '4', '--jobs', jobs, '--json', ...short);
     assert.equal(status, 0);
@@ -52,11 +52,11 @@ deepTest('--json prints one line, which is the same with one thread and with two
   assert.deepEqual(read('2'), one);
 });
 
-test('what makes no sense is an error of usage', async () => {
+test('simulate rejects invalid flags with a usage error', async () => {
   const cases: [args: string[], message: RegExp][] = [
     [['--seeds', '9..1'], /--seeds must be a number from 9/],
-    [['--seeds', 'many'], /--seeds must be like 1\.\.1000/],
-    [['--seed', '1', '--seeds', '2'], /either --seed or --seeds/],
+    [['--seeds', 'many'], /--seeds must be a range such as 1\.\.1000/],
+    [['--seed', '1', '--seeds', '2'], /--seed and --seeds are mutually exclusive/],
     [['--seed', '4294967296'], /--seed must be a number from 0 to 4294967295/],
     [['--nodes', '0'], /--nodes must be a number from 1 to 25/],
     [['--set', 'faults.loss=2'], /faults.loss=2: must be a number from 0 to 1/],
@@ -74,7 +74,7 @@ test('what makes no sense is an error of usage', async () => {
   }
 });
 
-test('the reader of the output may close the pipe early', () => {
+test('simulate tolerates stdout being closed early', () => {
   const { status, stderr } = spawnSync(
     'sh',
     ['-c', `"${process.execPath}" "${repositoryFile('bin/raftwright')}" simulate --help | head -1`],
@@ -83,7 +83,7 @@ test('the reader of the output may close the pipe early', () => {
   assert.deepEqual([status, stderr], [0, '']);
 });
 
-test('a signal ends a single run at once', async () => {
+test('a signal stops a single simulation immediately', async () => {
   const trace = join(store, 'long.jsonl');
   const command = ['simulate', '--seed', '5', '--time-limit', '60', '--json', '--trace', trace];
   const child = spawn(process.execPath, [repositoryFile('bin/raftwright'), ...command]);
@@ -93,7 +93,7 @@ test('a signal ends a single run at once', async () => {
   assert.deepEqual(await ended, [null, 'SIGINT']);
 });
 
-test('seeds that did not run are counted, and nothing is claimed of them', (context) => {
+test('the simulation summary counts seeds that did not run, and does not report them as valid', (context) => {
   const summary = new SimulationSummary({ from: 1, to: 12, isJson: false, store, changes: {} });
   const printed = context.mock.method(process.stdout, 'write', () => true);
   const status = summary.finish();
@@ -102,7 +102,7 @@ test('seeds that did not run are counted, and nothing is claimed of them', (cont
   assert.match(String(printed.mock.calls.at(-1)?.arguments[0]), /^UNKNOWN: .* 12 more seeds did/);
 });
 
-test('one run leaves its pages and says where; --json and --no-pages leave none', () => {
+test('a single simulation writes its pages and prints their paths, except with --json or --no-pages', () => {
   const directory = join(store, 'simulation', 'seed-31');
   for (const flag of ['--json', '--no-pages']) {
     assert.equal(run('--seed', '31', flag, ...short).status, 0);
@@ -114,7 +114,7 @@ test('one run leaves its pages and says where; --json and --no-pages leave none'
   assert.deepEqual(readdirSync(directory).sort(), ['diagram.html', 'report.html']);
 });
 
-test('of many runs there is one page; none of them has its own, for none has failed', () => {
+test('simulating several passing seeds writes only a summary page', () => {
   const own = join(store, 'many');
   const { status, out } = run('--seeds', '40..42', '--store', own, ...short);
   assert.equal(status, 0);
@@ -129,7 +129,7 @@ test('of many runs there is one page; none of them has its own, for none has fai
   assert.match(html, /raftwright simulate --store/);
 });
 
-test('seeds that failed get pages of their own, the first ten of them, and links to these', async (context) => {
+test('the first ten failing seeds get their own pages, linked from the summary', async (context) => {
   const own = join(store, 'failing');
   const changes = { faultyMs: 100 };
   const summary = new SimulationSummary({ from: 1, to: 12, isJson: false, store: own, changes });

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { parseTestFlags, testCommand } from '../../../src/lab/cli/test-command.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 
-test('a word that is no flag goes to the node program, and is shown', () => {
+test('raftwright test passes positional arguments to the node program, and prints them', () => {
   const printed: string[] = [];
   const { options } = parseTestFlags(
     // The first hyphen is a dash, as web pages print it.
@@ -24,7 +24,7 @@ test('a word that is no flag goes to the node program, and is shown', () => {
 
 const parse = (...args: string[]) => parseTestFlags(args, () => {}).options;
 
-test('a flag of the node before -- is refused with a hint at --', () => {
+test('raftwright test rejects a node flag before --, and suggests using --', () => {
   for (const flags of [['--metrics-port', '9500'], ['--machine=kafka'], ['--in-memory'], ['-x']]) {
     assert.throws(
       () => parse('--bin', repositoryFile('bin/lin-kv'), ...flags),
@@ -33,7 +33,7 @@ test('a flag of the node before -- is refused with a hint at --', () => {
   }
 });
 
-test('--bin with arguments is refused with the corrected command, and a path may contain spaces', async (t) => {
+test('--bin with arguments is rejected with the corrected command, and a path may contain spaces', async (t) => {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-test-command-')));
   t.after(() => rmSync(directory, { recursive: true }));
   const bin = join(directory, 'my node');
@@ -49,7 +49,7 @@ test('--bin with arguments is refused with the corrected command, and a path may
   );
 });
 
-test('what a node prints cannot control the terminal', async (t) => {
+test('terminal control characters in node output are escaped', async (t) => {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-test-command-'));
   t.after(() => rmSync(store, { recursive: true }));
   const bin = join(store, 'node');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { UsageError } from '../../../src/cli/exit-status.ts';
 import { writingTo } from '../../../src/lab/cli/simulate-command.ts';
 
-test('a trace for which the disk has no room is a sentence that names the file', {
+test('writing a trace to a full disk fails with an error that names the file', {
   skip: !existsSync('/dev/full') && 'there is no /dev/full',
 }, async () => {
   const header = {

@@ -32,7 +32,7 @@ const file = (name: string): string => join(directory, name);
 const simulated = file('simulated.jsonl');
 const made = run('simulate', '--seed', '5', '--set', 'faultyMs=600', '--trace', simulated);
 
-test('a simulation writes a trace, and is what it is without', () => {
+test('simulate --trace writes a trace without changing the run', () => {
   assert.equal(made.status, 0, made.err);
   const plain = run('simulate', '--seed', '5', '--set', 'faultyMs=600');
   const hashOf = (out: string): string | undefined => /^trace hash \w+$/m.exec(out)?.[0];
@@ -42,7 +42,7 @@ test('a simulation writes a trace, and is what it is without', () => {
   assert.equal(about['command'], 'raftwright simulate --seed 5 --set faultyMs=600');
 });
 
-test('--trace is for one run, and for a file that can be written', () => {
+test('--trace requires a single run and a writable file', () => {
   assert.match(
     run('simulate', '--seeds', '2', '--trace', file('x')).err,
     /--trace needs a single run/,
@@ -52,14 +52,14 @@ test('--trace is for one run, and for a file that can be written', () => {
   assert.match(none.err, /the trace cannot be written: ENOENT/);
 });
 
-test('check: every core does the same again, and every rule holds', () => {
+test('trace check replays a recorded simulation without differences or violations', () => {
   const { status, out } = run('trace', 'check', simulated);
   assert.equal(status, 0, out);
   assert.match(out, /^\d+ starts, \d+ steps, \d+ drains; \d+ leaders?, \d+ entries committed$/m);
   assert.match(out, /^VALID: /m);
 });
 
-test('check: a trace that was changed is told, with the line', () => {
+test('trace check detects a modified trace, and reports the line', () => {
   const changed = file('changed.jsonl');
   const lines = readFileSync(simulated, 'utf8').split('\n');
   const at = lines.findIndex((line) => line.includes('"commitIndex":1,"appliedIndex":0}'));
@@ -75,21 +75,21 @@ test('check: a trace that was changed is told, with the line', () => {
   assert.match(out, /^DIFFERENT: /m);
 });
 
-test('explain: what a node waits for at a moment', () => {
+test('trace explain prints what a node is waiting for at a given time', () => {
   const { status, out } = run('trace', 'explain', simulated, '--node', 'n1', '--at', '400');
   assert.equal(status, 0, out);
   assert.match(out, /^n1 at 400\.000 ms, its last event .*:\d+ at \d+\.\d+ ms:\nn1 is \w+ in term/);
   const index = run('trace', 'explain', simulated, '--node', 'n1', '--index', '9000');
   assert.match(index.out, /index 9000 is not in the log/);
   const before = run('trace', 'explain', simulated, '--node', 'n1', '--at=-1');
-  assert.equal(before.out, 'n1 is not there at -1.000 ms: it has not started yet\n');
+  assert.equal(before.out, 'n1 is not running at -1.000 ms: it has not started yet\n');
   const nobody = run('trace', 'explain', simulated, '--node', 'n9');
   assert.equal(nobody.status, 254);
   assert.match(nobody.err, /no node n9 in this trace; it has n1/);
-  assert.match(run('trace', 'explain', simulated).err, /explain takes one --node/);
+  assert.match(run('trace', 'explain', simulated).err, /explain requires exactly one --node/);
 });
 
-test('show: a line for what is worth one, and filters', () => {
+test('trace show prints one line per significant event, and applies filters', () => {
   const all = run('trace', 'show', simulated).out.split('\n');
   assert.ok(all.length > 100);
   assert.ok(all.some((line) => / {2}n\d becomes leader in term \d+ \(electionWon\)$/.test(line)));
@@ -114,14 +114,14 @@ test('show: a line for what is worth one, and filters', () => {
   assert.match(every, /n1 tick \| follower 0 last=0@0 disk=0 commit=0/);
 });
 
-test('merge: one trace stays as it is', () => {
+test('trace merge leaves a single trace unchanged', () => {
   const merged = file('merged.jsonl');
   assert.equal(run('trace', 'merge', simulated, '--output', merged).status, 0);
   assert.equal(readFileSync(merged, 'utf8'), readFileSync(simulated, 'utf8'));
   assert.equal(run('trace', 'merge', simulated).out, readFileSync(simulated, 'utf8'));
 });
 
-test('shiviz: a log that begins with its expression', () => {
+test('trace shiviz writes a log that begins with its parsing regex', () => {
   const log = file('log.txt');
   assert.equal(run('trace', 'shiviz', simulated, '--output', log, '--to', '300').status, 0);
   const [pattern = '', empty, ...rest] = readFileSync(log, 'utf8').split('\n');
@@ -131,7 +131,7 @@ test('shiviz: a log that begins with its expression', () => {
   assert.match(found[0]?.groups?.['event'] ?? '', /^0\.000 ms n1 starts/);
 });
 
-test('scenario: a script writes a trace; one that forges is not judged by rules', () => {
+test('scenario --trace writes a trace, and trace check skips invariants if the script forged state', () => {
   const path = file('scenario.jsonl');
   const play = (script: string): { readonly status: number | null; readonly out: string } => {
     const played = run('scenario', repositoryFile(`test/scenarios/${script}.txt`), '--trace', path);
@@ -149,12 +149,12 @@ test('scenario: a script writes a trace; one that forges is not judged by rules'
   );
 });
 
-test('wrong flags and files that are no traces are refused', () => {
+test('trace rejects invalid flags and files that are not traces', () => {
   const refusals: readonly (readonly [args: readonly [string, ...string[]], fault: RegExp])[] = [
     [['trace'], /^Usage: raftwright trace COMMAND/],
     [['trace', 'tell', simulated], /--trace must be one of|trace must be one of show, merge/],
-    [['trace', 'show'], /trace show takes files/],
-    [['trace', 'check', simulated, '--node', 'n1'], /trace check has no --node/],
+    [['trace', 'show'], /trace show requires at least one file/],
+    [['trace', 'check', simulated, '--node', 'n1'], /trace check does not accept --node/],
     [['trace', 'show', simulated, '--kind', 'later'], /--kind must be one of start, step/],
     [['trace', 'show', simulated, '--node', 'N1', '--to', '9'], /no node or client N1 .* n1 n2/],
     [['trace', 'show', simulated, '--from', '9', '--to', '8'], /--from 9 is after --to 8/],

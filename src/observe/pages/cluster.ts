@@ -21,7 +21,7 @@ footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 const body = `
 <nav class="pages" id="nodes" aria-label="Pages"></nav>
 <h1>raftwright</h1>
-<p id="silence" role="status">Waiting for the first answer.</p>
+<p id="silence" role="status">Waiting for the first response.</p>
 <main hidden>
 ${momentSection('<button type="button" id="live">Hold</button>')}
 <div id="time">
@@ -32,15 +32,15 @@ ${momentSection('<button type="button" id="live">Hold</button>')}
 <div id="graphs"></div>
 <div class="moment" hidden></div>
 </div>
-<h2>All answers so far</h2>
+<h2>Replies so far</h2>
 <div class="tiles" id="answers"></div>
-<p class="soft">“Answered no” means another value, or no such key. Maelstrom counts it as <code>:fail</code>,
+<p class="soft">A negative reply is a cas mismatch or a missing key. Maelstrom counts it as <code>:fail</code>,
 together with “failed”, and “unknown” as <code>:info</code>. Maelstrom also counts the requests that no node
 answered.</p>
 </main>
-<footer>This node: <a href="node">own view</a> · <a href="metrics">metrics</a> ·
+<footer>This node: <a href="node">details</a> · <a href="metrics">metrics</a> ·
 <a href="status">status</a> · <a href="health">health</a></footer>
-<noscript>This page needs its script.</noscript>
+<noscript>This page requires JavaScript.</noscript>
 `;
 
 export function renderClusterPage(): string {

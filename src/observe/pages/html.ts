@@ -1,4 +1,4 @@
-/** Text inside HTML. */
+/** Escaping for HTML. */
 
 export function escapeHtml(text: string): string {
   return text
@@ -8,7 +8,7 @@ export function escapeHtml(text: string): string {
     .replaceAll('"', '&quot;');
 }
 
-/** JSON that may stand inside a `script` element: nothing in it ends the element. */
+/** Serializes JSON for a `script` element, escaped so that it cannot close the element. */
 export function embeddedJson(value: unknown): string {
   return JSON.stringify(value)
     .replaceAll('<', '\\u003c')

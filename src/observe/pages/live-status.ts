@@ -24,25 +24,25 @@ export interface LiveStatus {
   readonly leader: string | null;
   /** The target of this leader's transfer, if there is one. */
   readonly transferTarget: string | null;
-  /** Why this node has stopped for good; null while it goes on. */
+  /** Why this node has halted permanently, or null while it runs. */
   readonly haltReason: string | null;
-  /** The lines of `Replica.explain`: why it waits. */
+  /** The output of `Replica.explain`, which describes what the node is waiting for. */
   readonly explanation: readonly string[];
 
   /** All nodes that this node knows, itself included, in the order of their positions. */
   readonly members: readonly LiveMember[];
   readonly marks: LiveMarks;
-  /** On a leader, how far each of the others is; empty otherwise. */
+  /** The replication progress of each peer. Empty unless this node is the leader. */
   readonly peers: readonly LivePeer[];
-  /** Own proposals, and reads, whose fate is open. */
+  /** The numbers of this node's proposals and reads that have not completed. */
   readonly pendingProposals: number;
   readonly pendingReads: number;
   /** The shortest election timeout that suits the network. */
   readonly electionTimeoutMs: number;
 
-  /** The latest changes of role, term or leader, oldest first; in the beginning, how it started. */
+  /** The latest changes of role, term or leader, oldest first. The node's start counts as a change. */
   readonly roleChanges: readonly LiveRoleChange[];
-  /** How many more there were, which are forgotten. */
+  /** The number of older changes that were dropped. */
   readonly roleChangesForgotten: number;
 
   /** Health checks as in `/health`; the server adds them. */
@@ -80,7 +80,7 @@ export interface LivePeer {
   readonly matchIndex: number;
   readonly nextIndex: number;
   readonly inflightAppends: number;
-  /** Since it was heard. */
+  /** The time since the last message from this peer. */
   readonly silentMs: number;
 }
 
@@ -89,7 +89,7 @@ export interface LiveRoleChange {
   readonly role: RoleKind;
   readonly term: number;
   readonly leader: string | null;
-  /** `started` is how the node began. */
+  /** `started` marks the node's initial state. */
   readonly reason: RoleChangeReason | 'started';
 }
 
@@ -98,7 +98,7 @@ export interface LiveCheck {
   readonly name: string;
   readonly ok: boolean;
   readonly excluded: boolean;
-  /** Why not; empty when it is ok. */
+  /** Why the check failed; empty if it passed. */
   readonly reason: string;
 }
 

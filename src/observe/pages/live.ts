@@ -49,9 +49,9 @@ footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 `;
 
 const linkKeys = [
-  ['solid var(--leader)', 'entries flow'],
-  ['dashed var(--pre-candidate)', 'the log is probed'],
-  ['solid var(--learner)', 'a snapshot is sent'],
+  ['solid var(--leader)', 'replicating'],
+  ['dashed var(--pre-candidate)', 'probing'],
+  ['solid var(--learner)', 'sending a snapshot'],
   ['dashed var(--down)', 'unreachable'],
   ['dotted var(--line)', 'unknown to this node'],
 ]
@@ -72,7 +72,7 @@ const body = `
   aria-label="Members and their links"></svg>
 <p class="legend"><span>double ring: this node</span>${linkKeys}<span>−3: three entries behind</span></p>
 <p class="soft" id="sight"></p></div>
-<div><h2>What it waits for</h2><ul id="explanation"></ul>
+<div><h2>Current activity</h2><ul id="explanation"></ul>
 <h2>Health</h2><ul id="checks"></ul></div>
 </section>
 <section><div class="title"><h2>Roles and terms</h2><div class="ranges" id="ranges"></div></div>
@@ -80,15 +80,15 @@ const body = `
 <div class="legend" id="roles"></div>
 <details><summary>The latest changes</summary><div class="scroll tall"><table id="changes"></table>
 </div></details></section>
-<section><h2>Logs</h2><svg id="marks" role="img" aria-label="How far each log is"></svg>
+<section><h2>Logs</h2><svg id="marks" role="img" aria-label="Progress of each log"></svg>
 <div class="legend" id="kinds"></div>
-<details><summary>As figures</summary><div class="scroll"><table id="figures"></table></div></details>
+<details><summary>As a table</summary><div class="scroll"><table id="figures"></table></div></details>
 </section>
 <section><h2>Rates and latencies</h2><div class="plots" id="plots"></div></section>
 </main>
 <footer><a href="metrics">metrics</a> · <a href="status">status</a> · <a href="health">health</a> ·
 <a href="readyz?verbose">readyz</a> · <a href="livez?verbose">livez</a></footer>
-<noscript>This page shows what its script asks of the node.</noscript>
+<noscript>This page requires JavaScript.</noscript>
 `;
 
 export function renderLivePage(): string {

@@ -2,7 +2,7 @@
 
 export const outcomeLooks = {
   ok: { name: 'ok', colour: 'ok' },
-  no: { name: 'answered no', colour: 'accent' },
+  no: { name: 'negative reply', colour: 'accent' },
   fail: { name: 'failed', colour: 'fail' },
   info: { name: 'unknown', colour: 'info' },
 } as const;

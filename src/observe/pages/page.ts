@@ -1,6 +1,6 @@
 /**
- * A page: one HTML file that needs nothing else, which its content security policy enforces. All
- * pages have one look (theme.ts), in light and dark as the reader's system has it.
+ * Renders a page as one self-contained HTML file, which its content security policy enforces. All pages share one theme
+ * (theme.ts), which follows the system's light or dark mode.
  */
 
 import { readFileSync } from 'node:fs';
@@ -11,9 +11,9 @@ export interface Page {
   readonly title: string;
   /** HTML. */
   readonly body: string;
-  /** Rules of this page alone, after those of all. */
+  /** Page-specific CSS, appended to the theme. */
   readonly style?: string;
-  /** The file of a script that the build has put together with its imports. It runs after the body. */
+  /** The file of a bundled script, which is inlined after the body. */
   readonly script?: URL;
   /** The script's input: `JSON.parse(document.getElementById('data').textContent)`. */
   readonly data?: unknown;

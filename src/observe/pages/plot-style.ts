@@ -1,4 +1,4 @@
-/** The look of the plots that browser/live/plots.ts draws. */
+/** The CSS of the plots that browser/live/plots.ts draws. */
 export const plotStyle = `
 .plots { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(16rem, 100%), 1fr));
   gap: .8rem; margin-top: .6rem; }

@@ -2,8 +2,8 @@
 export type Buckets = readonly (readonly [bound: number, count: number])[];
 
 /**
- * As Prometheus' histogram_quantile does it: observations are taken to lie evenly in their bucket,
- * and those beyond the last bound at that bound. Null when there is none.
+ * Estimates a quantile like Prometheus' histogram_quantile: interpolates linearly within a bucket, and clamps to the
+ * last finite bound. Returns null if there are no observations.
  */
 export function quantileOf(buckets: Buckets, quantile: number): number | null {
   const all = buckets.at(-1)?.[1] ?? 0;

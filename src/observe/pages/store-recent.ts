@@ -1,4 +1,4 @@
-/** A store member's answer at `/recent`: its figures of the last minutes, for the plots of its page. */
+/** A store member's response at `/recent`: its metrics of the last minutes, for the plots of its page. */
 
 /** Cumulative counts, one for each of the family's bounds, and the count of all. */
 export type Counts = readonly number[];
@@ -27,7 +27,7 @@ export type ValueName =
 export type HistogramName = 'readSeconds' | 'writeSeconds' | 'syncSeconds';
 
 export interface Recent {
-  /** Differs after a restart. */
+  /** Identifies the process incarnation; changes on restart. */
   readonly life: string;
   readonly nowMs: number;
   /** The upper bounds of each histogram's buckets. */

@@ -60,10 +60,10 @@ const body = `
 <section><div class="title"><h2>Space</h2><button id="measure">Measure again</button></div>
 <p class="soft" id="measured"></p><p id="space-refusal" role="alert"></p>
 <div class="scroll"><table id="space"></table></div>
-<div class="legend" id="space-legend" hidden><span><i class="present"></i>present versions</span>
+<div class="legend" id="space-legend" hidden><span><i class="present"></i>current versions</span>
 <span><i class="earlier"></i>history, which a compaction frees</span></div></section>
 <section id="browser"><h2>Keys</h2>
-<form id="search"><label>Begin with <input id="prefix" spellcheck="false"></label>
+<form id="search"><label>Prefix <input id="prefix" spellcheck="false"></label>
 <button>Show</button></form>
 <nav id="path" aria-label="Folders"></nav><p id="refusal" role="alert"></p>
 <div id="history" hidden><h2>History of <code id="name"></code></h2>
@@ -76,7 +76,7 @@ const body = `
 </main>
 <footer class="soft"><a href="metrics">metrics</a> · <a href="health">health</a> ·
 <a href="readyz?verbose">readyz</a> · <a href="version">version</a></footer>
-<noscript>This page shows what its script asks of the member.</noscript>
+<noscript>This page requires JavaScript.</noscript>
 `;
 
 export function renderStorePage(): string {

@@ -1,5 +1,5 @@
 /**
- * The look that all pages share. Colours stand for the same thing everywhere: roles of nodes,
+ * The CSS that all pages share. Colours stand for the same thing everywhere: roles of nodes,
  * outcomes of operations, kinds of faults. Those that are seen side by side differ for colour-blind
  * readers too, mostly by lightness: test/observe/pages/theme.test.ts.
  */

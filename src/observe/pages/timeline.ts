@@ -40,7 +40,7 @@ export interface ConditionSpan {
   readonly text: string;
 }
 
-/** One value for each stretch; null where there is nothing to count. */
+/** A plotted series with one value per time span; null where there is no data. */
 export interface Curve {
   readonly name: string;
   readonly colour: string;
@@ -53,14 +53,14 @@ const faultWords: { readonly [kind: string]: string } = {
   pause: 'paused',
   changeMembership: 'membership change',
   transferLeadership: 'leadership transfer',
-  rot: 'rotten disk',
+  rot: 'disk corruption',
 };
 
 export function faultWord(kind: string): string {
   return faultWords[kind] ?? kind;
 }
 
-/** The class, and the colour, of a kind of faults. */
+/** The CSS class and colour name for a kind of fault. */
 export function faultClass(kind: string): string {
   return ['partition', 'kill', 'pause'].includes(kind) ? kind : 'other-fault';
 }

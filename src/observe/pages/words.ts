@@ -11,22 +11,22 @@ export const roleWords: { readonly [R in LiveStatus['role']]: string } = {
 
 export const reasonWords: { readonly [R in LiveRoleChange['reason']]: string } = {
   started: 'the node was started',
-  electionTimeout: 'it heard no leader in time',
-  preVoteWon: 'a majority would vote for it',
+  electionTimeout: 'its election timeout expired',
+  preVoteWon: 'it won the pre-vote',
   electionWon: 'a majority voted for it',
-  voteGranted: 'it voted for another',
-  transferReceived: 'the leader handed over to it',
-  removed: 'it is a voter no more',
+  voteGranted: 'it voted for another node',
+  transferReceived: 'leadership was transferred to it',
+  removed: 'it is no longer a voter',
   higherTerm: 'it saw a higher term',
-  leaderFound: 'it heard the leader of the term',
-  quorumLost: 'it did not hear a quorum',
+  leaderFound: 'it heard from the leader of the term',
+  quorumLost: 'it lost contact with a quorum',
 };
 
 export function clock(ms: number): string {
   return new Date(ms).toLocaleTimeString(undefined, { hourCycle: 'h23' });
 }
 
-/** A time in its two greatest units. */
+/** Formats a duration in its two largest units. */
 export function duration(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
   const seconds = Math.max(0, Math.floor(ms / 1000));
@@ -50,7 +50,7 @@ export function shortened(name: string, lengthMax: number): string {
 
 export type Unit = 'perSecond' | 'bytesPerSecond' | 'bytes' | 'seconds' | 'percent' | 'count';
 
-/** Three digits or so, with the unit that suits them. */
+/** Formats a value with about three significant digits and a suitable unit. */
 export function amount(value: number, unit: Unit): string {
   switch (unit) {
     case 'perSecond':

@@ -52,7 +52,7 @@ test('the entries in which a minority differs get a column each, beside hundreds
   for (const { x, width } of logColumns(recorded.at(9000), 40)) assert.ok(x + width < 40.001);
 });
 
-test('no follower is ahead of its leader, although their samples are of different times', () => {
+test('no follower is drawn ahead of its leader, even if its sample is newer', () => {
   for (let ms = 0; ms < 10_000; ms += 10) {
     const states = recorded.at(ms).flatMap(({ state }) => state ?? []);
     for (const { term, lastIndex } of states.filter(({ role }) => role === 'leader')) {
@@ -106,7 +106,7 @@ test('a link that is cut in one direction stays cut between retries, until one a
   assert.deepEqual(faults, ['partition 1000-8000 nothing arrives on n0 → n1']);
 });
 
-test('a cut that no node tries again is forgotten', () => {
+test('an inferred link cut expires if no node retries the link', () => {
   const { faults } = seen(
     traffic(
       (step) => step === 2,
@@ -130,7 +130,7 @@ test('a message that is seconds late, or counted a step early, does not count as
   }
 });
 
-test('a gap is a pause within one process, a kill between two, and nothing if samples are missing', () => {
+test('a gap in samples is a pause within one process, a kill between two, and no fault if samples were lost', () => {
   const faultsWith = (next: Partial<NodeSample>, reach?: Reach): string[] => {
     const first = { ...someSample, atMs: 1000, sequence: 1 };
     return seen(new Map([['n0', [first, { ...first, atMs: 5000, ...next }]]]), 0, 9000, reach)
@@ -143,7 +143,7 @@ test('a gap is a pause within one process, a kill between two, and nothing if sa
   assert.deepEqual(faultsWith({ sequence: 9 }, 'unreachable'), []);
 });
 
-test('the guide has the section of each sentence, and no Markdown is left in it', () => {
+test('the rendered guide has every section that events link to, and no raw Markdown', () => {
   const guide = renderGuide();
   for (const id of Object.values(lessons)) assert.ok(guide.includes(`<h2 id="${id}">`), id);
   const prose = guide.replace(/<(pre|code|style)>[\s\S]*?<\/\1>/g, '');

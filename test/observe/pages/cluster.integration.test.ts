@@ -63,7 +63,7 @@ async function cutOffLeader(cluster: LiveCluster): Promise<string> {
 }
 
 test(
-  'the page shows a partition, and what becomes of the minority’s entries',
+  'the cluster page shows a partition, and the replacement of the minority’s entries',
   options,
   async (t) => {
     const cluster = await startCluster(t, 0);
@@ -83,14 +83,14 @@ test(
     const later = await pageOf(t, cluster, 'n2');
     await later.until(says('#story', `\\d+ uncommitted entries of ${old} were replaced`));
     await cluster.ask('n0', { type: 'read', key: 'none' });
-    await later.until(says('#answers', 'ok1answered no'));
+    await later.until(says('#answers', 'ok1negative reply'));
     await later.click('#picture [data-node=n0] circle');
     await later.until(`document.querySelector('#head h1')?.textContent === 'n0'`);
   },
 );
 
 test(
-  'the page goes on while its own node is paused or dead, also at another port',
+  'the cluster page keeps updating while its node is paused or killed, even if a port changes',
   options,
   async (t) => {
     const basePort = await freePort();
@@ -132,7 +132,7 @@ test(
   },
 );
 
-test('only pages from the loopback may read the samples', options, async (t) => {
+test('only loopback origins may read the cluster samples', options, async (t) => {
   const { metricsPorts } = await startCluster(t, 0);
   const isAllowed = async (origin: string): Promise<boolean> => {
     const { headers } = await fetch(`http://127.0.0.1:${metricsPorts[0]}/cluster`, {
@@ -144,37 +144,41 @@ test('only pages from the loopback may read the samples', options, async (t) => 
   assert.equal(await isAllowed('http://localhost.example:9500'), false);
 });
 
-test('25 nodes fit, and their names stay text', options, async (t) => {
-  const members = Array.from({ length: 25 }, (_, position) => ({
-    node: `<img src=x>${position}`,
-    port: null,
-    reach: ['up', 'down', 'paused', 'unreachable'][position % 4],
-  }));
-  const head = { servedBy: '', run: '', nowMs: someSample.atMs + 9000, members };
-  const samples = members.slice(2).map(({ node }) => ({ ...someSample, node }));
-  const body = [head, ...samples].map((line) => JSON.stringify(line)).join('\n');
-  const server = await serveWithRoutes(
-    new Map([
-      ['cluster', () => textReply(200, body)],
-      ['guide.html', () => textReply(200, '')],
-    ]),
-    {
-      registry: new Registry(),
-      page: renderClusterPage,
-      basePort: 0,
-      position: 0,
-      log: () => {},
-    },
-  );
-  t.after(() => server?.close());
-  const page = await browser.open(`http://127.0.0.1:${server?.port}/`, {
-    width: 390,
-    height: 900,
-    scheme: 'light',
-  });
-  await page.until(`document.querySelectorAll('#picture [data-node]').length === 25`);
-  assert.equal(await page.evaluate(has('img')), false);
-  assert.equal(await page.overflow(), 0);
-  assert.deepEqual(page.errors, []);
-  await page.close();
-});
+test(
+  'the cluster page fits 25 nodes, and renders their names as plain text',
+  options,
+  async (t) => {
+    const members = Array.from({ length: 25 }, (_, position) => ({
+      node: `<img src=x>${position}`,
+      port: null,
+      reach: ['up', 'down', 'paused', 'unreachable'][position % 4],
+    }));
+    const head = { servedBy: '', run: '', nowMs: someSample.atMs + 9000, members };
+    const samples = members.slice(2).map(({ node }) => ({ ...someSample, node }));
+    const body = [head, ...samples].map((line) => JSON.stringify(line)).join('\n');
+    const server = await serveWithRoutes(
+      new Map([
+        ['cluster', () => textReply(200, body)],
+        ['guide.html', () => textReply(200, '')],
+      ]),
+      {
+        registry: new Registry(),
+        page: renderClusterPage,
+        basePort: 0,
+        position: 0,
+        log: () => {},
+      },
+    );
+    t.after(() => server?.close());
+    const page = await browser.open(`http://127.0.0.1:${server?.port}/`, {
+      width: 390,
+      height: 900,
+      scheme: 'light',
+    });
+    await page.until(`document.querySelectorAll('#picture [data-node]').length === 25`);
+    assert.equal(await page.evaluate(has('img')), false);
+    assert.equal(await page.overflow(), 0);
+    assert.deepEqual(page.errors, []);
+    await page.close();
+  },
+);

@@ -1,4 +1,4 @@
-/** The figures of the live page, computed from consecutive scrapes. */
+/** The time series of the live page, computed from consecutive scrapes. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ import { scaleOf } from '../../../src/observe/pages/browser/live/scale.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
 import { quantileOf } from '../../../src/observe/pages/quantile.ts';
 
-test('what the text format writes is read back', () => {
+test('parseMetrics round-trips the Prometheus text format', () => {
   const registry = new Registry();
   registry.gauge({ name: 'raft_term', help: 'Of "this".\nTerm.' }).set(7);
   const odd = 'a "b" \\ {c}, d="e"\n,';
@@ -34,7 +34,7 @@ test('what the text format writes is read back', () => {
   assert.deepEqual(plain('kv_low'), [[{}, Number.NEGATIVE_INFINITY]]);
 });
 
-test('what is no sample is passed over', () => {
+test('parseMetrics skips lines that are not samples', () => {
   const text = ['', '# EOF', 'not a sample', '{} 1', 'a{b="c} 1', 'a 1 1234567', '__proto__ 3'];
   const scrape = parseMetrics(text.join('\n'));
   assert.equal(scrape.get('a')?.at(-1)?.value, 1);
@@ -56,7 +56,7 @@ test("a rate is a counter's increase, and is absent if the counter was reset or 
   ]);
 });
 
-test('a rate may be of some labels only', () => {
+test('a plotted rate can be filtered by labels', () => {
   const source: Source = {
     kind: 'rate',
     family: 'a_total',
@@ -67,7 +67,7 @@ test('a rate may be of some labels only', () => {
   assert.deepEqual(valuesOf(source, [scrape(1, 1), scrape(4, 9)]), [null, 3]);
 });
 
-test('a quantile lies evenly in its bucket, as Prometheus has it', () => {
+test('a quantile is interpolated linearly within its bucket, as in Prometheus', () => {
   const buckets = [
     [1, 10],
     [2, 10],
@@ -84,7 +84,7 @@ test('a quantile lies evenly in its bucket, as Prometheus has it', () => {
   assert.equal(quantileOf([], 0.5), null);
 });
 
-test('a quantile is of the last ten seconds, and of one life of the node', () => {
+test('a plotted quantile covers the last ten seconds, and resets when the node restarts', () => {
   const source: Source = { kind: 'quantile', family: 'a', quantile: 0.5 };
   const scrape = (below: number, all: number) =>
     `a_bucket{le="1"} ${below}\na_bucket{le="2"} ${all}\na_bucket{le="+Inf"} ${all}`;
@@ -99,7 +99,7 @@ test('a quantile is of the last ten seconds, and of one life of the node', () =>
   assert.deepEqual(valuesOf(source, [before, '', before, after]).slice(1), [null, null, 1.5]);
 });
 
-test('a line keeps five minutes, however long the page is open', () => {
+test('a time series keeps only five minutes, however long the page is open', () => {
   const values = valuesOf(
     { kind: 'value', family: 'a' },
     Array.from({ length: 3 * keptMax }, (_, second) => `a ${second}`),
@@ -108,7 +108,7 @@ test('a line keeps five minutes, however long the page is open', () => {
   assert.equal(values.at(-1), 3 * keptMax - 1);
 });
 
-test('the scale of the logs shows all marks, and moves seldom', () => {
+test('the log axis includes all indexes, and rarely moves', () => {
   for (const marks of [[0], [0, 0, 5], [1, 40], [1000, 1010], [17, 123_456], [5e8, 5e8 + 90]]) {
     const { from, to } = scaleOf(marks);
     assert.ok(from <= Math.min(...marks) && to > Math.max(...marks), `${marks}: ${from} to ${to}`);
@@ -123,7 +123,7 @@ const answer = (fields: Partial<LiveStatus>): LiveStatus =>
 const change = (atMs: number) =>
   ({ atMs, role: 'follower', term: 1, leader: null, reason: 'started' }) as const;
 
-test('the page remembers silences, and the life before a new start', () => {
+test('the node page keeps unresponsive periods, and role changes from before a restart', () => {
   const memory = new Memory();
   memory.noteSilence();
   assert.equal(memory.silentSinceMs, null, 'nothing has been heard yet, so nothing is missed');
@@ -141,7 +141,7 @@ test('the page remembers silences, and the life before a new start', () => {
   );
 });
 
-test('another node at the same port is another story', () => {
+test('the node page resets its history when a different node takes over the port', () => {
   const memory = new Memory();
   memory.noteAnswer(answer({ roleChanges: [change(1000)] }), 0);
   memory.noteSilence();
@@ -153,7 +153,7 @@ test('another node at the same port is another story', () => {
   assert.deepEqual(memory.silences, []);
 });
 
-test('what the page remembers is bounded', () => {
+test('the history of the node page is bounded', () => {
   const memory = new Memory();
   for (let life = 1; life <= 500; life++) {
     const roleChanges = [change(life), change(life + 0.5)];

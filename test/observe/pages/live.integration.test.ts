@@ -20,7 +20,7 @@ import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 const skip = withoutChromium;
 const timeout = hangMs;
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-live-page-'));
-/** Most likely free; where it is not, nodes say where they are. */
+/** Probably free. Otherwise the nodes report their actual ports. */
 const basePort = 20_000 + (process.pid % 10_000);
 let browser: Chromium;
 let cluster: LiveCluster;
@@ -81,7 +81,7 @@ const saysWhoLeads = (node: string) => (): string => {
   return `${text('#head')}.includes('${leader === node ? 'this node' : leader} leads')`;
 };
 
-/** Plays again when another was elected meanwhile. */
+/** Retries the scenario if it fails and the leader has changed meanwhile. */
 async function underOneLeader(play: (leader: string) => Promise<void>): Promise<void> {
   for (;;) {
     const { length } = cluster.elections;
@@ -106,7 +106,10 @@ async function opened(node: string): Promise<Page> {
   return page;
 }
 
-test('the page shows what the node knows, and asks nobody else', { skip, timeout }, async () => {
+test('the node page shows the state of its node, and contacts no other server', {
+  skip,
+  timeout,
+}, async () => {
   await underOneLeader(showsAll);
 });
 
@@ -148,7 +151,7 @@ async function showsAll(leader: string): Promise<void> {
   await page.close();
 }
 
-test('the page of a follower leads to that of the leader', { skip, timeout }, () =>
+test('the page of a follower links to the page of the leader', { skip, timeout }, () =>
   underOneLeader(async (leader) => {
     const page = await opened(someFollower());
     await untilUnder(leader, page, `${text('#leader a')} === '${leader}'`);
@@ -163,7 +166,7 @@ test('the page of a follower leads to that of the leader', { skip, timeout }, ()
   }),
 );
 
-test('where the page of the leader is unknown, the leader is named', {
+test('the node page names the leader without a link if its port is unknown', {
   skip,
   timeout,
 }, async (t) => {
@@ -177,7 +180,7 @@ test('where the page of the leader is unknown, the leader is named', {
   await page.close();
 });
 
-test('rates appear while clients ask', { skip, timeout }, () =>
+test('the node page shows request rates under load', { skip, timeout }, () =>
   underOneLeader(async (leader) => {
     const page = await opened(leader);
     const stop = cluster.load(100, ['read', 'write']);
@@ -222,7 +225,7 @@ test('the page follows a change of leader', { skip, timeout }, async () => {
 });
 
 deepTest(
-  'a node that is paused has not answered since, and is there again',
+  'the node page reports a paused node as unresponsive, and recovers when it resumes',
   {
     skip,
     timeout,
@@ -241,7 +244,7 @@ deepTest(
   },
 );
 
-test('a node that is killed is gone, and its next life follows the last', {
+test('the node page reports a killed node as unresponsive, and keeps its history after the restart', {
   skip,
   timeout,
 }, async () => {
@@ -260,7 +263,7 @@ test('a node that is killed is gone, and its next life follows the last', {
   await page.close();
 });
 
-test('another server at the address of a node is not taken for a node', {
+test('the node page rejects responses from a server that is not a raftwright node', {
   skip,
   timeout,
 }, async (t) => {
@@ -284,7 +287,7 @@ test('another server at the address of a node is not taken for a node', {
 
 const hostile = '<img src=x onerror="document.title=1">';
 
-/** A node that says what none of ours does. */
+/** A status with extreme values and HTML in its strings. */
 const odd: Omit<LiveStatus, 'checks'> = {
   node: hostile,
   version: hostile,

@@ -13,14 +13,14 @@ import { Chromium, withoutChromium } from '../../support/browser/chromium.ts';
 const browser = withoutChromium === false ? Chromium.launch() : null;
 after(() => browser?.close());
 
-test('text and data cannot end what they stand in', () => {
+test('escaped text and embedded JSON cannot close their HTML element', () => {
   assert.equal(escapeHtml('<b a="1">&'), '&lt;b a=&quot;1&quot;&gt;&amp;');
   const value = { text: '</script><script>alert(1)</script>' };
   assert.doesNotMatch(embeddedJson(value), /</);
   assert.deepEqual(JSON.parse(embeddedJson(value)), value);
 });
 
-test('a page is one file, and asks the network for nothing', {
+test('a page is self-contained, and makes no network requests', {
   skip: withoutChromium,
 }, async () => {
   const title = 'A <page> & "its" title';
@@ -43,7 +43,7 @@ test('a page is one file, and asks the network for nothing', {
     );
     const paper = await page.evaluate('getComputedStyle(document.body).backgroundColor');
     assert.equal(paper, scheme === 'light' ? 'rgb(255, 255, 255)' : 'rgb(18, 22, 27)');
-    // What is not in the file is refused by its policy.
+    // The content security policy blocks external resources.
     await assert.rejects(page.evaluate('fetch("http://127.0.0.1:9/")'));
     await page.close();
   }

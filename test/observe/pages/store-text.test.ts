@@ -9,7 +9,7 @@ import {
 } from '../../../src/observe/pages/browser/store/text.ts';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 
-test('bytes that are no text, or that would change the text around them, are escaped', () => {
+test('the store page escapes invalid UTF-8, and control and bidirectional characters', () => {
   assert.equal(keyText(utf8Of('größe 日本 🙂')), 'größe 日本 🙂');
   assert.equal(keyText('\0\xff\n\\x'), '\\x00\\xff\\x0a\\\\x');
   assert.equal(keyText(utf8Of('\ufeffa\u202eb')), '\\xef\\xbb\\xbfa\\xe2\\x80\\xaeb');
@@ -17,7 +17,7 @@ test('bytes that are no text, or that would change the text around them, are esc
   assert.equal(valueText(utf8Of('a日').slice(0, 3), 4), 'a…');
 });
 
-test('each key comes back from its text and from its address', () => {
+test('keys round-trip through their display text and their URL', () => {
   const random = createRandom(1);
   const bytes = '\0\n +&=#%\\x41\x80\xa0\xbf\xc2\xe0\xed\xf0\xf4\xff';
   for (let left = 5000; left > 0; left--) {
@@ -30,7 +30,7 @@ test('each key comes back from its text and from its address', () => {
   }
 });
 
-test('a mistyped address still names bytes', () => {
+test('a malformed URL fragment still parses to a byte string', () => {
   assert.deepEqual(placeOf('#key=a%2F%E6%97%A5%'), {
     prefix: 'a/',
     from: '',

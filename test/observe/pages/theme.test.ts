@@ -18,18 +18,18 @@ function assertDifferent(names: readonly string[], least: number): void {
   }
 }
 
-test('a partition, a pre-candidate and a failure cannot be taken for each other', () => {
+test('the colours of partitions, pre-candidates and failures are distinguishable', () => {
   assertDifferent(['partition', 'pre-candidate', 'fail'], 30);
 });
 
-test('kinds of faults differ', () => {
+test('the colours of fault kinds are distinguishable', () => {
   assertDifferent(['partition', 'kill', 'pause'], 30);
 });
 
-test('roles differ; a node that is down is hatched besides', () => {
+test('the colours of roles are distinguishable', () => {
   assertDifferent(['leader', 'follower', 'pre-candidate', 'candidate'], 20);
 });
 
-test('outcomes differ; each has a mark of its own besides', () => {
+test('the colours of operation outcomes are distinguishable', () => {
   assertDifferent(['ok', 'fail', 'info', 'missed'], 20);
 });

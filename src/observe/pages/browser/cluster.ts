@@ -21,10 +21,10 @@ import { Brush } from './plots/brush.ts';
 import { LanesPlot } from './plots/lanes-plot.ts';
 import type { Plot } from './plots/plot.ts';
 
-/** The page asks this long after samples are due, when all nodes have taken theirs. */
+/** The page polls this long after samples are due, so that all nodes have taken theirs. */
 const settlingMs = 100;
 
-/** A page in a hidden tab asks less often. */
+/** A page in a hidden tab polls less often. */
 const hiddenPauseMs = 5000;
 
 interface Scene extends Observed {
@@ -56,7 +56,7 @@ async function watch(): Promise<never> {
     if (feed.zeroMs !== zeroMs) heldMs = null; // another run has begun
     if (head !== null && isAnswered) update(head);
     showSilence(isAnswered);
-    // The browser shares the processors with the nodes, so a large cluster is drawn less often.
+    // The browser shares the CPUs with the nodes, so a large cluster is drawn less often.
     const pauseMs = document.hidden ? hiddenPauseMs : 4 * (performance.now() - startMs);
     const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - settlingMs) % sampleIntervalMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs + dueMs));

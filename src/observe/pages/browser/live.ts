@@ -15,7 +15,7 @@ import { draw, drawSvg, legendKey, row, type Shape, shape } from './parts/shapes
 import { showTips } from './parts/tip.ts';
 
 const everyMs = 1000;
-/** A page in a hidden tab asks less often. */
+/** A page in a hidden tab polls less often. */
 const everyMsHidden = 5000;
 /** The timeout of a request. A paused node accepts the connection, but does not answer. */
 const patienceMs = 2500;
@@ -80,7 +80,7 @@ async function recall(): Promise<void> {
 }
 
 async function watch(): Promise<never> {
-  await recall().catch(() => {}); // `look` reports a node that does not answer
+  await recall().catch(() => {}); // `poll` reports a node that does not answer
   for (;;) {
     const startMs = performance.now();
     await look();
@@ -93,7 +93,7 @@ function show(): void {
   const { status } = memory;
   if (status === null) {
     element('#silence').textContent =
-      'The node has not answered yet. The page asks it every second.';
+      'The node has not answered yet. The page polls it every second.';
     return;
   }
   const nowMs = memory.nodeMs(performance.now());
@@ -106,7 +106,7 @@ function show(): void {
 
 function showHead(status: LiveStatus, nowMs: number): void {
   const { node, role, term, leader, members, uptimeSeconds, startedMs } = status;
-  const says = status.haltReason === null ? roleWords[role] : 'stopped for good';
+  const says = status.haltReason === null ? roleWords[role] : 'stopped permanently';
   document.title = `${node}: ${says}, term ${term} · raftwright`;
   draw(element('#head'), [
     shape('h1', {}, node),
@@ -139,18 +139,18 @@ function showHead(status: LiveStatus, nowMs: number): void {
   document.title = `${node}: no answer · raftwright`;
   const text =
     `No answer since ${clock(sinceMs)}, for ${duration(nowMs - sinceMs)}: ${node} has been stopped, ` +
-    'is paused, or cannot be reached. Below is its last answer. The page asks again every second.';
+    'is paused, or cannot be reached. Its last known state is shown below. Retrying every second.';
   if (silence.textContent !== text) silence.textContent = text;
 }
 
-/** A node's name; it leads to the node's page, if this node knows where that is. */
+/** Renders a node's name, as a link to its page if the port is known. */
 function linkTo(node: string, members: readonly LiveMember[]): Shape {
   const port = members.find((member) => member.node === node)?.port ?? null;
   if (port === null) return shape('span', {}, node);
   return shape('a', { href: pageAt(port) }, node);
 }
 
-/** Another node's page: the same host, as this page was reached by, and its own port. */
+/** The URL of another node's page, on the same host as this page. */
 function pageAt(port: number): string {
   return `${location.protocol}//${location.hostname}:${Number(port)}/node`;
 }
@@ -172,12 +172,12 @@ function showCluster(status: LiveStatus): void {
   );
 }
 
-/** Why a follower shows nothing about the other followers, and which node does. */
+/** A note that only the leader tracks replication progress, with a link to the leader. */
 function sightShapes({ node, leader, members }: LiveStatus): Shape[] {
   if (members.length === 1 || leader === node) return [];
-  if (leader === null) return [shape('span', {}, 'Only a leader knows how far the others are.')];
+  if (leader === null) return [shape('span', {}, 'Only a leader tracks replication progress.')];
   return [
-    shape('span', {}, 'Only the leader knows how far the others are: see '),
+    shape('span', {}, 'Only the leader tracks replication progress: see '),
     linkTo(leader, members),
     shape('span', {}, '.'),
   ];
@@ -226,7 +226,7 @@ function showLogs(status: LiveStatus): void {
 const roleLegend = ['leader', 'follower', 'pre-candidate', 'candidate'].map((role) =>
   legendKey({ style: `background:var(--${role})` }, role),
 );
-const silenceKey = legendKey({ style: 'border:1px dashed var(--down)' }, 'no answer to this page');
+const silenceKey = legendKey({ style: 'border:1px dashed var(--down)' }, 'node did not respond');
 draw(element('#roles'), [...roleLegend, silenceKey]);
 draw(element('#kinds'), kindsLegend());
 

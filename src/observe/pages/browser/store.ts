@@ -1,4 +1,4 @@
-/** The script of the store's page. It asks the member for its health and figures regularly, and for keys on demand. */
+/** The script of the store's page. It polls the member's health and metrics, and fetches keys on demand. */
 
 import { element } from './parts/data.ts';
 import { Gateway, reasonOf } from './store/gateway.ts';
@@ -8,7 +8,7 @@ import { showLeases } from './store/leases.ts';
 import { Rates } from './store/rates.ts';
 import { Space } from './store/space.ts';
 
-/** The pauses between two requests, in milliseconds. A page in a hidden tab asks less often. */
+/** Polling intervals in milliseconds. A hidden tab polls less often. */
 const pausesMs = { rates: 1000, doctor: 2000, leases: 5000, hidden: 5000 };
 
 const gateway = new Gateway();

@@ -36,7 +36,7 @@ type Pair = readonly [before: NodeSample, after: NodeSample];
 
 type Read = (sample: NodeSample) => number;
 
-/** Computes a value from the pairs that begin in one stretch. There is at least one. */
+/** Computes a value from the pairs that begin in one time span. There is at least one. */
 type Measure = (pairs: readonly Pair[], stretch: number) => number | null;
 
 export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): Graphs {
@@ -86,8 +86,8 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
   return {
     stretches: spans,
     ofClients: [
-      { title: 'Answers to clients', unit: 'perSecond', curves: answers },
-      latency('Latency of requests', (it) => Object.values(it.requests)),
+      { title: 'Replies to clients', unit: 'perSecond', curves: answers },
+      latency('Request latency', (it) => Object.values(it.requests)),
     ],
     ofNodes: [
       ofEach('Commit index', 'count', commitIndex),
@@ -98,9 +98,9 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
         'perSecond',
         rate((it) => it.lines),
       ),
-      latency('Latency of commits', (it) => [it.commits]),
+      latency('Commit latency', (it) => [it.commits]),
       ofEach(
-        'Processor time, of one processor',
+        'CPU usage (% of one core)',
         'percent',
         rate((it) => 100 * it.processorSeconds),
       ),
@@ -137,7 +137,7 @@ function valuesOf(stretches: readonly (readonly Pair[])[], measure: Measure): (n
   });
 }
 
-/** A gauge's value at the beginning of the stretch. */
+/** A gauge's value at the beginning of the time span. */
 function first(read: Read): (pairs: readonly Pair[]) => number {
   return ([pair]) => (pair === undefined ? 0 : read(pair[0]));
 }
@@ -154,7 +154,7 @@ function rate(read: Read): (pairs: readonly Pair[]) => number {
     (1000 * increase(read)(pairs)) / Math.max(sampleIntervalMs / 2, elapsedMs(pairs));
 }
 
-/** In seconds. */
+/** Measures a latency quantile, in seconds. */
 function quantile(read: (sample: NodeSample) => readonly Durations[], share: number): Measure {
   return (pairs) => {
     const counts: number[] = [];

@@ -1,6 +1,6 @@
 /**
- * Finds which links carry messages. No node is told of a partition, and none sends a message to
- * find out for the page. So this compares what one end has sent with what the other has received.
+ * Infers which links deliver messages by comparing each sender's byte counter with the receiver's. Nodes are not
+ * notified of partitions, and send no probes for the page.
  *
  * A link is *cut* if something was sent in one step, and nothing arrived in that step or the next.
  * Nodes soon stop using such a link, so it counts as cut until some cut link carries a message again.

@@ -16,7 +16,7 @@ export interface Column {
 /** Up to this many similar entries are drawn one by one, if there is room. */
 const singlesMax = 8;
 
-/** Narrower columns cannot be told apart. Wider entries look like groups. */
+/** Column widths. Below the minimum, columns are indistinguishable; above the maximum, an entry looks like a group. */
 const unitPx = { least: 5, readable: 16, most: 26 };
 
 /**

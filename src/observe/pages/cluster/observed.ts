@@ -6,7 +6,7 @@ import type { ClusterHead, Reach } from './answer.ts';
 import type { ClusterHistory, ShownState } from './history.ts';
 import { partitionsOf } from './partitions.ts';
 
-/** A process that takes no sample for longer is paused, or gets no processor time. */
+/** A process that takes no sample for longer is paused, or gets no CPU time. */
 const pauseMs = 3 * sampleIntervalMs;
 
 export interface Observed {

@@ -55,7 +55,7 @@ export function momentSection(controls = ''): string {
 <p id="source" class="soft" hidden></p>
 <div class="sides">
 <div><h3>Nodes and links</h3><svg id="picture" role="group" aria-label="Nodes and links"></svg>
-<p class="legend">${roleKeys}<span><i class="deposed"></i>deposed, and does not know it</span>
+<p class="legend">${roleKeys}<span><i class="deposed"></i>deposed, but still acting as leader</span>
 ${absenceKeys}<span><i class="isolated"></i>cut off from every majority</span>
 <span><b class="carrying">→</b>messages arrive</span>
 <span><b class="cut">╌✕</b>cut: no message arrives</span><span>no line: not in use</span></p></div>

@@ -31,7 +31,7 @@ export interface Sentence {
   readonly evidence?: readonly string[];
 }
 
-/** What the nodes did, in the order of time. */
+/** Describes the events of all nodes in chronological order. */
 export function storyOf(samples: SamplesByNode, zeroMs: number): Sentence[] {
   return [...samples.values()]
     .flatMap((own) => [...storyOfNode(own)])
@@ -93,7 +93,10 @@ function tell(
       return { text, lesson: 'durability' };
     }
     case 'halted':
-      return { text: `${node} stopped for good. Its stderr says why.`, lesson: 'durability' };
+      return {
+        text: `${node} stopped permanently. See its stderr for the reason.`,
+        lesson: 'durability',
+      };
     default:
       return null;
   }

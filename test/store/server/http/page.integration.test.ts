@@ -97,7 +97,7 @@ test(
     assert.equal(await page.overflow(), 0);
     await shows(page, '#leases', /abc\s+\d+ s of 9999/);
 
-    const hasLatency = `/write is answered\\s+median [\\d.]+ m?s/.test(${text('#plots')})`;
+    const hasLatency = `/Write latency\\s+median [\\d.]+ m?s/.test(${text('#plots')})`;
     while (!(await page.evaluate(hasLatency))) await put(port, ['c'], '');
     assert.deepEqual(page.errors, []);
     await page.close();

@@ -6,7 +6,7 @@ import type { ClusterHead } from '../../cluster/answer.ts';
 
 export const keptMs = 300_000;
 
-/** A node answers after a second at the latest, unless it is paused itself. */
+/** The request timeout. A node responds within a second unless it is paused. */
 const patienceMs = 2500;
 
 /** The maximum number of nodes to try in one refresh. */
@@ -21,7 +21,7 @@ export class Feed {
   /** The number of failed requests, which selects the node to ask. 0 selects this page's address. */
   #failures = 0;
 
-  /** The head of the last answer. */
+  /** The header of the last response. */
   get head(): ClusterHead | null {
     return this.#head;
   }
@@ -85,7 +85,7 @@ export class Feed {
     }
   }
 
-  /** The last sample of each process stays, because it has the totals. */
+  /** Drops old samples, except the last one of each process, which has its totals. */
   #forget(beforeMs: number): void {
     for (const [node, own] of this.#samples) {
       const kept = own.filter(

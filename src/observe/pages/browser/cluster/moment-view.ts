@@ -8,7 +8,7 @@ import { draw, drawSvg, type Shape, shape } from '../parts/shapes.ts';
 import { logsHeight, logsShapes } from './logs.ts';
 import { pictureHeight, pictureShapes } from './picture.ts';
 
-/** The story has this many sentences before the moment, and as many after it. */
+/** The event list shows this many events before the selected time, and as many after it. */
 const sentencesAround = 100;
 
 export interface Moment {

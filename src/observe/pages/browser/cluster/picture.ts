@@ -8,7 +8,7 @@ import { type Shape, shape } from '../parts/shapes.ts';
 /** In a larger cluster, nodes are small, and only leaders and absent nodes have a label. */
 const labelledMax = 9;
 
-/** As pale as in the lanes. */
+/** Matches the pale follower colour of the role timeline. */
 const followerFill = 'color-mix(in srgb, var(--follower) 45%, var(--panel))';
 
 export interface Place {
@@ -61,7 +61,7 @@ export function placeOf(position: number, nodes: number, width: number): Place {
   return { x, y, angle, radius };
 }
 
-/** Each direction keeps to its right. A cut link ends in a cross before the middle. */
+/** Draws one direction of a link, offset to its right. A cut link ends in a cross before the midpoint. */
 function linkShape(
   [sender, receiver]: readonly [string, string],
   from: Place,

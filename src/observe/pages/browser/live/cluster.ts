@@ -6,7 +6,7 @@ import { type Shape, shape } from '../parts/shapes.ts';
 
 export const clusterHeight = 240;
 
-/** Text that a line may cross. */
+/** An outline that keeps text readable where a line crosses it. */
 const halo = { stroke: 'var(--paper)', 'stroke-width': 5, 'paint-order': 'stroke' };
 
 interface Place {
@@ -26,7 +26,7 @@ export function clusterShapes(status: LiveStatus, width: number): Shape[] {
   const places = members.map((member, position): Place => {
     const angle = angles[position] ?? 0;
     if (many === 1) return { member, x: width / 2, y: (top + bottom) / 2 };
-    // The circle is pressed into the drawing: the first is at its top, the lowest at its bottom.
+    // Scale the ring vertically to fill the drawing.
     const y = top + ((Math.sin(angle) + 1) / (lowest + 1)) * (bottom - top);
     return { member, x: width / 2 + reachX * Math.cos(angle), y };
   });
@@ -73,15 +73,15 @@ export function peerTip({ marks }: LiveStatus, peer: LivePeer): string {
   const { node, mode, matchIndex, nextIndex, inflightAppends, silentMs } = peer;
   return [
     `${node}: ${modeWords[mode]}`,
-    `has ${count(matchIndex)} of ${count(marks.lastIndex)}, next is ${count(nextIndex)}`,
-    `${inflightAppends} ${inflightAppends === 1 ? 'append' : 'appends'} under way; heard ${duration(silentMs)} ago`,
+    `match index ${count(matchIndex)} of ${count(marks.lastIndex)}, next index ${count(nextIndex)}`,
+    `${inflightAppends} ${inflightAppends === 1 ? 'append' : 'appends'} in flight; last contact ${duration(silentMs)} ago`,
   ].join('\n');
 }
 
 export const modeWords: { readonly [M in LivePeer['mode']]: string } = {
-  probe: 'is asked up to where its log agrees',
-  replicate: 'is sent entries as they come',
-  snapshot: 'is sent a snapshot',
+  probe: 'probing for the last matching entry',
+  replicate: 'replicating entries',
+  snapshot: 'receiving a snapshot',
 };
 
 function line(a: Place, b: Place, attributes: Shape['attributes']): Shape {

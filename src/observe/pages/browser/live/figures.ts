@@ -1,12 +1,12 @@
 /**
- * Computes the figures of the last minutes from successive scrapes: rates from differences of
+ * Computes recent time series from successive scrapes: rates from differences of
  * counters, quantiles from differences of histograms. Memory use is bounded.
  */
 
 import { type Buckets, quantileOf } from '../../quantile.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
 
-/** At one scrape a second, five minutes. */
+/** Five minutes of points, at one scrape per second. */
 export const keptMax = 300;
 
 /** The number of latest scrapes from which quantiles are computed. */
@@ -22,7 +22,7 @@ export type Source =
       readonly family: string;
       readonly where?: (labels: Sample['labels']) => boolean;
     }
-  /** A quantile, from 0 to 1, of a histogram's observations lately, all labels together. */
+  /** A quantile (0 to 1) of a histogram's recent observations, aggregated over all labels. */
   | { readonly kind: 'quantile'; readonly family: string; readonly quantile: number };
 
 export interface Point {
@@ -31,7 +31,7 @@ export interface Point {
   readonly value: number | null;
 }
 
-/** One source through time. */
+/** The time series of one source. */
 export class Line {
   readonly #source: Source;
   readonly #points: Point[] = [];

@@ -9,10 +9,15 @@ import { scaleOf } from './scale.ts';
 const rowHeight = 34;
 const axisHeight = 22;
 
-/** Kinds of marks, with colour and thickness of their bars, the widest first. */
+/** The log indexes to draw, with the colour and thickness of their bars, thickest first. */
 const kinds = [
   { name: 'last', says: 'in the log', colour: 'var(--line)', height: 22 },
-  { name: 'durable', says: 'durable (a follower’s: match)', colour: 'var(--follower)', height: 15 },
+  {
+    name: 'durable',
+    says: 'durable (match index for followers)',
+    colour: 'var(--follower)',
+    height: 15,
+  },
   { name: 'commit', says: 'committed', colour: 'var(--accent)', height: 9 },
   { name: 'applied', says: 'applied', colour: 'var(--leader)', height: 4 },
 ] as const;
@@ -56,7 +61,7 @@ function rowsOf(status: LiveStatus): Row[] {
     }),
   );
   if (leader === null || leader === node) return [own, ...others];
-  const tip = `${leader} has said that ${count(marks.leaderCommit)} is committed`;
+  const tip = `${leader} reported commit index ${count(marks.leaderCommit)}`;
   return [own, { node: leader, tip, first: null, marks: { commit: marks.leaderCommit } }];
 }
 
@@ -125,7 +130,7 @@ function barShapes({ first, marks, next }: Row, x: (index: number) => number): S
 export function kindsLegend(): Shape[] {
   return [
     ...kinds.map(({ says, colour }) => legendKey({ style: `background:${colour}` }, says)),
-    legendKey({ style: 'border:1px dashed var(--follower)' }, 'sent, and not answered yet'),
+    legendKey({ style: 'border:1px dashed var(--follower)' }, 'sent, not yet acknowledged'),
   ];
 }
 
@@ -141,7 +146,7 @@ export function figuresShapes(status: LiveStatus): Shape[] {
     row('td', own),
   ];
   if (peers.length === 0) return table;
-  const head = ['follower', 'match', 'next', 'appends under way', 'heard', 'how'];
+  const head = ['follower', 'match', 'next', 'appends in flight', 'last contact', 'state'];
   const rows = peers.map((peer) => [
     peer.node,
     ...[peer.matchIndex, peer.nextIndex, peer.inflightAppends].map(count),

@@ -10,7 +10,7 @@ const silencesMax = 64;
 
 export interface Silence {
   readonly fromMs: number;
-  /** When it was over; null while it lasts. */
+  /** When the node responded again, or null if it is still unresponsive. */
   readonly toMs: number | null;
 }
 
@@ -48,7 +48,7 @@ export class Memory {
   noteAnswer(status: LiveStatus, pageMs: number): void {
     const before = this.#status;
     if (before !== null && before.node !== status.node)
-      this.#forget(); // another has taken its port
+      this.#forget(); // a different node now uses this port
     else if (before !== null && before.startedMs !== status.startedMs) {
       this.#earlier = this.changes;
     }

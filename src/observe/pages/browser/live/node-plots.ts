@@ -1,11 +1,11 @@
-/** The plots of a node's own page. Their families belong in `plottedFamilies`, for their history. */
+/** The plots of the node page. List each metric family in `plottedFamilies` too, so that the node keeps its history. */
 
 import { outcomeLooks, outcomeOfAnswer } from '../../outcomes.ts';
 import { latency, type PlotOf, rate, second, value } from './plots.ts';
 
 export const nodePlots: readonly PlotOf[] = [
   {
-    title: 'Requests of clients',
+    title: 'Client requests',
     unit: 'perSecond',
     lines: Object.entries(outcomeLooks).map(([outcome, { name, colour }]) =>
       rate(
@@ -16,7 +16,7 @@ export const nodePlots: readonly PlotOf[] = [
       ),
     ),
   },
-  latency('Until a request is answered', 'kv_request_duration_seconds'),
+  latency('Request latency', 'kv_request_duration_seconds'),
   {
     title: 'Proposals',
     unit: 'perSecond',
@@ -25,9 +25,9 @@ export const nodePlots: readonly PlotOf[] = [
       rate('failed', 'raft_proposals_failed_total', 'down'),
     ],
   },
-  latency('Until an entry is committed', 'raft_commit_duration_seconds'),
-  latency('Until it is applied', 'raft_apply_duration_seconds'),
-  latency('Sync of the log', 'raft_wal_fsync_duration_seconds'),
+  latency('Commit latency', 'raft_commit_duration_seconds'),
+  latency('Apply latency', 'raft_apply_duration_seconds'),
+  latency('WAL fsync latency', 'raft_wal_fsync_duration_seconds'),
   {
     title: 'Messages between nodes',
     unit: 'perSecond',
@@ -45,12 +45,12 @@ export const nodePlots: readonly PlotOf[] = [
     ],
   },
   {
-    title: 'Written to the log',
+    title: 'WAL write throughput',
     unit: 'bytesPerSecond',
     lines: [rate('bytes', 'raft_wal_written_bytes_total')],
   },
   {
-    title: 'Open',
+    title: 'In flight',
     unit: 'count',
     lines: [
       value('requests', 'kv_requests_inflight'),
@@ -58,7 +58,7 @@ export const nodePlots: readonly PlotOf[] = [
     ],
   },
   {
-    title: 'Processor time, of one processor',
+    title: 'CPU usage (% of one core)',
     unit: 'percent',
     lines: [rate('used', 'process_cpu_seconds_total')],
   },

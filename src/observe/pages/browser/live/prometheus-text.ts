@@ -5,7 +5,7 @@ export interface Sample {
   readonly value: number;
 }
 
-/** Samples by the names that stand before the brace; a histogram's are NAME_bucket and so on. */
+/** Samples by metric name. A histogram appears as NAME_bucket, NAME_sum and NAME_count. */
 export type Scrape = ReadonlyMap<string, readonly Sample[]>;
 
 const line = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? +(\S+)(?: +-?\d+)?$/;

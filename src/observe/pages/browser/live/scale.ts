@@ -1,8 +1,7 @@
-/** How far axes go. */
+/** Computes axis ranges. */
 
 /**
- * The indices that are shown: the newest, and as many before as it takes to see all marks. The ends
- * are round, so that the picture moves seldom.
+ * Returns a range of log indexes that includes all `marks`. Its ends are rounded, so that the axis rarely moves.
  */
 export function scaleOf(marks: readonly number[]): { readonly from: number; readonly to: number } {
   const lowest = Math.min(...marks);

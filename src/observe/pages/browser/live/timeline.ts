@@ -16,8 +16,8 @@ const left = 52;
 const laneHeight = 24;
 
 /**
- * @param shown the time that the drawing is about; its end is now
- * @param silences when the page had no answer
+ * @param shown the time range to draw, which ends now
+ * @param silences the periods in which the node did not respond
  */
 export function timelineShapes(
   changes: readonly LiveRoleChange[],
@@ -79,7 +79,7 @@ function termLane({ term }: LiveRoleChange): Look {
 const sameLeader = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.leader === b.leader;
 const sameTerm = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.term === b.term;
 
-/** Merges adjacent stretches that look the same. */
+/** Merges adjacent spans that look the same. */
 function joined(
   stretches: readonly Stretch[],
   areSame: (a: LiveRoleChange, b: LiveRoleChange) => boolean,

@@ -1,11 +1,11 @@
 /** The data that the page was rendered with. */
 
-/** The page's own `data`; its shape is what the page's renderer says. */
+/** Parses the JSON that `renderPage` embedded as `data`. The type is not validated. */
 export function readData<Data>(): Data {
   return JSON.parse(document.getElementById('data')?.textContent ?? 'null') as Data;
 }
 
-/** The element that the page's renderer has put there. */
+/** Returns the element that matches `selector`, or throws if there is none. */
 export function element<E extends Element = HTMLElement>(selector: string): E {
   const found = document.querySelector<E>(selector);
   if (found === null) throw new Error(`the page has no ${selector}`);

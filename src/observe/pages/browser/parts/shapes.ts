@@ -1,6 +1,6 @@
 /** Updates the DOM to match a description. Elements that already match are not touched. */
 
-/** An element, HTML or SVG: with text, or with children. Neither is ever taken for markup. */
+/** Describes an HTML or SVG element with either text or children. Text is never parsed as markup. */
 export interface Shape {
   readonly tag: string;
   readonly attributes: { readonly [name: string]: string | number };
@@ -49,7 +49,7 @@ export function draw(parent: Element, shapes: readonly Shape[]): void {
   while (parent.children.length > shapes.length) parent.lastElementChild?.remove();
 }
 
-/** One unit of a drawing is one pixel, so that its text is as large as all other. */
+/** Draws an SVG at one unit per pixel, so that its text has the same size as the page's. */
 export function drawSvg(
   picture: Element,
   height: number,
@@ -70,7 +70,7 @@ function update(element: Element, { attributes, text, children }: Shape): void {
     if (element.getAttribute(name) !== said) element.setAttribute(name, said);
   }
   if (children !== undefined) {
-    // Loose text, of a shape that stood here before, is not among the children.
+    // Remove text left by the previous shape, because `draw` handles only child elements.
     if (element.childElementCount === 0) element.replaceChildren();
     draw(element, children);
   } else if (element.textContent !== text) element.textContent = text ?? '';

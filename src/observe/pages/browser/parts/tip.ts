@@ -1,4 +1,4 @@
-/** A small text beside the pointer. */
+/** A tooltip that follows the pointer. */
 
 export class Tip {
   readonly #box = document.createElement('div');
@@ -10,7 +10,7 @@ export class Tip {
     document.body.append(this.#box);
   }
 
-  /** @param x and `y` are where the pointer is, in the window */
+  /** Shows the tooltip near the pointer position (`x`, `y`), in viewport coordinates. */
   show(text: string, x: number, y: number): void {
     const box = this.#box;
     if (box.textContent !== text) box.textContent = text;

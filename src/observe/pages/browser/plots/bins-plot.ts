@@ -48,7 +48,7 @@ export class BinsPlot implements Plot {
     brush.time();
   }
 
-  /** Draws steps, because a value holds for its whole stretch. */
+  /** Draws steps, because a value holds for its whole interval. */
   #curve(brush: Brush, { colour, values, isDashed = false }: Curve): void {
     const { context } = brush;
     context.strokeStyle = brush.colour(colour);
@@ -87,7 +87,7 @@ export class BinsPlot implements Plot {
     context.globalAlpha = 1;
   }
 
-  /** Where a stretch begins and ends, in pixels. */
+  /** Where an interval begins and ends, in pixels. */
   #stretch(brush: Brush, at: number): { readonly from: number; readonly to: number } {
     const { fromMs = 0, toMs = 0 } = this.#options.stretches[at] ?? {};
     return { from: brush.x(fromMs), to: brush.x(toMs) };

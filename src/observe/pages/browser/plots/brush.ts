@@ -7,7 +7,7 @@ export const left = 62;
 export const right = 8;
 const top = 6;
 const bottom = 20;
-/** Faults have a strip of this height on top, one lane a kind. */
+/** The height of the strip that each kind of fault gets at the top of a plot. */
 const strip = 5;
 
 export class Brush {
@@ -23,7 +23,7 @@ export class Brush {
 
   constructor(canvas: HTMLCanvasElement, height: number, view: Span) {
     const context = canvas.getContext('2d');
-    if (context === null) throw new Error('there is no canvas here');
+    if (context === null) throw new Error('the canvas has no 2D context');
     this.context = context;
     this.width = canvas.clientWidth;
     this.height = height;
@@ -60,7 +60,7 @@ export class Brush {
     return top + this.plotHeight * (1 - share);
   }
 
-  /** Calls `draw` with everything outside the plot cut off. */
+  /** Calls `draw`, clipped to the plot area. */
   inside(draw: () => void): void {
     const { context } = this;
     context.save();
@@ -110,7 +110,7 @@ export class Brush {
       context.moveTo(x, y);
       context.lineTo(x, y + 4);
       const text = `${((tick * step) / 1000).toFixed(digits)} s`;
-      // The first and the last must not be cut off.
+      // Keep the label inside the canvas.
       const half = context.measureText(text).width / 2;
       context.fillText(text, Math.min(this.width - half, x), y + 12);
     }
@@ -118,9 +118,9 @@ export class Brush {
   }
 
   /**
-   * The whole height is tinted; a strip on top, one lane a kind, tells apart what overlaps.
+   * Tints the background during faults. Each kind also gets a strip at the top, to distinguish overlapping faults.
    *
-   * @param tint 0 for the strips alone
+   * @param tint the opacity of the background; 0 draws only the strips
    */
   faults(faults: readonly Fault[], tint: number = 0.16): void {
     const { context } = this;
@@ -139,7 +139,7 @@ export class Brush {
     }
   }
 
-  /** Hatched, so that what lies below shows. */
+  /** Hatches a rectangle, so that the content underneath stays visible. */
   hatch(colour: string, x: number, y: number, width: number, height: number, gap: number): void {
     const { context } = this;
     context.save();

@@ -6,7 +6,7 @@ import type { Plot } from './plot.ts';
 
 const laneHeight = 24;
 const barHeight = 16;
-/** Below the lanes is the axis of time. */
+/** The height reserved for the time axis below the lanes. */
 const rest = 26;
 
 /** Text colours that are readable on the colour of each role. */

@@ -1,6 +1,6 @@
 /**
- * The messages of store/api/doctor.ts and store/api/browsing.ts, as the gateway writes them: numbers are texts, bytes are
- * in base64, and a field with its default value is left out. Those files need Node.js, so a page cannot import them.
+ * The messages of store/api/doctor.ts and store/api/browsing.ts, as the gateway encodes them: numbers are strings,
+ * bytes are base64, and default values are omitted. Those files need Node.js, so a page cannot import them.
  */
 
 type Fields<Name extends string, Others = unknown> = {

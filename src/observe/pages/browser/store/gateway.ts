@@ -1,4 +1,4 @@
-/** Asks the member that the page is from, by its JSON gateway. Only calls that change nothing. */
+/** A read-only client for the JSON gateway of the member that served the page. */
 
 export class GatewayFault extends Error {
   readonly code: number;
@@ -19,7 +19,7 @@ interface Fault {
   readonly message?: string;
 }
 
-/** Why a call has failed, for people. */
+/** A human-readable reason for a failed call. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof GatewayFault)) return 'The member does not answer.';
   return error.needsUser ? 'Log in to see this.' : error.message;
@@ -41,7 +41,7 @@ export class Gateway {
     return answer as Answer;
   }
 
-  /** The answers of a method that has several. Throws like `call`. */
+  /** Yields the responses of a server-streaming method. Throws like `call`. */
   async *stream<Answer>(method: string, body: object, signal: AbortSignal): AsyncIterable<Answer> {
     const response = await this.#post(method, body, signal);
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();

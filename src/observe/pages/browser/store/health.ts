@@ -1,4 +1,4 @@
-/** Shows the doctor's verdict and the members. Without a present answer, nothing looks well. */
+/** Shows the doctor's verdict and the members. Nothing is shown as healthy without a current response. */
 
 import { amount, clock, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
@@ -17,7 +17,7 @@ interface Banner {
 }
 
 const titles: { readonly [verdict in Verdict]: string } = {
-  well: '✓ Well',
+  well: '✓ Healthy',
   attention: '! Needs attention',
   broken: '✗ Outage',
 };
@@ -53,7 +53,7 @@ export class Health {
     this.#draw();
   }
 
-  /** Asks the doctor. */
+  /** Fetches and draws the doctor's diagnosis. */
   async refresh(): Promise<void> {
     const asking = ++this.#askings;
     const answer = await this.#gateway
@@ -69,7 +69,7 @@ export class Health {
       this.#banner = {
         tone: 'attention',
         title: 'No verdict',
-        text: `The doctor does not answer: ${answer.message}`,
+        text: `The doctor request failed: ${answer.message}`,
       };
     } else {
       const { verdict = 'attention', summary = '', findings = [], facts = [] } = answer;
@@ -84,7 +84,7 @@ export class Health {
     this.#draw();
   }
 
-  /** Only users may ask the doctor. Everyone may ask whether this member is healthy. */
+  /** Falls back to `/health`, which, unlike the doctor, needs no authentication. */
   async #refreshWithoutUser(asking: number): Promise<void> {
     const advice = 'Log in to see the doctor’s verdict.';
     const unknown: Banner = { tone: 'unknown', title: 'No verdict', text: advice };
@@ -118,7 +118,7 @@ export class Health {
     const waiting: Banner = {
       tone: 'unknown',
       title: 'No verdict yet',
-      text: 'Waiting for the doctor.',
+      text: 'Waiting for the cluster diagnosis.',
     };
     drawBanner(
       this.#silentMs === null ? (this.#banner ?? waiting) : silence(this.#silentMs, others),
@@ -130,7 +130,7 @@ export class Health {
       'role',
       'lag',
       'version',
-      'sync, p99',
+      'fsync p99',
       'size',
       'clients',
       'ID',
@@ -168,7 +168,7 @@ function silence(sinceMs: number, others: readonly Member[]): Banner {
     title: '✗ This member does not answer',
     text:
       `Since ${clock(sinceMs)}, it is stopped or paused, or this browser cannot reach it. ` +
-      'The state of the cluster is unknown, and the figures below are old. The page keeps asking.',
+      'The state of the cluster is unknown, and the metrics below are stale. The page keeps retrying.',
     more:
       links.length === 0
         ? []
@@ -197,7 +197,7 @@ function findingShape({ severity = 'note', what = '', cause, remedy }: Finding):
 
 const nameOf = ({ name, ID }: Member): string => visible(name || idText(ID));
 
-/** Members choose their addresses, so only those of the web become links. */
+/** Links only to HTTP and HTTPS URLs, because a member can advertise any URL. */
 function linkTo({ clientURLs: [url = ''] = [] }: Member, text: string = visible(url)): Shape {
   return /^https?:\/\//.test(url) ? shape('a', { href: url }, text) : shape('span', {}, text);
 }

@@ -11,7 +11,7 @@ import { idText, keyOf, keyText, shortKeyText, valueText } from './text.ts';
 
 export class Keys {
   readonly #gateway: Gateway;
-  /** By the address of a page, that of the page before it. */
+  /** Maps the URL fragment of each page of keys to that of the previous page. */
   readonly #before = new Map<string, string>();
   #showings = 0;
 
@@ -29,7 +29,7 @@ export class Keys {
     });
   }
 
-  /** Shows the place that the address names. */
+  /** Shows the keys that the URL fragment selects. */
   async show(): Promise<void> {
     const showing = ++this.#showings;
     const place = placeOf(location.hash);
@@ -42,7 +42,7 @@ export class Keys {
       }),
       key === '' ? null : this.#gateway.call<HistoryResponse>('browse/history', { key: btoa(key) }),
     ]);
-    if (showing !== this.#showings) return; // The reader has gone on.
+    if (showing !== this.#showings) return; // The user has navigated away.
     element('#browser').ariaBusy = 'false';
     const failed = [list, history].find((result) => result.status === 'rejected');
     element('#refusal').textContent = failed === undefined ? '' : reasonOf(failed.reason);

@@ -1,4 +1,4 @@
-/** Shows the first leases, with their time and keys. */
+/** Shows the first leases, with their TTLs and keys. */
 
 import { count } from '../../words.ts';
 import { element } from '../parts/data.ts';
@@ -10,7 +10,7 @@ import { idText, shortKeyText } from './text.ts';
 const shownLeases = 20;
 const shownKeys = 3;
 
-/** The member can only list all leases at once. The page does not ask for more than these. */
+/** The lease list has no pagination, so the page does not request it above this count. */
 const mostLeases = 10_000;
 
 interface Lease {

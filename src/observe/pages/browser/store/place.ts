@@ -2,7 +2,7 @@
 
 import { utf8Of } from './text.ts';
 
-/** All are byte strings. */
+/** The selected prefix, page and key, as byte strings. */
 export interface Place {
   readonly prefix: string;
   /** The first key of the page; empty for the first page. */
@@ -18,7 +18,7 @@ export function addressOf(place: Partial<Place>): string {
 
 export function placeOf(address: string): Place {
   const parameters = new URLSearchParams(address.slice(1));
-  // Somebody may have typed characters that are no bytes.
+  // A typed URL may contain characters above U+00FF. Encode them as UTF-8.
   const read = (name: string): string | undefined =>
     parameters.get(name)?.replace(/[\u0100-\u{10ffff}]/gu, utf8Of);
   const key = read('key') ?? '';

@@ -1,4 +1,4 @@
-/** Shows the member's present figures, and plots those of the last minutes, which the member keeps. */
+/** Shows the member's current metrics, and plots the recent history that the member keeps. */
 
 import type { HistogramName, Moment, Recent, ValueName } from '../../store-recent.ts';
 import { amount, count } from '../../words.ts';
@@ -17,21 +17,21 @@ const plots: readonly PlotOf[] = [
       rate('failed', 'failures', 'down'),
     ],
   },
-  latency('Until a read is answered', 'readSeconds'),
-  latency('Until a write is answered', 'writeSeconds'),
-  latency('Sync of the log', 'syncSeconds'),
+  latency('Read latency', 'readSeconds'),
+  latency('Write latency', 'writeSeconds'),
+  latency('WAL fsync latency', 'syncSeconds'),
   {
-    title: 'Processor time, of one processor',
+    title: 'CPU usage (% of one core)',
     unit: 'percent',
     lines: [rate('used', 'processorSeconds')],
   },
   { title: 'Memory', unit: 'bytes', lines: [value('resident', 'residentBytes')] },
 ];
 
-/** A member that is paused takes a request, and does not answer. In milliseconds. */
+/** The request timeout. A paused member accepts the connection, but never responds. */
 const patienceMs = 4000;
 
-/** Lines break between moments that are further apart, in milliseconds. */
+/** A plot shows a gap between samples that are further apart than this. */
 const gapMs = 5000;
 
 export class Rates {
@@ -43,7 +43,7 @@ export class Rates {
   /** The time of the last point of the lines, by the page's clock; null if they are broken there. */
   #drawnMs: number | null = null;
 
-  /** The member's latest figures. */
+  /** The member's latest metrics. */
   get values(): Moment['values'] {
     return this.#latest?.values ?? {};
   }

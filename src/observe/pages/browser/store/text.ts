@@ -1,4 +1,4 @@
-/** Shows the bytes and names of users as text. Byte strings are texts with a character for each byte. */
+/** Formats user-supplied bytes and names for display. A byte string is a string with one character per byte. */
 
 /** The well-formed characters of UTF-8 (RFC 3629, section 4), or one other byte. */
 const character =
@@ -18,11 +18,11 @@ const decoded = (bytes: string): string =>
     valid === undefined ? escaped(all) : decodeURIComponent(escaped(all).replaceAll('\\x', '%')),
   );
 
-/** A text in which hidden characters stand as their bytes: `\x1b`. */
+/** Replaces invisible characters with byte escapes such as `\x1b`. */
 export const visible = (text: string): string =>
   text.replace(hidden, (one) => escaped(utf8Of(one)));
 
-/** A key as text, from which `keyOf` makes the same key. */
+/** Formats a key for display. `keyOf` is the inverse. */
 export const keyText = (key: string): string => visible(decoded(key.replaceAll('\\', '\\\\')));
 
 /** Converts typed text to a key. */
@@ -31,7 +31,7 @@ export const keyOf = (text: string): string =>
     digits === undefined ? '\\' : String.fromCharCode(Number.parseInt(digits, 16)),
   );
 
-/** A key as text, with both its ends if it is long. */
+/** Like `keyText`, but elides the middle of a long key. */
 export const shortKeyText = (key: string): string =>
   key.length <= 300 ? keyText(key) : `${keyText(key.slice(0, 200))}…${keyText(key.slice(-60))}`;
 

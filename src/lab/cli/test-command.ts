@@ -1,5 +1,5 @@
 /**
- * `raftwright test`: runs the bench. It takes the flags of `maelstrom test`, so that the same
+ * `raftwright test`: runs the harness. It takes the flags of `maelstrom test`, so that the same
  * command line works with both.
  */
 
@@ -43,7 +43,7 @@ ${workloadList()}
                               multiple of 2n; default 2n. Otherwise any number; default n
       --latency MS            mean latency between servers; default 0
       --latency-dist NAME     constant (the default), uniform or exponential
-      --message-cost MS       extra processor time for each message. About 0.25 matches Maelstrom;
+      --message-cost MS       extra CPU time per message. About 0.25 matches Maelstrom;
                               default 0
       --nemesis FAULTS        any of these, separated by commas; each starts and ends independently:
                                 partition  messages between some nodes are lost
@@ -58,13 +58,13 @@ ${workloadList()}
                               lin-kv. --time-limit then defaults to 1800. See docs/learn/play.md
       --quiet-time S          seconds from the end of all faults to the final reads, for workloads
                               with final reads; default 10
-      --availability WHAT     total: every operation must end ok; or the required share, 0 to 1
+      --availability SHARE    fraction of operations that must succeed, 0 to 1, or "total" for all
       --consistency-models NAMES  also check these models: linearizable for sets and counters;
                               linearizable,contiguous-offsets for kafka
       --topology NAME         the topology sent to broadcast nodes: ${topologyNames.join(', ')};
                               default grid
       --key-count N, --max-txn-length N, --max-writes-per-key N
-                              for transactions: keys in use at a time, default 10; most
+                              for transactions: keys in use at a time, default 10; maximum
                               micro-operations in a transaction, default 4; writes to a key before a
                               new key replaces it, default 16
       --trace FILE            write a trace of all events, also those inside the nodes if the node
@@ -73,16 +73,16 @@ ${workloadList()}
       --log-stderr            show what nodes write to stderr
       --log-net-send          show messages as they are sent
       --log-net-recv          show messages as they are received
-      --test-count N          number of runs, one after the other, while they are valid; default 1
-      --seed N                seed of the random load, faults and latency; default: a new one
+      --test-count N          number of runs; stops at the first that is not valid; default 1
+      --seed N                seed of the random load, faults and latency; default: random
       --store DIRECTORY       default: store
 
 \`raftwright test -w store\` tests the networked store instead: see \`raftwright test -w store --help\`.
 
 Flags of Maelstrom that the workload does not use are accepted and ignored. As under Maelstrom, a
-word that is not a flag is passed to the node program, as if it came after --.
+positional argument is passed to the node program, as if it came after --.
 
-Exit status: 0 valid, 1 invalid, 2 unknown, 254 wrong flags, 255 a node or the bench failed.
+Exit status: 0 valid, 1 invalid, 2 unknown, 254 usage error, 255 a node or the harness failed.
 `;
 
 /** The names of the workloads, wrapped. */
@@ -254,7 +254,7 @@ function parseSeed(text: string): number {
   return integerFlag('seed', text, 0, 2 ** 32 - 1);
 }
 
-/** Others in the network have these names. And each node's log is a file with its name. */
+/** Rejects the names of clients and services, and slashes, because a node's name is also its log's file name. */
 const notForNodes = /^(c\d+|lin-kv|seq-kv|lww-kv|lin-tso)$|\//;
 
 /** As in Maelstrom: n0, n1, … with --node-count, n1 … n5 otherwise. */
@@ -271,7 +271,7 @@ function parseNodes(count: string | undefined, names: string | undefined): strin
   const wrong = nodes.find((name) => notForNodes.test(name));
   if (wrong !== undefined) {
     throw new UsageError(
-      `--nodes: a client, a service or a directory can have this name: ${wrong}`,
+      `--nodes: a node name must not contain "/" or be the name of a client or service: ${wrong}`,
     );
   }
   return nodes;
@@ -299,7 +299,7 @@ function parseBin(bin: string | undefined): string {
   }
 }
 
-/** Without duplicates, in the order of `faultKinds`. */
+/** Returns the fault kinds without duplicates, in the order of `faultKinds`. */
 function parseFaults(text: string): FaultKind[] {
   const faults = text.split(',').map((fault) => fault.trim());
   const wanted = faults

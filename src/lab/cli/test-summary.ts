@@ -1,4 +1,4 @@
-/** What `raftwright test` prints before and after a run. */
+/** The text that `raftwright test` prints before and after a run. */
 
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -23,7 +23,7 @@ export function announce(options: BenchOptions): string {
       : first +
         (faults.length > 0 ? `${kinds} every ${options.nemesisIntervalSeconds} s` : 'no faults'),
     ...(latency.meanMs > 0 ? [`latency ${latency.meanMs} ms, ${latency.distribution}`] : []),
-    ...(messageCostMs > 0 ? [`${messageCostMs} ms of processor time for each message`] : []),
+    ...(messageCostMs > 0 ? [`${messageCostMs} ms of CPU time per message`] : []),
     `seed ${seed}`,
   ].join('; ');
 }
@@ -43,19 +43,19 @@ export function printResult(
   for (const line of figuresLines(result.figures)) print(line);
   if (latencyMs !== null) {
     const { median, p99, max } = latencyMs;
-    print(`latency of ok operations: median ${median} ms, p99 ${p99} ms, longest ${max} ms`);
+    print(`latency of ok operations: median ${median} ms, p99 ${p99} ms, max ${max} ms`);
   }
-  print(`longest time without an operation that ended ok: ${longestWithoutOkMs.toFixed(0)} ms`);
+  print(`longest gap between successes: ${longestWithoutOkMs.toFixed(0)} ms`);
   const { kills, pauses, restarts, restartMs } = faults;
   if (kills + pauses > 0) print(`nodes killed: ${kills}, paused: ${pauses}`);
   if (restartMs !== null) {
     const { median, max } = restartMs;
     print(
-      `nodes started again: ${restarts}; until init was answered: median ${median.toFixed(0)} ms, longest ${max.toFixed(0)} ms`,
+      `nodes restarted: ${restarts}; time to init_ok: median ${median.toFixed(0)} ms, max ${max.toFixed(0)} ms`,
     );
   }
   print(
-    `messages between servers: ${messages.servers}, ${messages.serverMessagesPerOperation} for each operation; ${messages.lost} lost to faults`,
+    `messages between servers: ${messages.servers}, ${messages.serverMessagesPerOperation} per operation; ${messages.lost} lost to faults`,
   );
   if (result.failover !== null) print(result.failover);
   const directory = relative(process.cwd(), result.directory);
@@ -71,7 +71,7 @@ export function printResult(
   print(verdictLine(result, 'above'));
 }
 
-/** Counts a compare-and-set that found another value as answered; histories call it `fail`. */
+/** Counts negative replies (cas mismatch or missing key) as served, although the history records them as `fail`. */
 function describeEnds({ statistics, bound }: BenchResult): string[] {
   const { invoked, ok, fail, info } = statistics.all;
   const { attained, unattainable, uncertain } = bound;
@@ -81,8 +81,8 @@ function describeEnds({ statistics, bound }: BenchResult): string[] {
   if (no === 0)
     return [`${invoked} operations: ${ok} ok, ${fail} fail, ${info} info`, `${share} ok`];
   return [
-    `${invoked} operations: ${ok} ok, ${no} answered no, ${fail - no} fail, ${info} info`,
-    `${share} answered; no means that the key held another value, or was not there`,
+    `${invoked} operations: ${ok} ok, ${no} negative replies, ${fail - no} fail, ${info} info`,
+    `${share} served, including negative replies (cas mismatch or missing key)`,
   ];
 }
 
@@ -91,13 +91,13 @@ function describeBound(
   answersAlone: AnswersAlone,
 ): string[] {
   const { attainable, attained, attainedShare, unattainable } = bound;
-  if (attainable === 0) return ['under these faults no operation could have been answered'];
+  if (attainable === 0) return ['no request was servable under these faults'];
   const lines = [
-    `${percent(attainedShare)} answered of what could be answered: ${attained} of ${attainable}`,
+    `${percent(attainedShare)} of the servable requests were served: ${attained} of ${attainable}`,
   ];
   if (unattainable.answered > 0) {
     lines.push(
-      `${unattainable.answered} answered ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}`,
+      `${unattainable.answered} served ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}`,
     );
   }
   return lines;

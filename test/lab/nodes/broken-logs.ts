@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * Wrong: logs on a Raft that is right, with a machine, or answers, that are not. The argument says
- * what is wrong; `nothing` is, too, a manner.
+ * A kafka node with a correct Raft and a seeded bug in its state machine or replies. The argument selects the bug;
+ * `nothing` selects none.
  */
 
 import {
@@ -17,7 +17,7 @@ import { MemoryStore } from '../../../src/persistence/memory.ts';
 
 const [manner = 'nothing'] = process.argv.slice(2);
 
-/** So often something goes wrong. */
+/** The bug triggers once in this many operations. */
 const period = 7;
 
 class BrokenLogs extends LogsMachine {
@@ -55,7 +55,7 @@ type Messages = {
   readonly [key: string]: readonly (readonly [offset: number, message: unknown])[];
 };
 
-/** What becomes of the messages of a poll before they are answered. */
+/** Applies the seeded bug to the messages that a poll returns. */
 function spoiled(messages: Messages, asked: { readonly [key: string]: number }): Messages {
   const entries = Object.entries(messages).map(([key, pairs]) => {
     switch (manner) {

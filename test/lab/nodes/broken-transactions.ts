@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 
 /**
- * Wrong: transactions on a Raft that is right, with a machine, or reads, that are not. The first
- * argument names the workload, the second says what is wrong; `nothing` is, too, a manner.
+ * A transaction node with a correct Raft and a seeded bug in its state machine or reads. The first argument names the
+ * workload, and the second selects the bug; `nothing` selects none.
  */
 
 import {
@@ -20,7 +20,7 @@ import { MemoryStore } from '../../../src/persistence/memory.ts';
 const [name, manner = 'nothing'] = process.argv.slice(2);
 const workload = name === 'txn-rw-register' ? txnRwRegister : txnListAppend;
 
-/** So often something goes wrong. */
+/** The bug triggers once in this many operations. */
 const period = 7;
 
 class BrokenMachine extends TransactionsMachine {
@@ -35,13 +35,13 @@ class BrokenMachine extends TransactionsMachine {
     if (!isTime) return super.apply(transaction);
     switch (manner) {
       case 'half': {
-        // The answer is that of all of it.
+        // Reply as if the whole transaction had been applied.
         const result = this.query(transaction);
         super.apply(transaction.slice(0, Math.floor(transaction.length / 2)));
         return result;
       }
       case 'stale':
-        // On what there was before the last one, which is lost.
+        // Run on the state from before the previous transaction, which is lost.
         this.restore(earlier);
         return super.apply(transaction);
       case 'twice':

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * A set or a counter that the first node keeps, and all others ask it. Linearizable; with `local`
- * every node answers reads from what it last heard: right in the end, and stale until then.
+ * A linearizable set or counter: the first node stores it, and the others forward requests. With `local`, every node
+ * serves reads from its cached copy, which is only eventually consistent.
  */
 
 import type { Json } from '../../../src/machine/json.ts';

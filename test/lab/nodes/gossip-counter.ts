@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 /**
- * A counter, of g-counter or pn-counter: every node counts its own adds and tells all others what it
- * knows of everybody's, again and again. Correct as long as no node is killed; the argument may say
- * what is wrong with it.
+ * A g-counter or pn-counter node that periodically gossips all per-node sums. It is correct unless a node is killed. An
+ * optional argument selects a seeded bug.
  */
 
 import { RpcError } from '../../../src/maelstrom/errors.ts';
@@ -10,14 +9,14 @@ import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 
 const [manner] = process.argv.slice(2);
 const node = new MaelstromNode();
-/** Of each node: the sum of its adds, and how many there were. */
+/** The sum and count of each node's adds. */
 const sums = new Map<string, { readonly sum: number; readonly count: number }>();
 let requests = 0;
 
 node.handle('add', ({ delta }) => {
   const { sum, count } = sums.get(node.id) ?? { sum: 0, count: 0 };
   const isBadTurn = ++requests % 7 === 3;
-  // As if the answer had been lost, and somebody had asked again.
+  // Simulates a retry after a lost reply.
   const times = manner === 'twice' && isBadTurn ? 2 : manner === 'forgets' && isBadTurn ? 0 : 1;
   sums.set(node.id, { sum: sum + times * Number(delta), count: count + 1 });
   if (manner === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');

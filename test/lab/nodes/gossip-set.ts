@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 /**
- * A set that only grows, of g-set or, with the word `broadcast`, of broadcast: every node tells all
- * others all that it has, again and again. Correct as long as no node is killed; the first argument
- * may say what is wrong with it.
+ * A grow-only set for g-set or, with the argument `broadcast`, for broadcast. Each node periodically gossips its whole
+ * set. It is correct unless a node is killed. The first argument may select a seeded bug.
  */
 
 import { canonicalJson, type Json } from '../../../src/machine/json.ts';
@@ -22,11 +21,11 @@ function tellOthers(what: readonly Json[]): void {
 
 function add(element: Json): void {
   const isBadTurn = ++requests % 7 === 3;
-  // Acknowledged all the same.
+  // The dropped element is still acknowledged.
   if (manner === 'deaf' && isBadTurn) return;
   elements.set(canonicalJson(element), element);
   if (manner === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
-  // Said once: who is cut off then never hears of it.
+  // The element is sent only once, so a partitioned node never receives it.
   if (manner === 'drops') tellOthers([element]);
 }
 

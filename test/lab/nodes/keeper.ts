@@ -1,10 +1,13 @@
 #!/usr/bin/env node
 /**
- * The first node keeps all values, and the others ask it. The first argument says how it keeps them:
- * "durable" in a file below the second argument, synced before it answers; "lazy" in the same file,
- * long after it has answered; "forgetful" in memory only; "locked" in a file beside a lock that nobody
- * takes away, so that it cannot start again. Wrong without any fault: "stale" in memory, and reads are
- * answered as it was a while ago; "own" in the memory of each node, and nobody asks another.
+ * The first node stores all values, and the others forward requests to it. The first argument selects the storage:
+ *
+ * - "durable": a file under the second argument, synced before each reply.
+ * - "lazy": the same file, written long after the reply.
+ * - "forgetful": memory only.
+ * - "locked": a file with a lock that is never removed, so that the node cannot restart.
+ * - "stale": memory, and reads return old values. Incorrect even without faults.
+ * - "own": each node's own memory, without forwarding. Incorrect even without faults.
  */
 
 import {
@@ -22,12 +25,12 @@ import { RpcError } from '../../../src/maelstrom/errors.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 
 const [manner = '', root = ''] = process.argv.slice(2);
-// No run finds what another has left.
+// Each run has its own directory, so that runs share no data.
 const directory = join(root, process.env['RAFTWRIGHT_RUN'] ?? 'no-run');
 const path = join(directory, 'values');
 /** A killed node loses the writes of this last period. */
 const lazyMs = 300;
-/** Longer than messages take on a busy machine, or nobody would notice. */
+/** Must exceed the message latency on a busy machine, or the stale reads would be undetectable. */
 const staleMs = 100;
 const isOnDisk = ['durable', 'lazy', 'locked'].includes(manner);
 const node = new MaelstromNode();

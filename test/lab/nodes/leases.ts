@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
- * The first node keeps all values. It lends them to the others, who may answer reads by themselves
- * for a while; until then it holds up writes. How a borrower measures that while is the argument:
- * by the "clock", which is right, or by "ticks" of a timer, which do not come while it stands still.
+ * The first node stores all values, and grants read leases to the others. Writes wait until the leases expire. The
+ * argument selects how a holder times its lease: "clock" is correct; "ticks" counts timer ticks, which stop while the
+ * process is paused.
  */
 
 import type { Json } from '../../../src/machine/json.ts';
@@ -15,11 +15,11 @@ const tickMs = 10;
 const [measure] = process.argv.slice(2);
 const node = new MaelstromNode();
 const values = new Map<Json | undefined, Json>();
-/** Until when writes have to wait, at the lender. */
+/** On the first node: when the lease on each key expires. */
 const lentUntilMs = new Map<Json | undefined, number>();
-/** How many writes do so. */
+/** The number of waiting writes for each key. */
 const writers = new Map<Json | undefined, number>();
-/** What is borrowed, and until when. */
+/** The values that this node has leased, with their expiry times. */
 const borrowed = new Map<Json | undefined, { value: Json; until: number }>();
 
 let ticks = 0;
@@ -50,7 +50,7 @@ function isLent(key: Json | undefined): boolean {
   return performance.now() < (lentUntilMs.get(key) ?? 0);
 }
 
-/** Changes a value when nobody may answer reads of it; until then nobody borrows it again. */
+/** Changes a value once its leases have expired. No new lease is granted meanwhile. */
 async function whenReturned<T>(key: Json | undefined, change: () => T): Promise<T> {
   writers.set(key, (writers.get(key) ?? 0) + 1);
   try {

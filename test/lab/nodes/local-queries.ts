@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 /**
- * Wrong: a Raft, of the workload that the argument names, on which every node answers what only
- * reads from its own state, without asking anybody.
+ * A Raft node with a seeded bug: it serves read-only requests from local state. The argument names the workload.
  */
 
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';

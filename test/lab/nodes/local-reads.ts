@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * Wrong: a Raft that answers reads from its own state without asking anybody. With `--who all`
- * every node does so; with `--who leader` only one that was the leader when it last knew of one.
+ * A Raft node with a seeded bug: it serves reads from local state. With `--who all`, every node does so; with `--who
+ * leader`, only a node whose last known leader is itself.
  */
 
 import { KeyValueMachine } from '../../../src/machine/key-value.ts';
@@ -15,7 +15,7 @@ const node = new MaelstromNode();
 let machine = new KeyValueMachine();
 let lastLeader = '';
 
-// Between the client and the real node: reads that are answered here never get there.
+// Intercept reads before they reach the real node.
 const handle = node.handle.bind(node);
 node.handle = (type, handler) => {
   handle(type, (body, context) => {

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * Correct in substance (a proxy of the lin-kv service), wrong in manners: the argument says how.
+ * A proxy for the lin-kv service that violates the Maelstrom protocol in the way that the argument selects.
  */
 
 import { writeSync } from 'node:fs';

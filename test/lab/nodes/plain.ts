@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 /**
- * Echoes and gives out ids, with nothing of this project: lines in, lines out. The argument may say
- * what is wrong: `lies` changes some echoes, `misses` refuses some,
- * `restarts` counts ids from 0 in each life.
+ * An echo and unique-ids node that uses no raftwright code. An optional argument selects a bug: `lies` alters some
+ * echoes, `misses` rejects some, and `restarts` counts IDs from 0 after each restart.
  */
 
 import { createInterface } from 'node:readline';

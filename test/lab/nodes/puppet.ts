@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
- * Does what messages tell it: "echo" is answered, "who" with what it is, "print" writes a text to
- * stdout as it stands, and a file is made afterwards if one is named, "lines" with all that it has read.
- * "init" is answered when there is no file SILENT_WHILE, a variable of the environment.
+ * A node that tests control by messages. "echo" gets a reply; "who" returns details of the process; "print" writes a
+ * string verbatim to stdout, then creates a file if one is named; "lines" returns all input so far. "init" gets no
+ * reply while the file named by the environment variable SILENT_WHILE exists.
  */
 
 import { existsSync, writeFileSync, writeSync } from 'node:fs';

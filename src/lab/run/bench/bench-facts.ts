@@ -1,8 +1,8 @@
-/** The facts about a bench run for its report. */
+/** Lists the settings of a harness run for its report. */
 
 import type { Latency } from '../../ground/network/latency.ts';
 
-/** The options of the bench that are shown. */
+/** The harness options that the report shows. */
 export interface BenchFactsSource {
   readonly bin: string;
   readonly args: readonly string[];

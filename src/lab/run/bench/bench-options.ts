@@ -1,4 +1,4 @@
-/** The options of a run of the bench, and its result. */
+/** The options of a run of the harness, and its result. */
 
 import type { Json } from '../../../machine/json.ts';
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
@@ -26,7 +26,7 @@ export interface BenchOptions {
   /** The number of clients: a multiple of the workload's unit. */
   readonly concurrency: number;
   readonly latency: Latency;
-  /** Extra processor time for each message, in milliseconds; see message-cost.ts. */
+  /** Extra CPU time for each message, in milliseconds; see message-cost.ts. */
   readonly messageCostMs: number;
   readonly faults: readonly FaultKind[];
   readonly nemesisIntervalSeconds: number;
@@ -36,9 +36,9 @@ export interface BenchOptions {
   readonly play?: boolean;
   /** Time from the end of all faults to the final phase, for workloads that have one. */
   readonly quietSeconds: number;
-  /** The operations that must end ok; null when this is not checked. */
+  /** The share of operations that must succeed, or null to skip this check. */
   readonly availability: Availability | null;
-  /** Some of the workload's models; empty when only its own rules are checked. */
+  /** Additional consistency models to check, from those that the workload supports. */
   readonly consistencyModels: readonly string[];
   readonly seed: number;
   readonly store: string;
@@ -47,7 +47,7 @@ export interface BenchOptions {
   readonly logNetRecv: boolean;
   /** The trace file, for events of the run and inside the nodes; null for none. */
   readonly trace: string | null;
-  /** Lines for people. */
+  /** Prints a line of human-readable output. */
   readonly print: (line: string) => void;
   /** Ends the run early; the history so far is checked. */
   readonly interrupt?: AbortSignal;
@@ -66,7 +66,7 @@ export interface BenchResult {
   readonly warnings: readonly string[];
   /** The meaning of a valid verdict: "the history is linearizable". */
   readonly claim: string;
-  /** The figures of the workload's checker. */
+  /** Statistics reported by the workload's checker. */
   readonly figures: { readonly [name: string]: Json };
   readonly statistics: Statistics;
   readonly bound: AvailabilityBound;
@@ -95,9 +95,8 @@ export function timeoutOf({
 }
 
 /**
- * Whether a client leaves the network after an operation with an unknown end. A late reply to it
- * then silences the node. False when nodes are killed or paused, because that alone makes replies
- * late.
+ * Whether a client leaves the network after an operation with an unknown outcome. If a node then replies to it, the
+ * node's further output is ignored. False when nodes are killed or paused, because that alone makes replies late.
  */
 export function replacesClients({
   workload,

@@ -1,4 +1,4 @@
-/** The pages of a run of the bench, written when it is over. */
+/** The pages of a run of the harness, written when it is over. */
 
 import { plural } from '../../ground/counts.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';

@@ -1,4 +1,4 @@
-/** Prints a line every second: what clients do, and which faults are in force. */
+/** Prints a line every second with operation counts and the active faults. */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { LoadCounts } from '../../ground/workload/load.ts';
@@ -12,8 +12,8 @@ export interface ProgressOptions {
 }
 
 /**
- * `no` counts replies such as that of a compare-and-set that found another value. They are not
- * failures.
+ * Starts the progress output. The `negative` column counts negative replies (cas mismatch or missing key), which the
+ * `fail` column excludes.
  */
 export function showProgress({ clock, counts, faults, print }: ProgressOptions): Cancel {
   let seconds = 0;
@@ -25,7 +25,7 @@ export function showProgress({ clock, counts, faults, print }: ProgressOptions):
         `${++seconds} s`.padStart(6),
         `${String(since('invoked')).padStart(6)} op/s`,
         `ok ${since('ok')}`.padEnd(8),
-        ...(counts.no > 0 ? [`no ${since('no')}`.padEnd(8)] : []),
+        ...(counts.no > 0 ? [`negative ${since('no')}`.padEnd(13)] : []),
         `fail ${since('fail') - since('no')}`.padEnd(9),
         `info ${since('info')}`.padEnd(8),
         faults.tell(),

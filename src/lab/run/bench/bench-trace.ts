@@ -151,14 +151,14 @@ function membersOf(event: Happening): string {
   }
 }
 
-/** Mostly a small number or two. */
+/** Serializes a value, with a fast path for numbers and arrays of numbers. */
 function shortJson(value: unknown): string {
   if (typeof value === 'number' || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(shortJson).join(',')}]`;
   return stringifyJson(value as Json);
 }
 
-/** Reuses the text of the message's body. */
+/** Serializes a network event, reusing the already serialized message body. */
 function membersOfMessage(kind: NetworkEvent, envelope: Envelope<Body>): string {
   const { id, message } = envelope;
   if (kind !== 'send') return `"kind":"${kind}","id":${id}}`;
@@ -169,7 +169,7 @@ function membersOfMessage(kind: NetworkEvent, envelope: Envelope<Body>): string 
   return `"kind":"send","id":${id},${names},${body}`;
 }
 
-/** In a trace the parts of a bundle are plain JSON. */
+/** Decodes the string-encoded parts of a bundle, so that the trace holds plain JSON. */
 function withPlainParts(body: string): string {
   const start = '"body":{"type":"bundle","parts":';
   const end = '}}';
@@ -183,7 +183,7 @@ function withPlainParts(body: string): string {
   }
 }
 
-/** Null when the fault hit no node. */
+/** Converts a fault to a trace event. Returns null if it affected no node. */
 function tracedFault(
   event: FaultEvent,
   all: readonly string[],

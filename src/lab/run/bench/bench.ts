@@ -1,5 +1,5 @@
 /**
- * One run of the bench: nodes as processes, a network with faults, clients, and a verdict.
+ * One run of the harness: nodes as processes, a network with faults, clients, and a verdict.
  *
  * Nodes see the same behaviour as under Maelstrom, so a node program runs under either. The
  * results stay in a directory: history, traces, stderr of each node, verdict and report.
@@ -61,7 +61,7 @@ import { RunDirectory } from './run-directory.ts';
 import { addServices } from './services.ts';
 import { setUpNodes } from './set-up.ts';
 
-/** @throws ClusterFailure when a node ends on its own or does not answer `init` */
+/** @throws ClusterFailure when a node exits unexpectedly or does not answer `init` */
 export async function runBench(options: BenchOptions): Promise<BenchResult> {
   return await new Bench(options).run();
 }
@@ -304,7 +304,7 @@ class Bench {
     });
   }
 
-  /** Ends the faults in force, and waits for the quiet time. */
+  /** Ends the active faults, and waits for the quiet time. */
   async #recover(): Promise<void> {
     const { quietSeconds, print } = this.#options;
     if (this.#network.isPartitioned) {
@@ -314,7 +314,7 @@ class Bench {
     const nodes = this.#cluster.startAll();
     if (nodes.length > 0) this.#noteFaultEvent({ f: 'start', nodes });
     await this.#cluster.whenRestarted();
-    print(`faults are over; ${quietSeconds} s of quiet before the last questions`);
+    print(`all faults healed; waiting ${quietSeconds} s before the final reads`);
     await this.#wait(quietSeconds * 1000);
   }
 
@@ -363,13 +363,13 @@ class Bench {
 
   #noteBadLine({ node, fault, line, isLate }: BadLine): void {
     if (isLate) {
-      const why = `${fault}. Maelstrom reads nothing more from ${node}, and neither does the bench.`;
+      const why = `${fault}. Maelstrom reads nothing more from ${node}, and neither does the harness.`;
       this.#options.print(`WARNING: ${why}`);
       return this.#noteFaultEvent({ f: 'silenced', node, why });
     }
     this.#noteFault(
-      `node ${node} printed a line to stdout that is no message (${fault}): ${line}\n` +
-        '  Nothing that it prints from now on is read; neither would Maelstrom.',
+      `node ${node} printed a line to stdout that is not a valid message (${fault}): ${line}\n` +
+        '  Its further output is ignored, as under Maelstrom.',
     );
   }
 
@@ -387,13 +387,11 @@ class Bench {
   #noteUnknownType(service: string, client: string, type: string): void {
     if (this.#warnedOf.has(service)) return;
     this.#warnedOf.add(service);
-    const asked = `${client} asked ${service} for ${JSON.stringify(type)}`;
-    this.#options.print(
-      `WARNING: ${asked}, which it does not know; as in Maelstrom, there is no answer`,
-    );
+    const asked = `${client} sent ${service} a request of unknown type ${JSON.stringify(type)}`;
+    this.#options.print(`WARNING: ${asked}; as in Maelstrom, it gets no reply`);
   }
 
-  /** Prints each fault at once; the verdict repeats the first few. */
+  /** Prints a protocol violation immediately. The verdict repeats the first few. */
   #noteFault(fault: string): void {
     this.#protocolFaults.push(fault);
     if (this.#protocolFaults.length <= 20) this.#options.print(`FAULT: ${fault}`);
@@ -458,7 +456,7 @@ class Bench {
   }
 }
 
-/** Marks each operation as final when it is drawn. */
+/** Marks each operation as final when it is generated. */
 function* asFinal(operations: Iterable<ClientOperation>): Generator<ClientOperation> {
   for (const operation of operations) yield { ...operation, final: true };
 }

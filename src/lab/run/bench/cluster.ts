@@ -60,7 +60,7 @@ interface Member {
 
 const initTimeoutMs = 10_000;
 
-/** As under Maelstrom, a node can tell a restart by the high number of the client of `init`. */
+/** As under Maelstrom, `init` comes from a client with a high ID after a restart, which a node can detect. */
 const firstRestartClient = 2_000_000;
 
 export class Cluster implements Processes {
@@ -190,8 +190,8 @@ export class Cluster implements Processes {
   }
 
   /**
-   * A restart also ends the silence after a bad line, as in Maelstrom: only the old process was
-   * ignored.
+   * Starts a new process for the node. As in Maelstrom, its output is read even if the old process was ignored after a
+   * bad line.
    */
   async #restart(member: Member): Promise<void> {
     const { name, kills } = member;
@@ -233,11 +233,11 @@ export class Cluster implements Processes {
     const member = this.#members.find(({ name }) => name === node);
     if (member?.client.isWaiting !== true) return this.#options.onBadLine(badLine);
     // The node's reply to `init` would not be read.
-    const what = `printed a line to stdout that is no message (${fault}): ${line}`;
+    const what = `printed a line to stdout that is not a valid message (${fault}): ${line}`;
     const words = describeStderr(member.process.lastWords);
     this.#fail(
       new ClusterFailure(`before it answered init, node ${node} ${what}
-Nothing that it prints afterwards is read. Lines for people belong on stderr.
+Its further output is ignored. Write log output to stderr.
 ${words}`),
     );
   }
@@ -246,7 +246,7 @@ ${words}`),
     const member = this.#members.find((it) => it.name === name);
     if (member === undefined || this.#options.interrupt?.aborted) return;
     const { process, client } = member;
-    const what = process.pid === undefined ? 'could not be started' : 'has ended on its own';
+    const what = process.pid === undefined ? 'could not be started' : 'exited unexpectedly';
     const fault = client.isWaiting ? startFaultOf(this.#options.bin) : null;
     const why = fault === null ? '' : `${fault}\n`;
     const words = describeStdout(process.lastWords) + describeStderr(process.lastWords);

@@ -19,8 +19,8 @@ export interface TimedLeader extends Leader {
 /**
  * The leaders in the order of their elections; null if the traces have no roles or are unreadable.
  *
- * @param directory that of a finished run, or that of the nodes' traces, which may still grow. Only
- *   for the former are times relative to the start of the load.
+ * @param directory a finished run's directory, or the directory of node traces that are still being written. Times are
+ * relative to the start of the load only for a finished run.
  */
 export function readLeaders(directory: string): readonly TimedLeader[] | null {
   const spans = new RoleSpans();

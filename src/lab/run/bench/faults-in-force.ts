@@ -1,4 +1,4 @@
-/** Describes the faults in force in a few words, for the end of a progress line. */
+/** Describes the active faults in a few words, for the end of a progress line. */
 
 import {
   describeGrudge,
@@ -35,7 +35,7 @@ export class FaultsInForce {
     }
   }
 
-  /** Returns the faults in force, and those that began or ended since the last call. */
+  /** Returns the active faults, and those that began or ended since the last call. */
   tell(): string {
     const line = this.#faults.map(({ text, detail }) => text + detail).join('; ');
     this.#faults = this.#faults.filter(({ isOver }) => !isOver);

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /**
- * Each process has its own block. All blocks lie below the ports that the system hands out, so that
- * no connection of another test takes one of them meanwhile.
+ * Each process has its own block of ports. All blocks lie below the ephemeral port range, so that another test's
+ * outgoing connection cannot take a port before it is used.
  */
 const blockSize = 44;
 const firstPort = 10_000 + (process.pid % 500) * blockSize;

@@ -1,4 +1,4 @@
-/** Computes the verdict of a run, with its reasons and all figures. */
+/** Computes the verdict of a run, with its reasons and statistics. */
 
 import type {
   CheckContext,
@@ -111,7 +111,7 @@ export function judgeHistory(
   };
 }
 
-/** Like `judgeHistory`, for a history without the files of its run. */
+/** Like `checkWorkloadHistory`, for a history without the files of its run. */
 export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): WorkloadResult {
   const judgement = judgeHistory(...asked);
   const [, events] = asked;
@@ -126,8 +126,8 @@ export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): Worklo
 export function nothingEndedOk(invoked: number, ok: number): string | null {
   if (ok > 0) return null;
   return invoked === 0
-    ? 'There are no operations, so there is nothing to judge by.'
-    : `No operation ended ok, of ${invoked}, so there is too little to judge by.`;
+    ? 'There are no operations, so there is nothing to check.'
+    : `No operation succeeded, out of ${invoked}, so the history is inconclusive.`;
 }
 
 interface Finding {
@@ -144,13 +144,13 @@ function worstOf(verdicts: readonly Verdict[]): Verdict {
   return verdicts.includes('unknown') ? 'unknown' : 'valid';
 }
 
-/** Demands some successful operations, because a system that refuses everything breaks no rule. */
+/** Requires a success for each operation type, because a system that rejects everything is trivially safe. */
 function tooLittle({ byFunction }: Statistics): Finding[] {
   return Object.entries(byFunction)
     .filter(([, { ok }]) => ok === 0)
     .map(([f]) => ({
       verdict: 'unknown',
-      reason: `no ${f} ended ok, so there is too little to judge by`,
+      reason: `no ${f} succeeded, so the history is inconclusive`,
     }));
 }
 
@@ -162,6 +162,6 @@ function unavailable({ all }: Statistics, wanted: Availability | null): Finding[
   const percent = Math.floor((1000 * all.ok) / all.invoked) / 10;
   const asked = wanted === 'total' ? 'all of them (--availability total)' : `${100 * wanted} %`;
   return [
-    invalid(`${all.ok} of ${all.invoked} operations ended ok, ${percent} %; asked for: ${asked}`),
+    invalid(`${all.ok} of ${all.invoked} operations succeeded, ${percent} %; asked for: ${asked}`),
   ];
 }

@@ -1,4 +1,4 @@
-/** A thread that spends the processor time owed, in portions; see message-cost.ts. */
+/** A worker thread that burns the pending CPU cost in small slices; see message-cost.ts. */
 
 import { pbkdf2Sync } from 'node:crypto';
 import { workerData } from 'node:worker_threads';

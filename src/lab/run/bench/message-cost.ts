@@ -1,10 +1,10 @@
 /**
- * Spends the processor time that Maelstrom's JVM takes for messages and operations, so that nodes
- * compete for the processors as they do there. The bench itself needs far less.
+ * Burns the CPU time that Maelstrom's JVM spends on messages and operations, so that nodes compete for CPUs as they do
+ * under Maelstrom. The harness itself needs far less.
  *
- * The bench forwards each message at once and adds its cost to a sum. Other threads work this sum
- * off. While the sum is too large for them, the bench reads nothing from a node that has just
- * printed something, and starts no operation.
+ * The harness forwards each message immediately and adds its cost to a backlog, which worker threads drain. While the
+ * backlog is too large, the harness applies backpressure: it stops reading from nodes that have just printed something,
+ * and starts no operation.
  */
 
 import { pbkdf2Sync } from 'node:crypto';
@@ -20,7 +20,7 @@ const charactersPerMessage = 3000;
 
 /**
  * As in Maelstrom, which has a reader and a writer thread for each node. The number matters,
- * because a process with more threads gets a larger share of busy processors.
+ * because a process with more threads gets a larger share of busy CPUs.
  */
 const threadsPerNode = 2;
 const maxThreads = 32;
@@ -29,12 +29,12 @@ export class MessageCost {
   readonly #clock: Clock;
   readonly #iterationsPerMessage: number;
   readonly #threads: readonly Worker[];
-  /** Iterations of hashing that are still owed; the threads subtract from it. */
+  /** The backlog, in hash iterations. The worker threads decrement it. */
   readonly #owed = new Int32Array(new SharedArrayBuffer(4));
   readonly #mayOwe: number;
   readonly #waiting: (() => void)[] = [];
 
-  /** @param costMs of a short message between nodes */
+  /** @param costMs the CPU cost of a short message between nodes */
   constructor(costMs: number, nodeCount: number, clock: Clock) {
     this.#clock = clock;
     const perMs = iterationsPerMs();
@@ -89,7 +89,7 @@ function costOf(lines: string): number {
   return count(/\n/g) + count(/[^\\]":/g) / membersPerMessage + lines.length / charactersPerMessage;
 }
 
-/** Iterations of hashing per millisecond of processor time, independent of other load. */
+/** Iterations of hashing per millisecond of CPU time, independent of other load. */
 function iterationsPerMs(): number {
   const iterations = 20_000;
   const before = process.cpuUsage();

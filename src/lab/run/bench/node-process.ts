@@ -1,5 +1,5 @@
 /**
- * One life of a node in the bench: a child process that is driven through stdin and stdout, as
+ * One incarnation of a node in the harness: a child process that is driven through stdin and stdout, as
  * under Maelstrom.
  */
 
@@ -31,7 +31,7 @@ export interface NodeProcessOptions {
   readonly onBadLine: (fault: string, line: string, isLate: boolean) => void;
   /** A line had this text after its message; the text is ignored. */
   readonly onSurplus: (text: string) => void;
-  /** The process has exited without being told to. */
+  /** Called when the process exits unexpectedly. */
   readonly onCrash: (how: string) => void;
   readonly onStderrLine: (line: string) => void;
   /** Called with each chunk of stdout. Reading pauses until `done` is called. */
@@ -221,7 +221,7 @@ function firstObjectOf(line: string): string {
 
 /**
  * Cuts the text that `textOf` would produce out of the line, if the line has the same members in
- * the same order; otherwise returns an empty text. A line that has a member twice is passed on
+ * the same order; otherwise returns an empty string. A line that has a member twice is passed on
  * unchanged.
  */
 function printedMembers(message: MaelstromMessage, line: string): string {
@@ -236,7 +236,7 @@ function printedMembers(message: MaelstromMessage, line: string): string {
 const envelopeFields = new Set(['id', 'src', 'dest', 'body']);
 
 /**
- * Checks the fields and types that Maelstrom demands of a message, and that there are no others.
+ * Checks the fields and types that Maelstrom requires of a message, and that there are no others.
  */
 function messageFault(value: Json): string | null {
   if (!isJsonObject(value)) return 'not a JSON object';

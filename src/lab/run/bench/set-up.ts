@@ -45,7 +45,7 @@ export async function setUpNodes(options: SetUpOptions): Promise<void> {
       accept(reply);
     } catch (error) {
       if (!(error instanceof MalformedReply)) throw error;
-      throw new ClusterFailure(`node ${node} did not answer ${type} as it must: ${error.message}`);
+      throw new ClusterFailure(`node ${node} sent an invalid reply to ${type}: ${error.message}`);
     }
   };
   await Promise.all(nodes.map(tell));

@@ -16,7 +16,7 @@ import {
 import { basename, isAbsolute, join } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
 
-/** One sentence; null when the file has no such problem. */
+/** Returns a sentence that explains why the program cannot start, or null if no problem is found. */
 export function startFaultOf(path: string): string | null {
   const fault = fileFault(path);
   if (fault !== null) return `${path} ${fault}.`;
@@ -78,7 +78,7 @@ const machines: ReadonlyMap<number, string> = new Map([
   [258, 'loong64'],
 ]);
 
-/** Detects a binary for another processor, or with a missing loader. */
+/** Detects a binary for another CPU, or with a missing loader. */
 function elfFault(path: string, head: Buffer): string | null {
   if (head.length < 64 || head[5] !== 1) return null; // not little-endian
   const machine = machines.get(head.readUInt16LE(18)) ?? 'another processor';

@@ -24,7 +24,7 @@ export function describeUnanswered(asked: Asked, words: LastWords): string {
 }
 
 export function describeStderr({ stderr }: Pick<LastWords, 'stderr'>): string {
-  if (stderr.length === 0) return 'It said nothing on stderr.';
+  if (stderr.length === 0) return 'It printed nothing to stderr.';
   return `Its last lines on stderr:\n${indented(stderr)}`;
 }
 
@@ -61,7 +61,7 @@ function faultOfAnswer({ client, type, msgId }: Asked, line: string): string | n
   const isOfType = body['type'] === `${type}_ok`;
   if (!isForClient && !isOfType) return null;
   if (!isForClient) {
-    return `its dest is ${stringifyJson(message['dest'] ?? null)}, and ${client} had asked`;
+    return `its dest is ${stringifyJson(message['dest'] ?? null)}, although the request came from ${client}`;
   }
   const { in_reply_to: inReplyTo } = body;
   const wanted = `in_reply_to must be the number ${msgId}, the msg_id of the request`;

@@ -1,4 +1,4 @@
-/** The progress line that the bench prints every second. */
+/** The progress line that the harness prints every second. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { showProgress } from '../../../../src/lab/run/bench/bench-progress.ts';
 import { FaultsInForce } from '../../../../src/lab/run/bench/faults-in-force.ts';
 
-test('a compare-and-set that is answered no is not counted as a failure', async () => {
+test('the progress line counts a cas mismatch as a negative reply, not as a failure', async () => {
   const clock = new VirtualClock();
   const counts = { invoked: 0, ok: 0, fail: 0, no: 0, info: 0 };
   const lines: string[] = [];
@@ -18,5 +18,8 @@ test('a compare-and-set that is answered no is not counted as a failure', async 
   await clock.advance(1000);
   stop();
   const words = lines.map((line) => line.trim().replace(/ +/g, ' '));
-  assert.deepEqual(words, ['1 s 9 op/s ok 3 fail 1 info 1', '2 s 10 op/s ok 2 no 6 fail 1 info 0']);
+  assert.deepEqual(words, [
+    '1 s 9 op/s ok 3 fail 1 info 1',
+    '2 s 10 op/s ok 2 negative 6 fail 1 info 0',
+  ]);
 });

@@ -1,4 +1,4 @@
-/** The bench from outside: real processes, real verdicts, exit statuses. */
+/** End-to-end tests of the harness: real processes, verdicts and exit statuses. */
 
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, readlinkSync } from 'node:fs';
@@ -19,7 +19,7 @@ import {
   store,
 } from './benching.ts';
 
-test('five nodes of ours under partitions: linearizable, with everything on record', async () => {
+test('five raftwright nodes are linearizable under partitions, and the run writes all result files', async () => {
   const flags = [
     ...['--node-count', '5', '--time-limit', '4', '--rate', '200', '--concurrency', '4n'],
     ...['--nemesis', 'partition', '--nemesis-interval', '1', '--seed', '11'],
@@ -27,10 +27,10 @@ test('five nodes of ours under partitions: linearizable, with everything on reco
   const ended = await bench(linKv, flags, [], sound(/; [1-9]\d* lost to faults/));
   assert.equal(ended.status, 0, ended.stdout);
   assert.match(ended.stdout, /VALID: the history is linearizable/);
-  assert.match(ended.stdout, /% answered of what could be answered: \d+ of \d+/);
+  assert.match(ended.stdout, /% of the servable requests were served: \d+ of \d+/);
   assert.match(
     ended.stdout,
-    /\d s +\d+ op\/s +ok \d+ +no \d+ +fail \d+ +info \d+/,
+    /\d s +\d+ op\/s +ok \d+ +negative \d+ +fail \d+ +info \d+/,
     'live progress',
   );
   assert.match(ended.stdout, /partition \((one|majority|majorities-ring|minority-third)\)/);
@@ -72,7 +72,7 @@ test('five nodes of ours under partitions: linearizable, with everything on reco
   assert.equal(checked.status, 0, checked.stdout);
 });
 
-deepTest('three nodes on a slow network with exponential latency', async () => {
+deepTest('three nodes pass the harness on a slow network with exponential latency', async () => {
   const ended = await bench(linKv, [
     ...['--node-count', '3', '--time-limit', '5', '--rate', '100', '--latency', '20'],
     ...['--latency-dist', 'exponential', '--seed', '3', '--concurrency', '4n'],
@@ -80,7 +80,7 @@ deepTest('three nodes on a slow network with exponential latency', async () => {
   assert.equal(ended.status, 0, ended.stdout);
 });
 
-test('nodes are named n1 to n5 unless they are counted', async () => {
+test('nodes are named n1 to n5 without --node-count', async () => {
   const ended = await bench(linKv, ['--time-limit', '0.1'], [], () => true);
   assert.ok(existsSync(join(resultsOf(ended), 'node-logs', 'n5.log')), ended.stdout);
 });
@@ -126,12 +126,15 @@ for (const [manner, fault] of badLines) {
     const flags = ['--node-count', '2', '--time-limit', '1.5', '--rate', '100'];
     const ended = await bench(nodeProgram('misbehaved'), flags, [manner], found(fault));
     assert.equal(ended.status, 1, ended.stdout);
-    assert.match(ended.stdout, /FAULT: node n[01] printed a line to stdout that is no message/);
+    assert.match(
+      ended.stdout,
+      /FAULT: node n[01] printed a line to stdout that is not a valid message/,
+    );
     assert.match(ended.stdout, fault);
   });
 }
 
-deepTest('a reply with more than its type allows makes the run invalid', async () => {
+deepTest('a reply with an extra field makes the run invalid', async () => {
   for (const [manner, fault] of [
     ['extra-reply', /read_ok must not have "term"/],
     ['wrong-reply', /expected write_ok, got wrote/],
@@ -143,7 +146,7 @@ deepTest('a reply with more than its type allows makes the run invalid', async (
   }
 });
 
-test('a proxy of the lin-kv service is fine, and console.log does it no harm', async () => {
+test('a proxy for the lin-kv service is valid, even if it calls console.log', async () => {
   const flags = ['--node-count', '2', '--time-limit', '2', '--rate', '100'];
   const ended = await bench(nodeProgram('misbehaved'), flags, ['console']);
   assert.equal(ended.status, 0, ended.stdout);
@@ -151,28 +154,28 @@ test('a proxy of the lin-kv service is fine, and console.log does it no harm', a
   assert.match(log, /this must not reach the protocol\nnor this/);
 });
 
-test('a node that ends breaks off the run, with its last words', async () => {
+test('a node that exits aborts the run, and its last output is shown', async () => {
   const flags = ['--node-count', '2', '--time-limit', '20', '--rate', '100'];
   const ended = await bench(nodeProgram('misbehaved'), flags, ['crash']);
   assert.equal(ended.status, 255, ended.stdout);
-  assert.match(ended.stdout, /node n1 has ended on its own: exit status 3/);
+  assert.match(ended.stdout, /node n1 exited unexpectedly: exit status 3/);
   assert.match(ended.stdout, /about to divide by zero/);
 });
 
-test('a node that does not accept init breaks off the run', async () => {
+test('a node that rejects init aborts the run', async () => {
   const ended = await bench(nodeProgram('misbehaved'), ['--node-count', '2'], ['no-init']);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n0 answered init with .*I would rather not/);
 });
 
-test('too little to judge by is unknown, not valid', async () => {
+test('a run with too few successful operations is unknown, not valid', async () => {
   const flags = ['--node-count', '1', '--time-limit', '0.3', '--rate', '0'];
   const ended = await bench(linKv, flags, [], () => true);
   assert.equal(ended.status, 2, ended.stdout);
-  assert.match(ended.stdout, /no read ended ok/);
+  assert.match(ended.stdout, /no read succeeded/);
 });
 
-test('wrong flags are refused with the flag named', async () => {
+test('raftwright test rejects an invalid flag and names it', async () => {
   const table: [flags: string[], error: RegExp][] = [
     [[], /--bin is missing/],
     [['--bin', '/no/such/file'], /--bin does not exist/],
@@ -182,8 +185,8 @@ test('wrong flags are refused with the flag named', async () => {
     [['--bin', linKv, '-w', 'queue'], /--workload must be one of lin-kv, .*: queue/],
     [['--bin', linKv, '--node-count', '0'], /--node-count must be a number from 1/],
     [['--bin', linKv, '--nodes', 'a,a'], /--nodes must be distinct names/],
-    [['--bin', linKv, '--nodes', 'a,c1'], /--nodes: a client, .* can have this name: c1/],
-    [['--bin', linKv, '--nodes', '../a'], /--nodes: .* can have this name: \.\.\/a/],
+    [['--bin', linKv, '--nodes', 'a,c1'], /--nodes: a node name must not .* client or service: c1/],
+    [['--bin', linKv, '--nodes', '../a'], /--nodes: a node name must not contain .*: \.\.\/a/],
     [['--bin', linKv, '--nodes', 'a,b', '--isolate-leader'], /needs at least 3 nodes/],
     [['--bin', linKv, '--rate', 'fast'], /--rate must be a number/],
     [['--bin', linKv, '--concurrency', '3n'], /--concurrency must be a positive multiple of 2n/],

@@ -1,4 +1,4 @@
-/** Runs of the bench from outside, with a store of the test file's own. */
+/** Runs the harness as a child process, with a separate results directory for each test file. */
 
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,10 +24,10 @@ export function nodeProgram(name: string): string {
   return programBeside(`../../nodes/${name}`);
 }
 
-/** Whether a run has shown what a test wants to see. */
+/** Whether a run produced the outcome that a test waits for. */
 export type Shows = (ended: Ended) => boolean;
 
-/** There was enough to judge by. */
+/** Holds if the verdict is not unknown. */
 const aVerdict: Shows = ({ status }) => status !== 2;
 
 /** Holds when the nodes were correct although `happened` occurred. An invalid run is never repeated. */
@@ -35,17 +35,17 @@ export function sound(happened: RegExp): Shows {
   return ({ status, stdout }) => status === 1 || (status !== 2 && happened.test(stdout));
 }
 
-/** Holds when the run has found the fault. */
+/** Holds when the run has found the bug. */
 export function found(fault: RegExp): Shows {
   return ({ status, stdout }) => status === 1 && fault.test(stdout);
 }
 
-/** No machine is slower by this factor than the times in the flags of tests are meant for. */
+/** The maximum factor by which a run is extended on a slow machine. */
 const mostTimes = 32;
 
 /**
- * Runs the bench until it has shown something. What happens within a second depends on the machine,
- * so each run is given twice the time of the last, and as much more quiet at its end.
+ * Repeats a harness run until it produces the expected outcome. Progress depends on the machine's speed, so each
+ * attempt doubles the time limit and the quiet time.
  */
 export async function bench(
   bin: string,

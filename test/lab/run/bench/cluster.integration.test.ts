@@ -19,13 +19,13 @@ import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { hangMs } from '../../../support/process.ts';
 import { nodeProgram, store } from './benching.ts';
 
-/** Puppets have as long to start, and to answer, as they need. */
+/** A clock that keeps slow nodes from timing out. */
 const patientClock: Clock = {
   ...realClock,
   after: (ms, action) => realClock.after(ms < 5000 ? ms : hangMs, action),
 };
 
-/** A cluster of puppets, and a client that pulls their strings. */
+/** A cluster of test/lab/nodes/puppet.ts processes, and a client that controls them. */
 class PuppetCluster {
   readonly clock = new TimerScope(patientClock);
   readonly events: NetworkEvent[] = [];
@@ -45,7 +45,7 @@ class PuppetCluster {
   readonly silentWhile: string = join(this.logs, 'silent');
   readonly cluster: Cluster;
   readonly client = new Client(this.network, this.clock, 'c9');
-  /** What nodes have said to nobody in particular. */
+  /** Unsolicited messages from the nodes. */
   readonly said: Json[] = [];
   #onRestarted: () => void = () => {};
 
@@ -87,7 +87,7 @@ class PuppetCluster {
     return new Promise((resolve) => this.clock.after(ms, resolve));
   }
 
-  /** Until what has arrived has been read. */
+  /** Waits until pending output has been read. */
   turn(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
   }
@@ -116,7 +116,7 @@ async function onStage(
   }
 }
 
-/** Lets a node print something, of which this process has read nothing yet. */
+/** Makes a node print `text`, and returns before this process has read it. */
 async function letPrint(puppets: PuppetCluster, node: string, text: string): Promise<void> {
   const file = join(puppets.logs, 'printed');
   puppets.network.send({ src: 'c9', dest: node, body: { type: 'print', text, file } });
@@ -159,7 +159,7 @@ test('a killed node starts again with its arguments and environment, and a new i
     assert.deepEqual((await puppets.ask('n2', 'who'))['heard'], ['init', 'who'], 'n2 ran on');
   }));
 
-test('a message to a client that has left silences its node, which knows nothing of it', () =>
+test('after a node writes to a departed client, the harness ignores its output without notifying it', () =>
   onStage(['n1', 'n2'], async (puppets) => {
     const { client } = puppets;
     const late = JSON.stringify({
@@ -179,7 +179,7 @@ test('a message to a client that has left silences its node, which knows nothing
     assert.deepEqual([puppets.said, puppets.badLines], [[], []]);
   }));
 
-/** A program in sh that does something with the line of init, and how its start ends. */
+/** Starts a shell script as a node, and returns the resulting startup failure. */
 async function failureOf(
   script: string,
   isHeard: (words: string) => boolean = () => true,
@@ -221,7 +221,7 @@ async function failureOf(
   return (failure as Error | null)?.message ?? assert.fail('it has started');
 }
 
-test('a node that does not answer init: what it printed instead is shown', async () => {
+test('if a node does not reply to init, the error shows what it printed instead', async () => {
   const answer = '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}';
   const unfinished = `#!/bin/sh\nread line; printf '${answer}'; read line\n`;
   assert.match(
@@ -230,7 +230,7 @@ test('a node that does not answer init: what it printed instead is shown', async
   );
 });
 
-test('a node that cannot answer init any more is not waited for', async () => {
+test('startup fails immediately if a node can no longer reply to init', async () => {
   const isNever = (): boolean => false;
   assert.match(
     await failureOf(
@@ -241,7 +241,7 @@ test('a node that cannot answer init any more is not waited for', async () => {
   );
   assert.match(
     await failureOf('#!/bin/sh\nprintf "usage: node"; exit 3\n', isNever),
-    /ended on its own: exit status 3\nIts last lines on stdout:\n {2}usage: node\nIt said nothing/,
+    /exited unexpectedly: exit status 3\nIts last lines on stdout:\n {2}usage: node\nIt printed nothing/,
   );
   assert.match(
     await failureOf('#!/opt/nowhere/sh\n', isNever),
@@ -253,7 +253,7 @@ test('a node that cannot answer init any more is not waited for', async () => {
   );
 });
 
-test('a message arrives with an id of the network, and the same in all else, however it was printed', () =>
+test('the harness adds an ID to a message and preserves its content, whatever its JSON formatting', () =>
   onStage(['n1', 'n2'], async (puppets) => {
     const body = '{"type":"note","text":"é }","number":1.0}';
     const spellings = [
@@ -277,7 +277,7 @@ test('a message arrives with an id of the network, and the same in all else, how
     assert.equal(new Set(ids).size, spellings.length, `each has its own: ${ids}`);
   }));
 
-test('the new process first hears init, then the first messages that came meanwhile', () =>
+test('a restarted node receives init, then the first messages that arrived while it was down', () =>
   onStage(['n1'], async (puppets) => {
     puppets.cluster.kill(['n1']);
     for (let number = 0; number < 15; number++) puppets.tell('n1', `m${number}`, '');
@@ -287,7 +287,7 @@ test('the new process first hears init, then the first messages that came meanwh
     assert.deepEqual((await puppets.ask('n1', 'who'))['heard'], ['init', ...kept, 'who']);
   }));
 
-test('what a node had printed before it was killed counts; a line cut short is no fault', () =>
+test('complete lines from a killed node are delivered, and a truncated line is not an error', () =>
   onStage(['n1'], async (puppets) => {
     await letPrint(puppets, 'n1', `${messageLine('n1', 'my last words')}{"src":"n1","de`);
     puppets.cluster.kill(['n1']);
@@ -298,7 +298,7 @@ test('what a node had printed before it was killed counts; a line cut short is n
     assert.equal((await puppets.ask('n1', 'echo', 'hello'))['text'], 'hello');
   }));
 
-test('a bad line that is whole is a fault, even of one who has been killed since', () =>
+test('a complete invalid line is reported even if the node has since been killed', () =>
   onStage(['n1'], async (puppets) => {
     await letPrint(puppets, 'n1', 'no message\n');
     puppets.cluster.kill(['n1']);
@@ -308,7 +308,7 @@ test('a bad line that is whole is a fault, even of one who has been killed since
     assert.match(puppets.badLines[0] ?? '', /not JSON/);
   }));
 
-test('of several messages in one line the first is read, and the node is still heard', () =>
+test('only the first message of a line is read, and later lines are still read', () =>
   onStage(['n1'], async (puppets) => {
     const [first, second] = ['a "}" in a text', 'the next'].map((text) =>
       messageLine('n1', text).trimEnd(),
@@ -322,7 +322,7 @@ test('of several messages in one line the first is read, and the node is still h
     assert.deepEqual(puppets.badLines, []);
   }));
 
-test('a node that a bad line silenced is heard again in its next life', () =>
+test('a node that is ignored after an invalid line is read again after a restart', () =>
   onStage(['n1'], async (puppets) => {
     puppets.tell('n1', 'print', '\n');
     puppets.tell('n1', 'print', messageLine('n1', 'from somebody silenced'));
@@ -335,7 +335,7 @@ test('a node that a bad line silenced is heard again in its next life', () =>
     assert.deepEqual(puppets.said, ['from the next one']);
   }));
 
-test('a paused node says nothing, and afterwards answers what it was asked', () =>
+test('a paused node sends nothing, and replies to queued requests when resumed', () =>
   onStage(['n1', 'n2'], async (puppets) => {
     assert.deepEqual(puppets.cluster.pause(['n1']), ['n1']);
     puppets.tell('n1', 'print', messageLine('n1', 'late'));
@@ -346,7 +346,7 @@ test('a paused node says nothing, and afterwards answers what it was asked', () 
     assert.deepEqual(puppets.said, ['late']);
   }));
 
-test('what waits for a paused node is bounded; the rest is lost, and counted', () =>
+test('the queue of a paused node is bounded, and dropped messages are counted', () =>
   onStage(['n1'], async (puppets) => {
     puppets.cluster.pause(['n1']);
     const text = 'x'.repeat(10_000);
@@ -356,7 +356,7 @@ test('what waits for a paused node is bounded; the rest is lost, and counted', (
     }
     const lost = puppets.events.filter((event) => event === 'lose').length;
     assert.equal(lost, puppets.overflowed);
-    // A pipe holds something, too.
+    // The pipe also buffers some messages.
     assert.ok(lost > 200 && lost < 300, `${lost} of 400 lost`);
     puppets.cluster.resumeAll();
     const { heard } = await puppets.ask('n1', 'who');
@@ -392,7 +392,7 @@ test('a node may be killed again before it has answered init', () =>
     assert.deepEqual(puppets.restarted, ['n1']);
   }));
 
-test('all nodes at once, and stderr of all lives in one file', async () => {
+test('all nodes can be killed and restarted at once, and each keeps one stderr log across restarts', async () => {
   let logs = '';
   await onStage(['n1', 'n2', 'n3'], async (puppets) => {
     const all = ['n1', 'n2', 'n3'];
@@ -409,7 +409,7 @@ test('all nodes at once, and stderr of all lives in one file', async () => {
   assert.equal(log.match(/here I am/g)?.length, 2);
 });
 
-test('at the end nobody is left, whether paused, down, or about to start', async () => {
+test('stopping the cluster leaves no process, whether nodes are paused, down or restarting', async () => {
   const pids: Json[] = [];
   await onStage(['n1', 'n2', 'n3'], async (puppets) => {
     for (const node of ['n1', 'n2', 'n3']) pids.push((await puppets.ask(node, 'who'))['pid'] ?? 0);

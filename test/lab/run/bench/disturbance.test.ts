@@ -1,4 +1,4 @@
-/** Lost, duplicated, delayed and reordered messages in the bench's network. */
+/** Lost, duplicated, delayed and reordered messages in the harness's network. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -58,13 +58,13 @@ async function sendThrough(
   return { network, arrived, lost, numbers: arrived.map(({ number }) => number) };
 }
 
-test('loss takes its share, and says so', async () => {
+test('the network drops the configured share of messages, and reports the losses', async () => {
   const { numbers, lost } = await sendThrough({ loss: 0.3 });
   assert.ok(lost.length > 240 && lost.length < 360, `${lost.length} of 1000 lost`);
   assert.equal(numbers.length + lost.length, 1000);
 });
 
-test('duplication doubles its share, but not what may arrive only once', async () => {
+test('the network duplicates the configured share of messages, except at-most-once messages', async () => {
   const { numbers } = await sendThrough({ duplication: 0.5 });
   const copies = numbers.length - new Set(numbers).size;
   assert.ok(copies > 190 && copies < 310, `${copies} of 500 doubled`);
@@ -80,7 +80,7 @@ test('messages overtake each other only when the network reorders', async () => 
   assert.equal(isOrdered((await sendThrough({ isReordering: true })).numbers), true);
 });
 
-test('a message that is held up comes so much later', async () => {
+test('a delayed message arrives later by the configured delay', async () => {
   const { arrived } = await sendThrough({
     isReordering: true,
     spikeChance: 0.1,
@@ -91,7 +91,7 @@ test('a message that is held up comes so much later', async () => {
   for (const { number, atMs } of heldUp) assert.equal(atMs - number, 5010);
 });
 
-test('nothing happens to what clients are told', async () => {
+test('network disturbances do not affect messages to clients', async () => {
   const { network, arrived } = await sendThrough({ loss: 1 }, undefined, 10);
   assert.deepEqual(arrived, []);
   network.send({ src: 'n1', dest: 'c1', body: { type: 'reply', number: 77 } });
@@ -101,7 +101,7 @@ test('nothing happens to what clients are told', async () => {
   );
 });
 
-test('exponential delays have their mean and their shape', () => {
+test('exponential delays have the configured mean and an exponential tail', () => {
   const random = createRandom(3);
   const delays = Array.from({ length: 100_000 }, () =>
     drawLatencyMs({ meanMs: 10, distribution: 'exponential' }, random),

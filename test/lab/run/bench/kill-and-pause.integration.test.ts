@@ -1,5 +1,5 @@
 /**
- * The bench with killed and paused nodes: the errors that it finds, and the files that it leaves.
+ * The harness with killed and paused nodes: the errors that it finds, and the files that it leaves.
  */
 
 import assert from 'node:assert/strict';
@@ -21,36 +21,30 @@ import {
   store,
 } from './benching.ts';
 
-/** Ten keys are worked on at a time: one alone may happen to have the value again that was lost. */
+/** Uses ten keys at a time, because a single key may regain its lost value by chance. */
 const kills: readonly string[] = [
   ...['--node-count', '1', '--rate', '300', '--seed', '686', '--time-limit', '3'],
   ...['--concurrency', '20n'],
   ...['--nemesis', 'kill', '--nemesis-interval', '0.6'],
 ];
 
-deepTest(
-  'who syncs before it answers may be killed, and finds nothing of an earlier run',
-  async () => {
-    const data = mkdtempSync(join(store, 'data-'));
-    let runs = 0;
-    const isKilledTwice: Shows = (ended) => {
-      runs++;
-      return sound(/nodes started again: ([2-9]|\d\d)/)(ended);
-    };
-    for (let times = 0; times < 2; times++) {
-      const ended = await bench(nodeProgram('keeper'), kills, ['durable', data], isKilledTwice);
-      assert.equal(ended.status, 0, ended.stdout);
-      assert.match(ended.stdout, /; kills every 0.6 s;/);
-      assert.match(ended.stdout, / {2}kill n0/, 'progress');
-      assert.match(ended.stdout, /nodes killed: \d+, paused: 0/);
-      assert.match(
-        ended.stdout,
-        /nodes started again: \d+; until init was answered: median \d+ ms/,
-      );
-    }
-    assert.equal(readdirSync(data).length, runs, 'each run has a name of its own');
-  },
-);
+deepTest('synced writes survive a kill, and runs share no data', async () => {
+  const data = mkdtempSync(join(store, 'data-'));
+  let runs = 0;
+  const isKilledTwice: Shows = (ended) => {
+    runs++;
+    return sound(/nodes restarted: ([2-9]|\d\d)/)(ended);
+  };
+  for (let times = 0; times < 2; times++) {
+    const ended = await bench(nodeProgram('keeper'), kills, ['durable', data], isKilledTwice);
+    assert.equal(ended.status, 0, ended.stdout);
+    assert.match(ended.stdout, /; kills every 0.6 s;/);
+    assert.match(ended.stdout, / {2}kill n0/, 'progress');
+    assert.match(ended.stdout, /nodes killed: \d+, paused: 0/);
+    assert.match(ended.stdout, /nodes restarted: \d+; time to init_ok: median \d+ ms/);
+  }
+  assert.equal(readdirSync(data).length, runs, 'each run has a name of its own');
+});
 
 for (const [what, manner] of [
   ['what it writes only later', 'lazy'],
@@ -67,7 +61,7 @@ for (const [what, manner] of [
   });
 }
 
-test('a node that cannot start again breaks off the run', async () => {
+test('a node that cannot restart aborts the run', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   const breaksOff: Shows = ({ status }) => status === 255;
   const ended = await bench(nodeProgram('keeper'), kills, ['locked', data], breaksOff);
@@ -91,12 +85,12 @@ test('three raftwright nodes without flags survive kills, pauses and partitions'
     ...['--node-count', '3', '--time-limit', '4', '--rate', '200', '--seed', '2'],
     ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],
   ];
-  const isHit = /paused: [1-9].*nodes started again: [1-9]/s;
+  const isHit = /paused: [1-9].*nodes restarted: [1-9]/s;
   const ended = await bench(linKv, flags, [], sound(isHit));
   assert.equal(ended.status, 0, ended.stdout);
   const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
   const [, data] = /data in (.*)\/n0\//.exec(log) ?? [];
-  assert.ok(data !== undefined && !existsSync(data), `the bench removes the data: ${log}`);
+  assert.ok(data !== undefined && !existsSync(data), `the harness removes the data: ${log}`);
   const results = JSON.parse(readFileSync(join(resultsOf(ended), 'results.json'), 'utf8'));
   assert.deepEqual(results.options.faults, ['partition', 'kill', 'pause']);
   const { faults } = results.statistics;
@@ -111,7 +105,7 @@ test('three raftwright nodes without flags survive kills, pauses and partitions'
   for (const { parts } of bundles) assert.ok(Array.isArray(parts), 'the parts can be read');
 });
 
-test('a run that is broken off twice in the middle of a pause leaves nobody behind', async () => {
+test('interrupting a run twice while a node is paused leaves no process behind', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   const child = new Child(raftwright, [
     ...['test', '--bin', nodeProgram('keeper'), '--store', store, '--rate', '50', '--seed', '4'],

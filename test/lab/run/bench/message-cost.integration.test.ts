@@ -1,4 +1,4 @@
-/** The processor time for messages is really spent, and nodes and clients wait for it. */
+/** The CPU time for messages is really spent, and nodes and clients wait for it. */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { bench, linKv, nodeProgram, resultsOf, store } from './benching.ts';
 
-test('what a node prints waits in its pipe until what came before is paid for, and outlives the node', async () => {
+test('node output is not read until the CPU cost of earlier messages is spent, and survives a kill', async () => {
   const directory = mkdtempSync(join(store, 'logs-'));
   const network = new MaelstromNetwork({
     clock: realClock,
@@ -67,7 +67,7 @@ test('what a node prints waits in its pipe until what came before is paid for, a
   }
 });
 
-test('the processor time is spent', async () => {
+test('MessageCost consumes the configured CPU time', async () => {
   const messages = 50;
   const cost = new MessageCost(4, 1, realClock);
   const before = process.cpuUsage();
@@ -77,19 +77,19 @@ test('the processor time is spent', async () => {
   }
   const { user, system } = process.cpuUsage(before);
   await cost.end();
-  // 200 ms in all. How fast a processor works changes with what else runs on it.
+  // 200 ms in all. How fast a CPU works changes with what else runs on it.
   assert.ok((user + system) / 1000 > 100, `${user + system} µs`);
 });
 
-test('a run starts no more operations than its threads can pay for', async () => {
+test('--message-cost limits the rate at which operations start', async () => {
   const flags = ['--node-count', '1', '--concurrency', '20', '--rate', '2000'];
   const costly = [...flags, '--time-limit', '2', '--message-cost', '10'];
-  // On a slow machine there may be too little to judge by.
+  // On a slow machine, the verdict may be unknown.
   const ended = await bench(linKv, costly, [], () => true);
-  assert.match(ended.stdout, /10 ms of processor time for each message/);
+  assert.match(ended.stdout, /10 ms of CPU time per message/);
   const results = readFileSync(join(resultsOf(ended), 'results.json'), 'utf8');
   const { options, statistics } = JSON.parse(results);
-  // Two threads, and 50 ms for each: 40 a second, or more when a processor becomes faster meanwhile.
+  // Two threads, and 50 ms for each: 40 a second, or more when a CPU becomes faster meanwhile.
   const perSecond = statistics.all.invoked / options.timeLimitSeconds;
   assert.ok(perSecond < 200, `${perSecond} operations a second`);
 });

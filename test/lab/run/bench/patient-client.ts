@@ -1,5 +1,5 @@
 /**
- * Importing this lets the bench wait much longer for nodes to start. Maelstrom's ten seconds are not
+ * Importing this lets the harness wait much longer for nodes to start. Maelstrom's ten seconds are not
  * enough on a machine that is busy with other tests.
  */
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** `bin/raftwright` with a patient bench. */
+/** `bin/raftwright` with a longer startup timeout for nodes. */
 
 import './patient-client.ts';
 import { main } from '../../../../src/main.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { run } from '../../../support/process.ts';
 
-test('runs that begin at the same moment in one store do not get into each other’s way', async (t) => {
+test('runs that start simultaneously in one results directory do not conflict', async (t) => {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-runs-'));
   t.after(() => rmSync(store, { recursive: true }));
   const [processes, runs] = [4, 100];

@@ -35,7 +35,7 @@ function start(seed = 1): (service: string, body: Body, client?: string) => Body
   };
 }
 
-test('lin-kv: read, write, cas with the codes that Maelstrom documents', () => {
+test('the lin-kv service handles read, write and cas with the error codes of Maelstrom', () => {
   const ask = start();
   assert.equal(ask('lin-kv', { type: 'read', key: 'k' })['code'], 20);
   assert.equal(ask('lin-kv', { type: 'cas', key: 'k', from: 1, to: 2 })['code'], 20);
@@ -48,7 +48,7 @@ test('lin-kv: read, write, cas with the codes that Maelstrom documents', () => {
   assert.equal(ask('lin-kv', create).type, 'cas_ok');
 });
 
-test('a request of an unknown type gets no answer, and one without msg_id gets null', () => {
+test('a service ignores unknown request types, and sets in_reply_to to null if msg_id is missing', () => {
   const unknown: string[] = [];
   const { network, answers } = withServices(1, (...told) => unknown.push(told.join(' ')));
   network.send({ src: 'n0', dest: 'seq-kv', body: { type: 'sing', msg_id: 1 } });
@@ -57,7 +57,7 @@ test('a request of an unknown type gets no answer, and one without msg_id gets n
   assert.deepEqual(answers, [{ type: 'write_ok', in_reply_to: null }]);
 });
 
-test('seq-kv: each client sees its own writes and never goes back; others may lag', () => {
+test('seq-kv: each client reads its own writes and reads monotonically, but others may lag', () => {
   let lagged = 0;
   for (let seed = 0; seed < 50; seed++) {
     const ask = start(seed);
@@ -74,7 +74,7 @@ test('seq-kv: each client sees its own writes and never goes back; others may la
   assert.ok(lagged > 0);
 });
 
-/** How often something is so, of 1000 clients that meet seq-kv after ten writes of another. */
+/** The share of 1000 new clients for which the predicate holds, after another client's ten writes to seq-kv. */
 function shareOfClients(isSo: (ask: ReturnType<typeof start>) => boolean): number {
   let count = 0;
   for (let seed = 0; seed < 1000; seed++) {
@@ -86,7 +86,7 @@ function shareOfClients(isSo: (ask: ReturnType<typeof start>) => boolean): numbe
   return count / 1000;
 }
 
-test('seq-kv: what changes nothing in an old state is carried out there', () => {
+test('seq-kv: an operation that changes nothing may run against a stale state', () => {
   // There are eleven states, in ten of which the key is there, and in nine it lacks the last write.
   const isOld = shareOfClients((ask) => {
     ask('seq-kv', { type: 'write', key: 'same', value: 1 }, 'n1');
@@ -100,7 +100,7 @@ test('seq-kv: what changes nothing in an old state is carried out there', () => 
   assert.ok(hasSwapped > 0.06 && hasSwapped < 0.13, `${hasSwapped}`);
 });
 
-test('seq-kv: a compare-and-set is refused by an old state, and carried out on the newest', () => {
+test('seq-kv: a cas may fail against a stale state, but takes effect only on the newest', () => {
   const codes = new Map<unknown, number>();
   shareOfClients((ask) => {
     const { code = 0 } = ask('seq-kv', { type: 'cas', key: 'k', from: 9, to: 10 }, 'n1');
@@ -109,14 +109,14 @@ test('seq-kv: a compare-and-set is refused by an old state, and carried out on t
   });
   assert.deepEqual([...codes.keys()].sort(), [0, 20, 22]);
   const swapped = shareOfClients((ask) => {
-    // In the state of which this is true it would change something: the newest state decides.
+    // A cas that matches a stale state would change it, so it runs against the newest state.
     const { type } = ask('seq-kv', { type: 'cas', key: 'k', from: 3, to: 10 }, 'n1');
     return type === 'cas_ok';
   });
   assert.equal(swapped, 0);
 });
 
-test('seq-kv: no state is answered from that is older than the last 32', () => {
+test('seq-kv: replies come only from the last 32 states', () => {
   for (let seed = 0; seed < 200; seed++) {
     const ask = start(seed);
     for (let value = 1; value <= 100; value++) ask('seq-kv', { type: 'write', key: 'k', value });
@@ -124,7 +124,7 @@ test('seq-kv: no state is answered from that is older than the last 32', () => {
   }
 });
 
-test('lww-kv: copies differ for a while and then agree', () => {
+test('lww-kv: replicas diverge temporarily, then converge', () => {
   const ask = start();
   for (let value = 1; value <= 20; value++) ask('lww-kv', { type: 'write', key: 'k', value });
   const reads = Array.from({ length: 300 }, () => ask('lww-kv', { type: 'read', key: 'k' }));
@@ -146,7 +146,7 @@ test('lww-kv: the older of two writes may win, and nothing is created by compare
   assert.ok(olderWon > 0 && olderWon < 100, `${olderWon} of 200`);
 });
 
-test('lin-tso: 0, 1, 2 and so on, across all nodes', () => {
+test('lin-tso: timestamps count up from 0 across all nodes', () => {
   const ask = start();
   const stamps = ['n0', 'n1', 'n0'].map((node) => ask('lin-tso', { type: 'ts' }, node)['ts']);
   assert.deepEqual(stamps, [0, 1, 2]);

@@ -24,7 +24,7 @@ function program(content: string | Buffer, mode = 0o755): string {
   return path;
 }
 
-test('the first line of a script, and what is wrong with it', () => {
+test('startup diagnosis explains an invalid shebang line', () => {
   const table: [content: string, fault: RegExp | null][] = [
     ['#!/bin/sh\nexit 0\n', null],
     ['#!/usr/bin/env node\n', null],
@@ -51,7 +51,7 @@ test('the first line of a script, and what is wrong with it', () => {
   }
 });
 
-test('files that are no programs here', (t) => {
+test('startup diagnosis explains files that are not executable on this platform', (t) => {
   const directory = join(store, 'a-directory');
   mkdirSync(directory);
   assert.match(startFaultOf(directory) ?? '', /is not a file/);
@@ -65,7 +65,7 @@ test('files that are no programs here', (t) => {
   assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a program for Windows/);
 });
 
-test('a binary for another processor, and one whose loader is missing', {
+test('startup diagnosis detects a wrong CPU architecture and a missing dynamic loader', {
   skip: process.platform !== 'linux',
 }, () => {
   const copy = join(store, 'node');

@@ -1,4 +1,4 @@
-/** The bench's transactions and logs: nodes that are right are valid, and each fault is found. */
+/** The transaction and kafka workloads: correct nodes pass, and each seeded bug is detected. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -59,23 +59,25 @@ const broken: [what: string, workload: string, manner: string, finds: RegExp][] 
   ['half of a transaction is applied', 'txn-list-append', 'half', /G-single/],
   ['an append to a stale list', 'txn-list-append', 'stale', /G-single|incompatible-order/],
   ['a transaction is applied twice', 'txn-list-append', 'twice', /duplicate-elements/],
-  ['what is said to be aborted is applied', 'txn-list-append', 'aborts', /G1a/],
+  ['an aborted transaction is applied', 'txn-list-append', 'aborts', /G1a/],
   ['reads outside the log', 'txn-rw-register', 'local-reads', /realtime/],
   ['half of a transaction is applied', 'txn-rw-register', 'half', /G-single|cyclic-versions/],
   ['a write to a stale state', 'txn-rw-register', 'stale', /G-single|lost-update/],
-  ['what is said to be aborted is applied', 'txn-rw-register', 'aborts', /G1a/],
+  ['an aborted transaction is applied', 'txn-rw-register', 'aborts', /G1a/],
   ['an offset is given twice', 'kafka', 'offset-twice', /inconsistent-offsets/],
   ['a message is stored twice', 'kafka', 'doubled', /duplicate/],
   ['messages are never shown', 'kafka', 'lost', /lost-write/],
-  ['a poll begins one too late', 'kafka', 'late', /poll-skip-external|lost-write/],
+  ['a poll starts one offset too late', 'kafka', 'late', /poll-skip-external|lost-write/],
   ['a poll is in the wrong order', 'kafka', 'reversed', /poll-nonmonotonic-internal/],
 ];
 
 // The tests mostly wait, so they run concurrently.
-describe('what is broken', { concurrency: 3 }, () => {
+describe('the harness detects seeded bugs in transaction and kafka nodes', {
+  concurrency: 3,
+}, () => {
   for (const [what, workload, manner, finds] of broken) {
     const isUsual = ['txn-list-append half', 'kafka doubled'].includes(`${workload} ${manner}`);
-    deepUnless(isUsual)(`${workload}: it is found that ${what}`, async () => {
+    deepUnless(isUsual)(`${workload}: the checker detects that ${what}`, async () => {
       const latency = manner === 'local-reads' ? ['--latency', '20'] : [];
       const ended = await bench(
         workload,
@@ -107,7 +109,7 @@ deepTest('kafka: a snapshot that is restored without its last messages is detect
   assert.match(ended.stdout, /inconsistent-offsets/);
 });
 
-deepTest('kafka: a commit may go back, unless logs are to be linearizable', async () => {
+deepTest('kafka: a committed offset may decrease unless linearizability is required', async () => {
   const flags = ['--time-limit', '2', '--rate', '400', '--seed', '4'];
   const lax = await bench('kafka', nodeProgram('broken-logs'), flags, ['commit-back']);
   assert.equal(lax.status, 0, lax.stdout);
@@ -119,27 +121,30 @@ deepTest('kafka: a commit may go back, unless logs are to be linearizable', asyn
   assert.match(ended.stdout, finds);
 });
 
-deepTest('weaker models allow more: reads outside the log are serializable', async () => {
-  const ended = await bench(
-    'txn-list-append',
-    nodeProgram('broken-transactions'),
-    [
-      '--time-limit',
-      '3',
-      '--rate',
-      '300',
-      '--latency',
-      '20',
-      '--consistency-models',
-      'serializable',
-    ],
-    ['txn-list-append', 'local-reads'],
-  );
-  assert.equal(ended.status, 0, ended.stdout);
-  assert.match(ended.stdout, /VALID: the history is serializable/);
-});
+deepTest(
+  'transactions whose reads bypass the Raft log pass the weaker serializable model',
+  async () => {
+    const ended = await bench(
+      'txn-list-append',
+      nodeProgram('broken-transactions'),
+      [
+        '--time-limit',
+        '3',
+        '--rate',
+        '300',
+        '--latency',
+        '20',
+        '--consistency-models',
+        'serializable',
+      ],
+      ['txn-list-append', 'local-reads'],
+    );
+    assert.equal(ended.status, 0, ended.stdout);
+    assert.match(ended.stdout, /VALID: the history is serializable/);
+  },
+);
 
-test('a consistency model that nobody knows is refused, and the known ones are named', async () => {
+test('an unknown consistency model is rejected with a list of the known ones', async () => {
   const ended = await bench('txn-list-append', raftwright, ['--consistency-models', 'perfect'], []);
   assert.equal(ended.status, 254);
   assert.match(ended.stderr, /--consistency-models: .*strict-serializable.*not perfect/);

@@ -11,9 +11,9 @@ function line(dest: string, body: object): string {
   return JSON.stringify({ src: 'n1', dest, body });
 }
 
-test('what came instead of the answer', () => {
+test('the explanation of a missing reply describes what the node printed instead', () => {
   const table: [words: Partial<LastWords>, said: RegExp][] = [
-    [{}, /printed nothing to stdout.*flush.*\nIt said nothing on stderr/s],
+    [{}, /printed nothing to stdout.*flush.*\nIt printed nothing to stderr/s],
     [{ stderr: ['no field nodeId'] }, /Its last lines on stderr:\n {2}no field nodeId/],
     [{ unfinished: '{"src"' }, /no newline after it.*\n {2}\{"src"/],
     [
@@ -25,7 +25,7 @@ test('what came instead of the answer', () => {
     [{ stdout: [line('c0', { type: 'init_ok', msg_id: 1 })] }, /in_reply_to must be the number 1/],
     [
       { stdout: [line('n1', { type: 'init_ok', in_reply_to: 1 })] },
-      /its dest is "n1", and c0 had asked/,
+      /its dest is "n1", although the request came from c0/,
     ],
     [{ stdout: [line('n2', { type: 'hello' })] }, /other messages, the last of them:\n {2}\{/],
   ];

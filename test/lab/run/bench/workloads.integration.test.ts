@@ -1,4 +1,4 @@
-/** Runs of all workloads from outside: correct nodes pass, and each planted fault is found. */
+/** End-to-end runs of all workloads: correct nodes pass, and each seeded bug is detected. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import { bench, found, nodeProgram, raftwright, resultsOf, type Shows } from './benching.ts';
 
-/** The workloads whose own nodes and planted faults run without `make deep`. */
+/** The workloads whose own nodes and seeded bugs run without `make deep`. */
 const usual: readonly string[] = ['g-set'];
 
 const base = ['--node-count', '3', '--time-limit', '1.2', '--rate', '100', '--quiet-time', '0.4'];
@@ -30,7 +30,9 @@ const correct: [workload: string, program: string, flags: string[], args: string
   ['g-counter', 'central', [], ['counter', 'local']],
 ];
 
-describe('our own node passes, held to more than is asked', { concurrency: 3 }, () => {
+describe('the raftwright node passes under stronger consistency models than the workloads require', {
+  concurrency: 3,
+}, () => {
   for (const workload of ['echo', 'unique-ids', 'g-set', 'broadcast', 'g-counter', 'pn-counter']) {
     deepUnless(usual.includes(workload))(workload, async () => {
       const isSum = !['echo', 'unique-ids'].includes(workload);
@@ -45,11 +47,11 @@ describe('our own node passes, held to more than is asked', { concurrency: 3 }, 
   }
 });
 
-/** How much quiet nodes need until all have heard everything, depends on the machine. */
+/** Holds once the nodes have converged. The quiet time that this needs depends on the machine. */
 const agrees: Shows = ({ status, stdout }) => status !== 2 && !/(Lost|Wrong sum): /.test(stdout);
 
 // The tests mostly wait, so they run concurrently.
-describe('correct nodes', { concurrency: 3 }, () => {
+describe('the harness accepts correct nodes', { concurrency: 3 }, () => {
   for (const [workload, program, flags, args] of correct) {
     const name = `${workload}: ${[program, ...args].join(' ')} passes with ${flags.join(' ')}`;
     deepUnless(program === 'gossip-set' && args.length === 0)(name, async () => {
@@ -123,11 +125,11 @@ const wrong: [workload: string, program: string, flags: string[], args: string[]
     'plain',
     ['--availability', '0.9'],
     ['misses'],
-    /operations ended ok, .*asked for: 90 %/,
+    /operations succeeded, .*asked for: 90 %/,
   ],
 ];
 
-describe('planted faults', { concurrency: 3 }, () => {
+describe('the harness detects seeded bugs', { concurrency: 3 }, () => {
   for (const [workload, program, flags, args, why] of wrong) {
     const isFirst = wrong.find(([other]) => other === workload)?.[3] === args;
     const name = `${workload}: ${[program, ...args].join(' ')} is caught ${flags.join(' ')}`;
@@ -144,7 +146,7 @@ describe('planted faults', { concurrency: 3 }, () => {
 });
 
 deepTest(
-  'the final phase: faults are over, who was killed is there again, every client reads',
+  'the final phase heals all faults, restarts killed nodes, and reads from every client',
   async () => {
     const ended = await bench(nodeProgram('gossip-set'), [
       ...['-w', 'g-set', '--node-count', '3', '--time-limit', '2', '--rate', '50', '--seed', '5'],
@@ -184,10 +186,10 @@ deepTest('a node that refuses the topology aborts the run', async () => {
   const flags = ['-w', 'broadcast', '--node-count', '2'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['no-topology', 'broadcast']);
   assert.equal(ended.status, 255, ended.stdout);
-  assert.match(ended.stdout, /node n[01] did not answer topology as it must: expected topology_ok/);
+  assert.match(ended.stdout, /node n[01] sent an invalid reply to topology: expected topology_ok/);
 });
 
-deepTest('a node that answers no final read is named', async () => {
+deepTest('the summary names a node that replies to no final read', async () => {
   const isNamed: Shows = ({ stdout }) => stdout.includes('No final read was answered by n1');
   const flags = [...base, '-w', 'g-set'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['silent'], isNamed);
@@ -203,7 +205,7 @@ deepTest('a node that answers no final read is named', async () => {
   assert.match(asLinKv.stderr, /f is "add", not one of read, write, cas/);
 });
 
-test('flags that a workload cannot use are refused, with what it can', () => {
+test('flag values that a workload does not support are rejected with the supported ones', () => {
   const plain = nodeProgram('plain');
   const table: [flags: string[], error: RegExp][] = [
     [['-w', 'queue'], /--workload must be one of lin-kv, echo, unique-ids, g-set, broadcast/],
@@ -227,9 +229,12 @@ test('flags that a workload cannot use are refused, with what it can', () => {
   }
 });
 
-test('lin-kv says what it has decided, and that a compare-and-set may be answered no', async () => {
+test('the lin-kv summary states what was checked, and explains negative replies', async () => {
   const ended = await bench(repositoryFile('bin/lin-kv'), [...base, '--time-limit', '2']);
   assert.equal(ended.status, 0, ended.stdout);
-  assert.match(ended.stdout, /\d+ ok, \d+ answered no, \d+ fail, \d+ info\n.* % answered;/);
+  assert.match(
+    ended.stdout,
+    /\d+ ok, \d+ negative replies, \d+ fail, \d+ info\n.* % served, including/,
+  );
   assert.match(ended.stdout, /VALID: the history is linearizable\./);
 });

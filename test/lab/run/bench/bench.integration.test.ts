@@ -121,7 +121,7 @@ const badLines: [manner: string, fault: RegExp][] = [
 ];
 
 for (const [manner, fault] of badLines) {
-  const name = `one bad line on stdout is reported as what it is: ${manner}`;
+  const name = `an invalid stdout line is reported with its cause: ${manner}`;
   deepUnless(manner === 'garbage')(name, async () => {
     const flags = ['--node-count', '2', '--time-limit', '1.5', '--rate', '100'];
     const ended = await bench(nodeProgram('misbehaved'), flags, [manner], found(fault));

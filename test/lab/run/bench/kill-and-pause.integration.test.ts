@@ -47,7 +47,7 @@ deepTest('synced writes survive a kill, and runs share no data', async () => {
 });
 
 for (const [what, manner] of [
-  ['what it writes only later', 'lazy'],
+  ['its unsynced writes', 'lazy'],
   ['everything', 'forgetful'],
 ] as const) {
   const name = `a broken node is caught: it loses ${what} when it is killed`;

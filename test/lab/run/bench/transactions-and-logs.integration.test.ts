@@ -34,7 +34,7 @@ const sound: [workload: string, claim: RegExp][] = [
 ];
 
 for (const [workload, claim] of sound) {
-  const name = `nodes that are right are not condemned, under partitions: ${workload}`;
+  const name = `correct nodes pass the checker under partitions: ${workload}`;
   deepUnless(workload === 'txn-list-append')(name, async () => {
     const flags = ['--time-limit', '2.5', '--rate', '300', '--seed', '4'];
     const models = workload === 'kafka' ? ['linearizable,contiguous-offsets'] : [];
@@ -55,14 +55,14 @@ for (const [workload, claim] of sound) {
 }
 
 const broken: [what: string, workload: string, manner: string, finds: RegExp][] = [
-  ['reads outside the log', 'txn-list-append', 'local-reads', /G-single-realtime/],
+  ['reads bypass the Raft log', 'txn-list-append', 'local-reads', /G-single-realtime/],
   ['half of a transaction is applied', 'txn-list-append', 'half', /G-single/],
-  ['an append to a stale list', 'txn-list-append', 'stale', /G-single|incompatible-order/],
+  ['an append goes to a stale list', 'txn-list-append', 'stale', /G-single|incompatible-order/],
   ['a transaction is applied twice', 'txn-list-append', 'twice', /duplicate-elements/],
   ['an aborted transaction is applied', 'txn-list-append', 'aborts', /G1a/],
-  ['reads outside the log', 'txn-rw-register', 'local-reads', /realtime/],
+  ['reads bypass the Raft log', 'txn-rw-register', 'local-reads', /realtime/],
   ['half of a transaction is applied', 'txn-rw-register', 'half', /G-single|cyclic-versions/],
-  ['a write to a stale state', 'txn-rw-register', 'stale', /G-single|lost-update/],
+  ['a write goes to a stale state', 'txn-rw-register', 'stale', /G-single|lost-update/],
   ['an aborted transaction is applied', 'txn-rw-register', 'aborts', /G1a/],
   ['an offset is given twice', 'kafka', 'offset-twice', /inconsistent-offsets/],
   ['a message is stored twice', 'kafka', 'doubled', /duplicate/],

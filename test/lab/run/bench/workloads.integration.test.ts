@@ -34,7 +34,7 @@ describe('the raftwright node passes under stronger consistency models than the 
   concurrency: 3,
 }, () => {
   for (const workload of ['echo', 'unique-ids', 'g-set', 'broadcast', 'g-counter', 'pn-counter']) {
-    deepUnless(usual.includes(workload))(workload, async () => {
+    deepUnless(usual.includes(workload))(`raft-node passes ${workload}`, async () => {
       const isSum = !['echo', 'unique-ids'].includes(workload);
       const models = isSum ? ['--consistency-models', 'linearizable'] : [];
       const flags = [...base, '--time-limit', '2', ...partitions, '-w', workload, ...models];

@@ -103,7 +103,7 @@ test(
     await page.close();
     // Nothing is written while this page is open.
     const later = await open(port);
-    await later.until(hasCurve('write'));
+    await later.until(hasCurve('Write latency'));
     await later.close();
   },
 );

@@ -29,15 +29,15 @@ export interface DiagramLimits {
 
 const diagramLimits: DiagramLimits = { messages: 300_000, operations: 100_000 };
 
-/** No moment is farther from 0: some years. */
+/** Timestamps are clamped to this magnitude, about nine years. */
 const maxUs = 2 ** 48;
 
 const maxFaults = 20_000;
 
-/** More lanes than this are no picture. */
+/** More lanes would be unreadable. */
 const maxLanes = 100;
 
-/** Lanes beyond the nodes that the header names, for others that take part: services. */
+/** The maximum number of lanes for services, which the trace header does not list. */
 const maxExtraLanes = 8;
 
 export function diagramData(
@@ -65,7 +65,7 @@ class DiagramBuilder {
   readonly #nodes: NodeStates;
   readonly #operations: Operations;
   readonly #faults = new FaultSpans();
-  /** Nodes may begin before clients do, whose first moment is 0. */
+  /** Negative if nodes started before the clients, which start at time 0. */
   #startUs = 0;
   #endUs = 0;
 
@@ -87,7 +87,7 @@ class DiagramBuilder {
     return this.#lanes.get(name) ?? null;
   }
 
-  /** Clients ask nodes, and have no lane; a service is asked by nodes, and gets one. */
+  /** Classifies unknown endpoints: a sender is a client and gets no lane; a receiver is a service and gets one. */
   #meet(from: string, to: string): void {
     const isFull = this.#lanes.size >= this.#mostLanes;
     if (!this.#lanes.has(from)) this.#clients.add(from);
@@ -136,8 +136,8 @@ class DiagramBuilder {
   #takeFault(atUs: number, event: Extract<TraceEvent, { readonly kind: 'fault' }>): void {
     this.#mark(atUs, 1);
     this.#faults.note(atUs, event);
-    // A process that is killed says nothing itself, and not all say when they are back. A node of a
-    // simulation says it.
+    // A killed process cannot trace its crash, and not every program traces its restart, so both are derived from the
+    // fault. Simulated nodes trace both themselves.
     if (event.fault !== 'kill' || this.#header.source === 'simulation') return;
     for (const name of event.nodes) {
       const lane = this.#laneOf(name);

@@ -61,25 +61,25 @@ function summary({ messages, nodes, startUs, endUs, operations, about }: Diagram
   return `<p class="soft">${facts.map(escapeHtml).join(' · ')}</p>`;
 }
 
-/** A note on the data that the page leaves out, or an empty text. */
+/** A note on the data that the page leaves out, or an empty string. */
 function notice(leftOut: LeftOut): string {
   const parts = [
     leftOut.messages > 0 &&
-      `${count(leftOut.messages, 'message')} (those far from faults, elections and failures, and the earliest, went first; grey stretches show where)`,
+      `${count(leftOut.messages, 'message')} (in the grey intervals; early messages far from any fault, election or failure are omitted first)`,
     leftOut.nodes > 0 && count(leftOut.nodes, 'node'),
     leftOut.operations > 0 && count(leftOut.operations, 'operation'),
     leftOut.spansOfNodes > 0 && `${count(leftOut.spansOfNodes, 'later change')} of roles and terms`,
     leftOut.marks > 0 && count(leftOut.marks, 'later mark'),
     leftOut.faults > 0 && count(leftOut.faults, 'later fault'),
     leftOut.progressUs > 0 &&
-      `steps of logs that are closer together than ${leftOut.progressUs / 1000} ms`,
+      `log index changes that are closer together than ${leftOut.progressUs / 1000} ms`,
   ].filter((part) => part !== false);
   const cut =
     leftOut.contents === 0
       ? ''
       : `<p class="soft">This page shortens ${count(leftOut.contents, 'long value')}.</p>`;
   if (parts.length === 0) return cut;
-  const text = `Too much happened to show it all. Left out: ${parts.join('; ')}.`;
+  const text = `The run is too large to show in full. Omitted: ${parts.join('; ')}.`;
   return `<p class="left-out">${escapeHtml(text)}</p>${cut}`;
 }
 
@@ -90,13 +90,13 @@ function count(number: number, thing: string): string {
 const controls = `<details id="tools" open><summary>Go to, search, filter</summary><div class="controls">
 <fieldset class="jump"><legend>Go to</legend>
 <select id="jump" aria-label="Kind of event"></select>
-<button type="button" id="first" title="the first (Shift+N)">first</button>
-<button type="button" id="previous" title="the one before (P)" aria-label="Previous">◀</button>
-<button type="button" id="next" title="the next (N)" aria-label="Next">▶</button>
-<form id="go"><select id="go-kind" aria-label="What to go to">
+<button type="button" id="first" title="first event (Shift+N)">first</button>
+<button type="button" id="previous" title="previous event (P)" aria-label="Previous">◀</button>
+<button type="button" id="next" title="next event (N)" aria-label="Next">▶</button>
+<form id="go"><select id="go-kind" aria-label="Kind of target">
 <option value="ms">time, ms</option><option value="index">log index</option>
 <option value="operation">operation</option><option value="term">term</option></select>
-<input id="go-value" inputmode="decimal" size="7" aria-label="Which" autocomplete="off">
+<input id="go-value" inputmode="decimal" size="7" aria-label="Target value" autocomplete="off">
 <button type="submit">go</button></form></fieldset>
 <fieldset><legend>Show only</legend>
 <select id="term" aria-label="Term"></select>
@@ -109,11 +109,11 @@ const controls = `<details id="tools" open><summary>Go to, search, filter</summa
 
 const drawing = `<div class="drawing">
 <div class="pictures">
-<canvas id="overview" aria-label="The whole run; the frame is what is seen below" role="img"></canvas>
-<div class="zoom"><button type="button" id="closer" aria-label="Closer" title="closer (+)">+</button>
-<button type="button" id="farther" aria-label="Farther" title="farther (−)">−</button>
+<canvas id="overview" aria-label="The whole run; the frame marks the range shown below" role="img"></canvas>
+<div class="zoom"><button type="button" id="closer" aria-label="Zoom in" title="zoom in (+)">+</button>
+<button type="button" id="farther" aria-label="Zoom out" title="zoom out (−)">−</button>
 <button type="button" id="all" title="the whole run (0)">all</button>
-<label title="what may have led to what is selected, and what it may have led to"><input type="checkbox" id="cone" checked> cause and effect</label>
+<label title="shade the causal past and future of the selection"><input type="checkbox" id="cone" checked> cause and effect</label>
 <output id="seen" class="soft"></output></div>
 <canvas id="plot" tabindex="0" role="application" aria-roledescription="space-time diagram" aria-label="Messages between nodes over time" aria-describedby="help"></canvas>
 <div class="legend">
@@ -124,18 +124,18 @@ const drawing = `<div class="drawing">
 <span><i class="hatched" style="--h:var(--down)"></i>down</span>
 <span><i class="hatched" style="--h:var(--pause)"></i>paused</span>
 <span><i style="background:var(--partition)"></i>partition</span>
-<span><i class="bar" style="background:var(--ok)"></i>operation: answered</span>
+<span><i class="bar" style="background:var(--ok)"></i>operation: served</span>
 <span><i class="bar" style="background:var(--fail)"></i>failed</span>
 <span><i class="bar" style="background:var(--info)"></i>unknown</span>
 <span><b class="cross">×</b> lost message, crash</span>
 <span><b class="commit">▾</b> commit index</span>
 </div>
-<p class="soft" id="help">Drag to pan, wheel or pinch to zoom, click to select. Keys: ← → pan, + − zoom, Home End, 0 the whole run, N P next and previous of the chosen kind, Enter the message nearest to the middle, A C its answer and its cause, Esc nothing selected.</p>
+<p class="soft" id="help">Drag to pan, wheel or pinch to zoom, click to select. Keys: ← → pan, + − zoom, Home/End go to the start/end, 0 shows the whole run, N/P go to the next/previous event of the chosen kind, Enter selects the message nearest to the centre, A selects its response, C selects its cause, Esc clears the selection.</p>
 <p class="sr" id="status" aria-live="polite"></p>
 </div>
-<aside id="detail" aria-label="What is selected"></aside>
+<aside id="detail" aria-label="Selection details"></aside>
 </div>`;
 
-const table = `<h2>Around this moment</h2>
-<div class="scroll tall"><table class="events"><thead><tr><th>time</th><th>where</th><th>what</th></tr></thead>
+const table = `<h2>Events around this moment</h2>
+<div class="scroll tall"><table class="events"><thead><tr><th>time</th><th>node</th><th>event</th></tr></thead>
 <tbody id="events"></tbody></table></div>`;

@@ -25,7 +25,10 @@ export class FaultSpans {
     if (!isMoment) this.#open.add(span);
   }
 
-  /** A network has one partition at a time; other faults are of nodes, each of its own. */
+  /**
+   * Ends the active faults that an event supersedes. Only one partition is active at a time; other faults are matched
+   * by node.
+   */
   #endFor(at: number, { fault, nodes }: FaultTraceEvent): void {
     for (const span of this.#open) {
       const { fault: kind, nodes: hit } = span.event;

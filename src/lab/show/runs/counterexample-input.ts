@@ -25,10 +25,10 @@ import type {
 import type { Link } from '../pages/report/input.ts';
 import { nodeAskedBy } from './report-input.ts';
 
-/** The most keys that are shown; the others are only counted. */
+/** The maximum number of keys shown; the others are only counted. */
 const maxKeys = 10;
 
-/** The most operations of a part that are shown: the last ones, if it cannot be shrunk. */
+/** The maximum number of operations shown per key. A longer counterexample shows only its last ones. */
 const maxShown = 40;
 
 export interface CounterexampleSource {
@@ -150,7 +150,7 @@ function describePart(
   if (all.length === shown.size && all.every((it) => shown.has(it))) return [];
   const held = all.length <= 8 ? all.join(' or ') : `one of ${all.length} values`;
   return [
-    `That is by what is shown here. By all operations on this key the register can only have held ${held}, and that is not it either.`,
+    `The explanation above considers only the operations shown. Given all operations on this key, the register can only have held ${held}, which does not explain the result either.`,
   ];
 }
 
@@ -163,29 +163,29 @@ function describeLeftOut(
   const all = leftOut + history.operations.length;
   if (leftOut > 0) {
     lines.push(
-      `${leftOut} of ${all} operations on this key are left out: what came later, failed, only looked, or was seen by nobody. What is shown contradicts itself, whatever they did.`,
+      `${leftOut} of ${all} operations on this key are left out because they came later, failed, only read, or were never observed. The contradiction does not depend on them.`,
     );
   }
   if (overwrites !== null) {
     lines.push(
-      `So is what was done before ${showOperation(overwrites)} of process ${overwrites.process}: that write ended ok, and overwrote it.`,
+      `Operations before ${showOperation(overwrites)} of process ${overwrites.process} are also left out, because that write succeeded and overwrote their effects.`,
     );
   }
   if (loosened.size > 0) {
     const what = loosened.size === 1 ? 'One operation' : `${loosened.size} operations`;
     lines.push(
-      `${what} that ended ok while others ran ${loosened.size === 1 ? 'counts' : 'count'} here only as one that may have happened: that is less than is known, and enough.`,
+      `${what} that succeeded concurrently with others ${loosened.size === 1 ? 'is' : 'are'} treated here as having an unknown outcome. The contradiction holds even under this weaker assumption.`,
     );
   }
-  if (hidden > 0) lines.push(`${hidden} more operations of this part are not shown.`);
+  if (hidden > 0) lines.push(`${hidden} more operations of this counterexample are not shown.`);
   if (!isMinimal && hidden === 0 && leftOut > 0) {
-    lines.push('It may be that still more could be left out: the search for it was cut short.');
+    lines.push('This counterexample may not be minimal, because minimization stopped early.');
   }
   if (refused.length > 0) {
     const some = refused.slice(0, 3).map((it) => `${showOperation(it)} of process ${it.process}`);
     const more = refused.length > some.length ? `, and ${refused.length - some.length} more` : '';
     lines.push(
-      `Refused, and so not shown, but it would have brought about what was seen: ${some.join(', ')}${more}.`,
+      `Operations that would explain the result, but were reported as failed and are not shown: ${some.join(', ')}${more}.`,
     );
   }
   return lines;

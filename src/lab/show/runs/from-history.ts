@@ -11,8 +11,8 @@ import { isolatedBy } from '../../ground/network/reach.ts';
 
 const words: { readonly [C in Exclude<Condition, 'up'>]: string } = {
   paused: 'paused',
-  down: 'killed, and not started again yet',
-  starting: 'started again, has not answered init yet',
+  down: 'killed, and not restarted yet',
+  starting: 'restarted, has not answered init yet',
 };
 
 export function faultsIn(events: readonly HistoryEvent[], durationMs: number): Fault[] {
@@ -34,7 +34,7 @@ export function lanesOf(
   });
 }
 
-/** By node, in order. */
+/** The intervals in which each node was down, starting, paused or cut off, sorted by start time. */
 export function conditionsIn(
   events: readonly HistoryEvent[],
   nodes: readonly string[],
@@ -94,6 +94,6 @@ function conditionsOf(
 function whomItHears(node: string, nodes: readonly string[], { grudge }: Situation): string {
   const others = nodes.filter((other) => other !== node);
   const heard = others.filter((other) => !grudge.get(node)?.has(other));
-  if (heard.length === others.length) return 'cut off: is not heard by a majority';
+  if (heard.length === others.length) return 'cut off: its messages do not reach a majority';
   return `cut off: hears ${heard.length === 0 ? 'nobody' : `${heard.join(' ')} only`}`;
 }

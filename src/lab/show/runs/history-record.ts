@@ -1,6 +1,4 @@
-/**
- * Creates the record of a run from a history that includes its faults: of the bench or Maelstrom.
- */
+/** Creates a run's record from a history that includes faults, as the test harness and Maelstrom write it. */
 
 import { type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
 import { TraceReading } from '../pages/report/from-trace.ts';

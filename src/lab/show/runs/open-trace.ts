@@ -1,4 +1,4 @@
-/** Opens all traces of a bench run as one. */
+/** Opens and merges all traces of a test harness run. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import {
 import type { RunTrace } from './run-record.ts';
 
 /**
- * Null when there is none. Lines are read on demand, and again for each iteration.
+ * Returns null if the run has no trace. Lines are read on demand, and again for each iteration.
  *
  * @throws TraceFault with file and line when a trace is broken; iterating may throw it, too
  */

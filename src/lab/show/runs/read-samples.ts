@@ -1,4 +1,4 @@
-/** Reads the samples that nodes have left among the results of a run. */
+/** Reads the metric samples that nodes wrote to a run's results directory. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ export function readSamples(
   if ([...byNode.values()].every(({ length }) => length === 0)) byNode.clear();
   else if (zeroMs === null) {
     problems.push(
-      'The metrics of nodes are not shown: the run does not tell when its history began.',
+      'The metrics of nodes are not shown: the run did not record when its history began.',
     );
   }
   return { byNode, zeroMs, problems };
@@ -58,7 +58,7 @@ function samplesOf(directory: string, node: string, problems: string[]): NodeSam
   if (lines.length === 0) problems.push(`The metrics of ${node} are missing: ${name} is empty`);
   if (skipped > 0) {
     problems.push(
-      `Skipped ${plural(skipped, 'line')} of ${name}: incomplete, out of order, or no sample of ${node}.`,
+      `Skipped ${plural(skipped, 'line')} of ${name}: incomplete, out of order, or not a sample of ${node}.`,
     );
   }
   return samples;

@@ -68,7 +68,7 @@ function operationsOf({ operations, nodes }: RunRecord): ReportOperation[] {
     .sort((a, b) => a.startMs - b.startMs);
 }
 
-/** Clients are assigned to nodes in turn, also after an operation with an unknown end. */
+/** The node that a client process uses. Assignment is round-robin, also for new processes after an unknown outcome. */
 export function nodeAskedBy(process: number, nodes: readonly string[]): string {
   return nodes[process % nodes.length] ?? '';
 }
@@ -81,7 +81,7 @@ function describeValue({ f, type, value }: RunRecord['operations'][number]): str
   return show(value);
 }
 
-/** Texts are shown without quotes. */
+/** Strings are shown without quotes. */
 function showText(value: Json): string {
   return typeof value === 'string' ? value : show(value);
 }
@@ -102,5 +102,5 @@ function openOperations({ statistics, operations }: RunRecord): string[] {
   const open = statistics.all.invoked - operations.length;
   if (open <= 0) return [];
   const what = open === 1 ? '1 operation has' : `${open} operations have`;
-  return [`${what} no latency and no dot: the record ends before they did.`];
+  return [`${what} no recorded completion, and therefore no latency to plot.`];
 }

@@ -1,4 +1,4 @@
-/** The data of a run for its pages, from the bench, a simulation, or Maelstrom. */
+/** The data of a run for its pages, from the test harness, a simulation, or Maelstrom. */
 
 import type { Json } from '../../../machine/json.ts';
 import type { ConditionSpan, Fault, RoleSpan } from '../../../observe/pages/timeline.ts';
@@ -18,7 +18,7 @@ import type { TracedCluster } from './traced-cluster.ts';
 export interface RunRecord {
   readonly title: string;
   readonly verdict: 'valid' | 'invalid' | 'unknown';
-  /** The word for a valid run. */
+  /** The label of a valid verdict, such as "linearizable". */
   readonly validWord: string;
   readonly reasons: readonly string[];
   /** Warnings to show whatever the verdict is. */
@@ -26,12 +26,12 @@ export interface RunRecord {
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** Empty when the nodes are not known. */
   readonly nodes: readonly string[];
-  /** Clients ask any node, so that it is not known which one has answered. Default: each asks one. */
+  /** Whether clients switch nodes, so that the serving node is unknown. By default, each client uses one node. */
   readonly hasRoamingClients?: boolean;
   readonly durationMs: number;
   /** The events of clients in order; events of the nemesis may be among them. */
   readonly events: readonly HistoryEvent[];
-  /** All operations that have ended. Where possible, with whether they could have been answered. */
+  /** All completed operations, marked as servable or not where that is known. */
   readonly operations: readonly (CompletedOperation & Partial<JudgedOperation>)[];
   /** `messages` is null when messages were not counted. */
   readonly statistics: Omit<Statistics, 'messages'> & {
@@ -42,7 +42,7 @@ export interface RunRecord {
     } | null;
   };
   readonly bound: AvailabilityBound | null;
-  /** The figures of the workload's checker, by name. */
+  /** The statistics of the workload's checker, by name. */
   readonly figures: { readonly [name: string]: Json };
   /** Whether the workload's guarantees allow a node to answer without asking others. */
   readonly answersAlone: AnswersAlone;

@@ -15,7 +15,7 @@ export class TraceHistory {
   readonly #processes = new Map<string, number>();
 
   /**
-   * @param nodes as many clients come first that only send `init`
+   * @param nodes the cluster's nodes; the first `nodes.length` client IDs are used only for `init`
    * @param concurrency the number of clients
    * @param functions the operations to include
    */
@@ -47,7 +47,7 @@ export class TraceHistory {
       const { process, f, key } = open.asked;
       const { type } = event;
       const value = type === 'ok' ? (event.value as Json) : open.asked.value;
-      // After an operation with an unknown end, the client continues as another process.
+      // After an operation with an unknown outcome, the client continues as another process.
       if (type === 'info') this.#processes.set(open.client, process + this.#concurrency);
       const phase = open.asked.final === undefined ? {} : { final: open.asked.final };
       const completion = { time, process, type, f, key, value, ...phase };

@@ -85,7 +85,7 @@ function inputOf(those: readonly HistoryEvent[] = events): CounterexampleInput {
   return input;
 }
 
-test('the part of a bad key: an order of what can be explained, and what cannot follow', () => {
+test('a counterexample contains a partial linearization and the impossible operation', () => {
   const { keys, summary, moreKeys } = inputOf();
   assert.equal(summary, 'Not linearizable: 2 of 3 keys, 8 operations.');
   assert.deepEqual([keys.map(({ key }) => key), moreKeys], [['0', '1'], 0]);
@@ -109,12 +109,12 @@ test('the part of a bad key: an order of what can be explained, and what cannot 
   assert.match(first?.leftOut.join(' ') ?? '', /2 of 5 operations on this key are left out/);
   assert.match(
     first?.leftOut.join(' ') ?? '',
-    /By all operations on this key the register can only have held 4, and that is not it either/,
+    /Given all operations on this key, the register can only have held 4, which does not explain the result either/,
   );
   assert.match(first?.leftOut.join(' ') ?? '', /before write 2 of process 0/);
 });
 
-test('a good history has none, and a bad one has at most ten keys', () => {
+test('a valid history has no counterexample, and an invalid one shows at most ten keys', () => {
   const fine = historyOf([
     [0, 'invoke', 'write', 0, 1],
     [0, 'ok', 'write', 0, 1],
@@ -133,7 +133,7 @@ test('a good history has none, and a bad one has at most ten keys', () => {
   assert.match(renderCounterexample(inputOf(bad)), /5 more keys not linearizable/);
 });
 
-test('the page says why in words, numbers the order, and leads to the diagram', () => {
+test('the counterexample page explains the violation, lists the order, and links to the diagram', () => {
   const html = renderCounterexample(inputOf());
   assert.match(html, /lin-kv &lt;1&gt;/);
   assert.match(html, /It returned 1; when it completed, the register can only have held 2\./);
@@ -141,13 +141,13 @@ test('the page says why in words, numbers the order, and leads to the diagram', 
   assert.match(html, /href="diagram\.html#ms=8\.0&amp;operation=4"/);
   assert.match(
     html,
-    /After <b>write 1<\/b>, <b>write 2<\/b> the register holds 2; next would have to be <b>read 1<\/b>/,
+    /After <b>write 1<\/b>, <b>write 2<\/b> the register holds 2; the next operation would have to be <b>read 1<\/b>/,
   );
   assert.match(html, /<a href="report.html">report<\/a>/);
 });
 
 deepTest(
-  'in a browser: bars with tips and links, the fragment leads to a key, nothing sticks out',
+  'the counterexample page shows tooltips, scrolls to the key in the URL, and does not overflow',
   {
     skip: withoutChromium,
   },
@@ -177,7 +177,7 @@ deepTest(
       const tip = await page.evaluate<string>('document.querySelector(".tip").textContent');
       assert.match(
         tip,
-        /^process 2 asks n2: read 1\nfrom 0.008 s to 0.009 s\ncannot have happened$/,
+        /^process 2 via n2: read 1\nfrom 0.008 s to 0.009 s\ncannot have happened$/,
       );
       assert.equal(await page.evaluate('document.querySelectorAll(".bar.impossible").length'), 2);
       assert.equal(await page.evaluate('document.querySelectorAll("section .place").length'), 3);

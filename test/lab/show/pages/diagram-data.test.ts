@@ -36,7 +36,7 @@ function modelOf(
   changes: Partial<TraceHeader> = {},
 ): Model {
   const data = diagramData({ ...header, ...changes }, events, limits);
-  // As it comes out of the page.
+  // Round-trip through JSON, as embedding in the page does.
   return new Model(JSON.parse(JSON.stringify(data)));
 }
 
@@ -67,7 +67,7 @@ function arrows(model: Model): string[] {
   });
 }
 
-test('a column gives back its integers, whatever their size and sign', () => {
+test('column encoding round-trips integers of any size and sign, and rejects invalid input', () => {
   const columns = [[], [0], [5, 5, 5, 4, 1000, -7], [2 ** 50, -(2 ** 50), 0, 2 ** 31, 2 ** 32]];
   for (const values of columns) {
     const text = encodeColumn(values);
@@ -75,13 +75,13 @@ test('a column gives back its integers, whatever their size and sign', () => {
     assert.deepEqual([...decodeColumn(text, values.length)], values);
   }
   assert.equal(encodeColumn([0, 0, 1, 1, 2]), 'AACAC', 'a small step takes one character');
-  assert.throws(() => encodeColumn([0.5]), /not for a column: 0.5/);
-  assert.throws(() => decodeColumn('AA', 3), /ends or errs/);
-  assert.throws(() => decodeColumn('AAA', 2), /goes on/);
-  assert.throws(() => decodeColumn('A!', 2), /ends or errs/);
+  assert.throws(() => encodeColumn([0.5]), /must be an integer within ±2\^50: 0.5/);
+  assert.throws(() => decodeColumn('AA', 3), /truncated or invalid/);
+  assert.throws(() => decodeColumn('AAA', 2), /trailing data/);
+  assert.throws(() => decodeColumn('A!', 2), /truncated or invalid/);
 });
 
-test('a message is an arrow from where and when it was sent to where and when it was received', () => {
+test('the diagram draws a message as an arrow from its send event to its receive event', () => {
   const model = modelOf([
     send(1, 0, 'n1', 'n2', { type: 'heartbeatRequest', term: 3 }),
     send(1.5, 1, 'n2', 'n3', { type: 'voteRequest', term: 4 }),
@@ -95,7 +95,7 @@ test('a message is an arrow from where and when it was sent to where and when it
   assert.deepEqual([...model.messages.term], [3, 4]);
 });
 
-test('a lost message ends where it was lost; of one that is on its way no end is known', () => {
+test('the arrow of a lost message ends at the loss, and that of an in-flight message has no end', () => {
   const model = modelOf([
     send(1, 0, 'n1', 'n2', { type: 'a' }),
     send(1, 1, 'n1', 'n3', { type: 'b' }),
@@ -105,7 +105,7 @@ test('a lost message ends where it was lost; of one that is on its way no end is
   assert.deepEqual(arrows(model), ['n1>n2 a 1..2 lost', 'n1>n3 b 1..1 inFlight']);
 });
 
-test('a message that is received twice is two arrows from one moment', () => {
+test('a duplicated message becomes two arrows with the same send time', () => {
   const model = modelOf([
     send(1, 0, 'n1', 'n2', { type: 'a', term: 5 }),
     receive(2, 0),
@@ -116,7 +116,7 @@ test('a message that is received twice is two arrows from one moment', () => {
   assert.equal(model.messages.packet[0], model.messages.packet[1]);
 });
 
-test('a bundle is its messages, and a relayed message is what it carries, for its origin', () => {
+test('the diagram splits bundles, and unwraps relayed messages while keeping their origin', () => {
   const inner = { type: 'voteRequest', term: 7 };
   const relay = { type: 'relay', origin: 'n3', number: 9, path: [], message: inner };
   const parts = [{ type: 'appendResponse', term: 7, result: { kind: 'accepted' } }, relay];
@@ -132,7 +132,7 @@ test('a bundle is its messages, and a relayed message is what it carries, for it
   assert.equal(model.field(0, 'result', 'kind'), 'accepted');
 });
 
-test('contents come back as they were, whatever they are', () => {
+test('the diagram encoding round-trips arbitrary message bodies', () => {
   const bodies: { readonly type: string; readonly [field: string]: unknown }[] = [
     { type: 'x', a: 1, b: null, c: 'text', d: [1, { e: 2 }], f: { g: { h: { i: 1 } } }, j: {} },
     { type: 'x', a: -5, b: 1.5, c: false, d: [], f: 0, j: 2 ** 53 },
@@ -147,7 +147,7 @@ test('contents come back as they were, whatever they are', () => {
   assert.deepEqual(model.field(0, 'f', 'g', 'h'), { i: 1 });
 });
 
-test('a type whose fields have ever other names keeps its name, its numbers and its contents', () => {
+test('the diagram encoding preserves messages with dynamic field names', () => {
   const bodies = Array.from({ length: 100 }, (_, at) => {
     const heard = { [`n${at}`]: [], [`m${at}`]: at };
     return { type: 'survey', term: at, heard, ...(at < 60 ? {} : { [`own${at}`]: 1 }) };
@@ -161,7 +161,7 @@ test('a type whose fields have ever other names keeps its name, its numbers and 
   assert.equal(model.messages.term[59], 59);
 });
 
-test('a trace from anywhere is drawn as far as it makes sense', () => {
+test('the diagram tolerates malformed events and extreme values in a trace', () => {
   const huge = Number.MAX_SAFE_INTEGER;
   const model = modelOf([
     drain(1, 'n1', [{ kind: 'send' }, { kind: 'persist', token: 1 }, { kind: 'roleChange' }]),
@@ -177,7 +177,7 @@ test('a trace from anywhere is drawn as far as it makes sense', () => {
   assert.ok(model.endMs > 1e11);
 });
 
-test('of a hundred nodes and more the first have lanes, and the page says so', () => {
+test('the diagram shows the first 100 nodes, and counts the omitted ones', () => {
   const nodes = Array.from({ length: 130 }, (_, at) => `n${at}`);
   const model = modelOf([send(1, 0, 'n99', 'n2', { type: 'a' })], undefined, { nodes });
   assert.equal(model.nodes.length, 100);
@@ -185,14 +185,14 @@ test('of a hundred nodes and more the first have lanes, and the page says so', (
   assert.deepEqual(arrows(model), ['n99>n2 a 1..1 inFlight']);
 });
 
-test('text that is too long is cut, and the page says of how many', () => {
+test('the diagram truncates long values, and counts them', () => {
   const data = diagramData(header, [send(1, 0, 'n1', 'n2', { type: 'a', text: 'x'.repeat(9000) })]);
   assert.equal(data.leftOut.contents, 1);
   const model = new Model(data);
   assert.match(String(model.contents(0)['text']), /^"x{3999}… \(9002 characters in all\)$/);
 });
 
-test('clients have no lane, and services that nodes ask have one', () => {
+test('the diagram has lanes for services, but not for clients', () => {
   const model = modelOf([
     send(1, 0, 'c7', 'n1', { type: 'read' }),
     send(2, 1, 'n1', 'c7', { type: 'read_ok' }),
@@ -219,7 +219,7 @@ test('clients have no lane, and services that nodes ask have one', () => {
   assert.equal(model.operations[0]?.outcome, 'open');
 });
 
-test('without a network, messages are matched by what they say, in order', () => {
+test('without network events, sends and receives are matched by content in FIFO order', () => {
   const beat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1, round: 1 };
   const other = { ...beat, round: 2 };
   const input = (message: object) => ({ kind: 'receive', message });
@@ -227,7 +227,7 @@ test('without a network, messages are matched by what they say, in order', () =>
     drain(1, 'n1', [{ kind: 'send', message: beat }]),
     drain(2, 'n1', [{ kind: 'send', message: beat }]),
     drain(3, 'n1', [{ kind: 'send', message: other }]),
-    // The order of fields says nothing.
+    // Field order must not matter.
     step(4, 'n2', input({ round: 2, term: 1, to: 'n2', from: 'n1', kind: 'heartbeatRequest' })),
     step(5, 'n2', input(beat)),
     step(6, 'n2', input(beat)),
@@ -241,7 +241,7 @@ test('without a network, messages are matched by what they say, in order', () =>
   ]);
 });
 
-test('what waits for its write leaves when that is durable, and never after a crash', () => {
+test('a message that waits for a write is drawn as sent once the write is durable, and not after a crash', () => {
   const vote = { kind: 'voteResponse', from: 'n2', to: 'n1', term: 1, granted: true };
   const model = modelOf([
     drain(1, 'n2', [{ kind: 'persist', token: 1, messages: [vote] }]),
@@ -254,7 +254,7 @@ test('what waits for its write leaves when that is durable, and never after a cr
   assert.deepEqual(arrows(model), ['n2>n1 voteResponse 3..7 received']);
 });
 
-test('where one node alone has told, its messages have one known end', () => {
+test('in the trace of a single node, each arrow has only one known end', () => {
   const beat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1 };
   const model = modelOf([
     drain(1, 'n1', [{ kind: 'send', message: beat }]),
@@ -267,7 +267,7 @@ test('where one node alone has told, its messages have one known end', () => {
   ]);
 });
 
-test('what the network has told is not told again by the nodes', () => {
+test('a message traced by both the network and the nodes is drawn once', () => {
   const message = { kind: 'timeoutNow', from: 'n1', to: 'n2', term: 1 };
   const model = modelOf([
     drain(1, 'n1', [{ kind: 'send', message }]),
@@ -278,7 +278,7 @@ test('what the network has told is not told again by the nodes', () => {
   assert.deepEqual(arrows(model), ['n1>n2 timeoutNow 1..2 received']);
 });
 
-test('a node is one thing after the other, through a crash and a restart', () => {
+test('a diagram lane follows the role of its node through a crash, a restart and a halt', () => {
   const change = { kind: 'roleChange', role: 'candidate', term: 2, leader: null };
   const model = modelOf([
     { timeMs: 0, kind: 'start', node: 'n1', state: state(), core: null },
@@ -326,7 +326,7 @@ test('a node is one thing after the other, through a crash and a restart', () =>
   );
 });
 
-test('a process that was killed is down until it is back, whether it says so or not', () => {
+test('a killed node is shown as down until its restart, even if it writes no trace', () => {
   const kill = (timeMs: number, phase: 'begin' | 'end'): TraceEvent => {
     return { timeMs, kind: 'fault', fault: 'kill', phase, nodes: ['n1', 'n2'], text: 'n1 n2' };
   };
@@ -351,7 +351,7 @@ test('a process that was killed is down until it is back, whether it says so or 
   ]);
 });
 
-test('a fault lasts until it is ended, until the next of its kind, or as long as the run', () => {
+test('a fault band lasts until its end event, the next fault of its kind, or the end of the run', () => {
   const fault = (
     timeMs: number,
     kind: string,
@@ -381,7 +381,7 @@ test('a fault lasts until it is ended, until the next of its kind, or as long as
   );
 });
 
-test('a node that is killed while it is paused does not come back paused', () => {
+test('killing a paused node ends its pause in the diagram', () => {
   const fault = (timeMs: number, kind: string, phase: 'begin' | 'end', nodes: string[]) =>
     ({ timeMs, kind: 'fault', fault: kind, phase, nodes, text: '' }) as TraceEvent;
   const model = modelOf([
@@ -401,7 +401,7 @@ test('a node that is killed while it is paused does not come back paused', () =>
   );
 });
 
-test('times have as many digits as matter', () => {
+test('the diagram formats times with a precision that suits the value or range', () => {
   assert.equal(moment(9956.29), '9.956290 s');
   assert.equal(moment(2500), '2.500 s');
   assert.equal(moment(-1152.225), '−1.152225 s');
@@ -411,7 +411,7 @@ test('times have as many digits as matter', () => {
   assert.equal(stretch(-0.001, 14_000), '0.0 s – 14.0 s (14.0 s)');
 });
 
-test('how far a log was can be asked for any moment', () => {
+test('progressAt finds the log indexes of a node at any time', () => {
   const at = (timeMs: number, lastIndex: number, commitIndex: number) =>
     step(timeMs, 'n2', { kind: 'tick' }, { lastIndex, commitIndex });
   const model = modelOf([at(1, 5, 2), at(2, 5, 2), at(3, 6, 2), at(4, 4, 4)]);
@@ -420,7 +420,7 @@ test('how far a log was can be asked for any moment', () => {
   assert.equal(model.progress[1]?.lastIndex[model.progressAt(1, 3.5)], 6);
 });
 
-test('how far its log is, is not known of a node that tells only its roles', () => {
+test('log indexes are unknown for a node that traces only its roles', () => {
   const role = { role: 'follower', term: 1, leader: 'n2', reason: 'leaderFound' };
   const model = modelOf([
     { timeMs: 0, kind: 'start', node: 'n1', state: state(), core: null },
@@ -429,7 +429,7 @@ test('how far its log is, is not known of a node that tells only its roles', () 
   assert.equal(model.progressAt(0, 6), -1);
 });
 
-test('when there is too much, what is near faults and failures stays, and then the end', () => {
+test('over its message limit, the diagram keeps the messages near failures and at the end of the run', () => {
   const messages = 4000;
   const events: TraceEvent[] = [];
   for (let id = 0; id < messages; id++) {
@@ -451,7 +451,7 @@ test('when there is too much, what is near faults and failures stays, and then t
   assert.ok(isLeftOut(20_000) && !isLeftOut(10_000) && !isLeftOut(39_990), 'the page says where');
 });
 
-test('what was on its way at some time is found among the messages, whenever it was sent', () => {
+test('TimeIndex finds the messages in flight during a range, including those sent long before', () => {
   const events: TraceEvent[] = [send(0, 0, 'n1', 'n2', { type: 'appendRequest' })];
   for (let id = 1; id < 1000; id++) {
     events.push(send(id, id, 'n1', 'n3', { type: 'appendRequest' }), receive(id + 0.5, id));
@@ -469,7 +469,7 @@ test('what was on its way at some time is found among the messages, whenever it 
   assert.equal(few.length, 3);
 });
 
-test('a filter lets through what is of its groups, nodes, term and fate, and matches', () => {
+test('the diagram filters messages by group, node, term, loss and search match', () => {
   const model = modelOf([
     send(1, 0, 'n1', 'n2', { type: 'voteRequest', term: 1 }),
     send(2, 1, 'n1', 'n3', { type: 'appendRequest', term: 2 }),
@@ -488,7 +488,7 @@ test('a filter lets through what is of its groups, nodes, term and fate, and mat
   assert.deepEqual(shown({ matches: Uint8Array.of(0, 1, 0) }), [1]);
 });
 
-test('messages of other programs belong to groups by their names', () => {
+test('the diagram groups the message types of other node programs by name', () => {
   const nameOf = (type: string) => groups[groupOf(type)]?.name;
   assert.equal(nameOf('request_vote'), 'vote');
   assert.equal(nameOf('request_vote_res'), 'vote');
@@ -511,24 +511,24 @@ const election: readonly TraceEvent[] = [
   receive(22, 4),
 ];
 
-test('a message has an answer, a cause, and a chain of causes back to a timer', () => {
+test('the diagram finds the response, the cause and the causal chain of a message', () => {
   const model = modelOf(election);
   assert.equal(answerOf(model, 0), 2);
-  assert.equal(answerOf(model, 1), null, 'what is lost is not answered');
-  assert.equal(answerOf(model, 3), 4, 'by what it repeats');
-  assert.equal(causeOf(model, 3), 2, 'what was received at the same moment');
+  assert.equal(answerOf(model, 1), null, 'a lost request has no response');
+  assert.equal(answerOf(model, 3), 4, 'matched by the echoed round');
+  assert.equal(causeOf(model, 3), 2, 'the message received at the time of sending');
   assert.equal(causeOf(model, 0), null, 'a timer');
   assert.deepEqual([...chainOf(model, 4)].sort(), [0, 2, 3, 4]);
 });
 
-test('a cone has what may have led to a moment, and what it may have led to', () => {
+test('coneOf computes the causal past and future of an event', () => {
   const model = modelOf(election);
   const cone = coneOf(model, { node: 0, atMs: 15 }, { node: 0, atMs: 15 });
   assert.deepEqual([...cone.pastMs], [15, 13, Number.NEGATIVE_INFINITY]);
   assert.deepEqual([...cone.futureMs], [15, Number.POSITIVE_INFINITY, 17]);
 });
 
-test('things at the same time get rows of their own, as long as there are rows', () => {
+test('overlapping intervals get separate rows, up to the row limit', () => {
   const at = (fromMs: number, toMs: number) => ({ fromMs, toMs });
   assert.deepEqual(
     [...rowsOf([at(0, 5), at(1, 3), at(3, 4), at(4, 6), at(5, 9)], 2)],
@@ -536,7 +536,7 @@ test('things at the same time get rows of their own, as long as there are rows',
   );
 });
 
-test('an address names a moment, an operation, a node, and comes back the same', () => {
+test('the URL fragment of the diagram round-trips time, operation and node, and ignores invalid values', () => {
   const place = readFragment('#ms=12345.6&operation=17&node=n1');
   assert.deepEqual(place, {
     ms: 12345.6,
@@ -551,7 +551,7 @@ test('an address names a moment, an operation, a node, and comes back the same',
   assert.equal(readFragment('#operation=-1').operation, null);
 });
 
-deepTest('a hundred thousand messages take a few bytes each', () => {
+deepTest('the diagram encodes 100,000 messages in under 40 bytes each', () => {
   const data = diagramData(generatedHeader, generatedEvents(100_000));
   assert.ok(data.messages.count >= 100_000);
   const bytes = JSON.stringify(data).length / data.messages.count;

@@ -1,4 +1,4 @@
-/** The space-time diagram in a real browser, with more messages than anybody could draw at once. */
+/** The space-time diagram in a real browser, with too many messages to draw individually. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -42,7 +42,7 @@ after(async () => {
 
 const desktop = { width: 1280, height: 900, scheme: 'light' } as const;
 
-/** Does something with the page, and sees to it that nothing went wrong on the way. */
+/** Opens the page, runs `act`, and asserts that the page reported no errors. */
 async function visit(
   fragment: string,
   viewport: { width: number; height: number; scheme: 'light' | 'dark' },
@@ -51,7 +51,7 @@ async function visit(
 ): Promise<void> {
   assert.ok(browser !== null);
   const page = await browser.open(address + fragment, viewport);
-  // Nothing glides: what is asked for is seen in the next frame.
+  // Disable animations, so that each change is visible in the next frame.
   await page.send('Emulation.setEmulatedMedia', {
     features: [
       { name: 'prefers-reduced-motion', value: 'reduce' },
@@ -66,14 +66,14 @@ async function visit(
 
 const scene = 'diagram.canvases.scene';
 
-/** Waits until what was asked for has been drawn. */
+/** Waits for pending redraws. */
 async function drawn(page: Page): Promise<void> {
   await page.evaluate(`(async () => {
     for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
   })()`);
 }
 
-/** How many pixels of the canvas are not as the one in the corner. */
+/** The fraction of canvas pixels that differ from the background in the corner. */
 const inkedPixels = `(() => {
   const canvas = document.querySelector('#plot');
   const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
@@ -93,7 +93,7 @@ const middleOf = (message: number): string => `(() => {
 })()`;
 
 deepTest(
-  'a page of 100,000 messages is some megabytes, loads and draws all of them',
+  'a diagram of 100,000 messages is under 6 MB, and draws each as an arrow or in a bar',
   {
     skip,
   },
@@ -116,7 +116,7 @@ deepTest(
   },
 );
 
-test('near enough, each message is an arrow that can be pointed at, clicked and read', {
+test('when zoomed in, a message arrow shows a tooltip on hover and details on click', {
   skip,
 }, async () => {
   await visit('#ms=10000&span=20', desktop, async (page) => {
@@ -147,7 +147,7 @@ test('near enough, each message is an arrow that can be pointed at, clicked and 
   });
 });
 
-test('an address selects an operation and brings it into the middle', { skip }, async () => {
+test('a URL fragment selects an operation and centres the diagram on it', { skip }, async () => {
   await visit('#ms=20000.5&operation=2000&node=n1', desktop, async (page) => {
     assert.equal(await page.evaluate(`${scene}.selection.operation.id`), 2000);
     const centred = await page.evaluate<boolean>(`(() => {
@@ -158,7 +158,7 @@ test('an address selects an operation and brings it into the middle', { skip }, 
     assert.ok(centred);
     const said = await page.evaluate<string>('document.querySelector("#detail h2").textContent');
     assert.match(said, /operation 2000: write/);
-    // Also if the page is about to write its own address.
+    // A new fragment takes effect even if the page is about to write its own.
     await page.evaluate(`(() => {
       location.hash = '#ms=5000&node=n2';
       ${scene}.view.zoom(0.5, ${scene}.view.centreMs);
@@ -169,7 +169,7 @@ test('an address selects an operation and brings it into the middle', { skip }, 
 });
 
 deepTest(
-  'what the legend, the terms, the nodes and the search leave out is gone',
+  'the kind, node, loss, term and search filters hide messages in the diagram',
   {
     skip,
   },
@@ -204,7 +204,7 @@ deepTest(
 );
 
 deepTest(
-  'wheel, drag, double click and keys move what is seen',
+  'the wheel, dragging and the keyboard pan and zoom the diagram',
   {
     skip,
   },
@@ -225,13 +225,17 @@ deepTest(
       }
       await page.until(`${span} < ${all / 10}`);
       const now = await page.evaluate<number>(under);
-      assert.ok(Math.abs(now - before) < 1, 'what is under the pointer stays there');
+      assert.ok(Math.abs(now - before) < 1, 'zooming keeps the time under the pointer fixed');
       const from = await page.evaluate<number>(`${scene}.view.fromMs`);
       await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
       await page.mouse('mouseMoved', x - 100, y, { button: 'left', buttons: 1 });
       await page.mouse('mouseReleased', x - 100, y, { button: 'left', clickCount: 1 });
       assert.ok((await page.evaluate<number>(`${scene}.view.fromMs`)) > from);
-      assert.equal(await page.evaluate(`${scene}.selection`), null, 'a drag is no click');
+      assert.equal(
+        await page.evaluate(`${scene}.selection`),
+        null,
+        'a drag does not select anything',
+      );
       const press = async (key: string): Promise<void> => {
         await page.send('Input.dispatchKeyEvent', {
           type: 'keyDown',
@@ -270,7 +274,7 @@ deepTest(
   },
 );
 
-deepTest('the window on the overview is dragged', { skip }, async () => {
+deepTest('dragging the frame in the overview pans the diagram', { skip }, async () => {
   await visit('#ms=1000&span=1000', desktop, async (page) => {
     await page.evaluate('document.querySelector("#overview").scrollIntoView()');
     const box = await page.evaluate<{ x: number; y: number; width: number }>(`(() => {
@@ -290,7 +294,7 @@ deepTest('the window on the overview is dragged', { skip }, async () => {
 });
 
 deepTest(
-  'fingers pan and pinch on a telephone, and nothing sticks out',
+  'on a phone, pinching zooms the diagram, and the page does not overflow',
   {
     skip,
   },
@@ -315,7 +319,7 @@ deepTest(
         for (const apart of [40, 60, 80, 100]) await touch('touchMove', [-apart, apart]);
         await touch('touchEnd', []);
         const span = await page.evaluate<number>(`${scene}.view.spanMs`);
-        assert.ok(span < 60, `a pinch comes closer: ${span}`);
+        assert.ok(span < 60, `a pinch zooms in: ${span}`);
       });
     }
   },
@@ -331,7 +335,9 @@ function simulatedRun(): string {
   return pathToFileURL(file).href;
 }
 
-test('the diagram opens at the first election, close enough for arrows', { skip }, async () => {
+test('the diagram opens at the first election, zoomed in to individual arrows', {
+  skip,
+}, async () => {
   const address = simulatedRun();
   const seen = `(({ view, model, drawn }) => {
     const spans = model.spans.flat();
@@ -360,14 +366,14 @@ test('the diagram opens at the first election, close enough for arrows', { skip 
     desktop,
     async (page) => {
       const middle = await page.evaluate<number>(`${scene}.view.centreMs`);
-      assert.ok(Math.abs(middle - 5000) < 1, 'an address goes first');
+      assert.ok(Math.abs(middle - 5000) < 1, 'the URL fragment takes precedence');
     },
     address,
   );
 });
 
 deepTest(
-  'in a simulated run, one walks from campaign to campaign, and to an entry of the log',
+  'the diagram of a simulation can jump between elections and to a log index',
   {
     skip,
   },
@@ -379,7 +385,7 @@ deepTest(
         const said = () => page.evaluate<string>('document.querySelector("#detail").innerText');
         await page.evaluate('document.querySelector("#jump").value = "election"');
         await page.click('#first');
-        assert.match(await said(), /n\d: pre-candidate, term 0; .*no leader was heard/s);
+        assert.match(await said(), /n\d: pre-candidate, term 0; .*its election timeout expired/s);
         await page.click('#next');
         assert.match(await said(), /n\d: (pre-)?candidate, term [01]/);
         await page.evaluate(`document.querySelector('#go-kind').value = 'index';
@@ -396,7 +402,7 @@ deepTest(
   },
 );
 
-deepTest('the picture is redrawn when the scheme changes', { skip }, async () => {
+deepTest('the diagram is redrawn when the colour scheme changes', { skip }, async () => {
   await visit('', desktop, async (page) => {
     const corner = `[...document.querySelector('#plot').getContext('2d').getImageData(2, 2, 1, 1).data]`;
     assert.deepEqual(await page.evaluate(corner), [255, 255, 255, 255]);

@@ -1,4 +1,4 @@
-/** Inputs of reports, made up. */
+/** Synthetic report inputs for tests. */
 
 import type { ReportInput, ReportOperation } from '../../../../src/lab/show/pages/report/input.ts';
 import { seeded } from '../../check/checker/random.ts';
@@ -12,7 +12,7 @@ const noFigures = {
   faults: { kills: 0, pauses: 0, restarts: 0, restartMs: null },
 };
 
-/** A report of nothing, but for what is given. */
+/** An empty report input with the given overrides. */
 export function reportOf(parts: Partial<ReportInput>): ReportInput {
   return {
     title: 'lin-kv',
@@ -63,7 +63,7 @@ export function manyOperations(count: number, durationMs: number): ReportOperati
   });
 }
 
-/** Nodes of which one leads after the other. */
+/** Lanes in which the nodes take turns as leader. */
 export function someLanes(nodes: readonly string[], durationMs: number): ReportInput['lanes'] {
   const third = durationMs / 3;
   return nodes.map((node, at) => ({

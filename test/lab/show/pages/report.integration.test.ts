@@ -1,4 +1,4 @@
-/** The report shows the figures of the run, and in a browser also the details. */
+/** Tests the report's HTML, and its interactive plots in a browser. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -70,7 +70,7 @@ const figures: ReportInput['figures'] = {
   faults: { kills: 3, pauses: 2, restarts: 3, restartMs: { median: 100, max: 412 } },
 };
 
-test('the figures of a run stand in its report as they are; shares are cut, not rounded', () => {
+test('the report shows the statistics of a run, with percentages rounded down', () => {
   const html = renderReport(
     reportOf({
       figures,
@@ -87,24 +87,24 @@ test('the figures of a run stand in its report as they are; shares are cut, not 
   );
   const text = textOf(html);
   for (const figure of [
-    '99.9 % answered of what could be answered',
-    '72.9 % answered, of 12\u202f345 operations',
+    '99.9 % of the servable requests were served',
+    '72.9 % of 12\u202f345 operations served',
     '5.25 ms median latency; p99 250 ms',
-    '777 ms longest time without an ok',
-    '4.4 messages between servers for each operation',
+    '777 ms longest gap between successes',
+    '4.4 messages between servers per operation',
     'read 7 6 1 0',
     'all 12\u202f345 9\u202f000 3\u202f300 45 5.25 ms 70 ms 250 ms 1234 ms',
     'Messages between servers: 54\u202f321, 99 lost to faults.',
-    'Nodes killed: 3, paused: 2. Started again: 3;',
-    '20 could not be answered. 1 of them was answered nevertheless',
-    'For 5 this is uncertain; 4 of these were answered.',
+    'Nodes killed: 3, paused: 2. Restarts: 3;',
+    '20 were not servable. 1 of them was served anyway',
+    '5 may or may not have been servable; 4 of these were served.',
     'n3 1.50 2.50 17',
   ]) {
     assert.ok(text.includes(figure), `${figure}\n${text.slice(0, 1500)}`);
   }
 });
 
-test('a compare-and-set that finds another value is answered, and is no failure', () => {
+test('the report counts a cas mismatch as a negative reply, not as a failure', () => {
   const cas = { f: 'cas', type: 'fail' } as const;
   const operations = [
     ...[0, 1, 2].map((id) => operation({ id })),
@@ -127,25 +127,25 @@ test('a compare-and-set that finds another value is answered, and is no failure'
   );
   const text = textOf(html);
   for (const said of [
-    '87.5 % answered, of 8 operations',
-    'invoked ok answered no fail info',
+    '87.5 % of 8 operations served',
+    'invoked ok negative reply fail info',
     'read 3 3 0 0 0',
     'cas 5 0 4 1 0',
     'all 8 3 4 1 0',
-    'answered no 4 cas 22 the value is …',
+    'negative reply 4 cas 22 the value is …',
     'fail 1 cas 11 no leader',
-    'Not answered All 1.',
+    'Requests not served All 1.',
   ]) {
     assert.ok(text.includes(said), `${said}\n${text}`);
   }
   assert.match(
     html,
-    /<i class="line no"><\/i>answered no/,
-    'the rate has a curve of its own for it',
+    /<i class="line no"><\/i>negative reply/,
+    'the throughput plot has a curve for negative replies',
   );
 });
 
-test('what did not happen is not talked about', () => {
+test('the report does not mention lost messages or unservable requests if there are none', () => {
   const none = { invoked: 0, answered: 0 };
   const bound = {
     attainable: 8,
@@ -158,13 +158,10 @@ test('what did not happen is not talked about', () => {
   const quiet = { ...figures, messages: { servers: 16, lost: 0, serverMessagesPerOperation: 2 } };
   const text = textOf(renderReport(reportOf({ figures: quiet, bound })));
   assert.match(text, /Messages between servers: 16\./);
-  assert.match(
-    text,
-    /8 of the 8 requests that could be answered were answered\. .* the faults\. Whole run/,
-  );
+  assert.match(text, /8 of the 8 servable requests were served\. .* the faults\. Whole run/);
 });
 
-test('each verdict has its word, warnings and reasons are escaped, other pages are linked', () => {
+test('the report labels the verdict, escapes warnings and reasons, and links to other pages', () => {
   const html = renderReport(
     reportOf({
       title: 'lin-kv <b>',
@@ -186,7 +183,7 @@ test('each verdict has its word, warnings and reasons are escaped, other pages a
   assert.match(renderReport(reportOf({ verdict: 'unknown' })), />unknown<\/span>/);
 });
 
-test('what is counted in stretches of time adds up to what there is', () => {
+test('the counts in the time bins of a report add up to the totals', () => {
   const input = reportOf({
     durationMs: 60_000,
     operations: manyOperations(5000, 60_000),
@@ -223,13 +220,13 @@ test('what is counted in stretches of time adds up to what there is', () => {
     count((it) => it.attainability === 'attainable'),
   );
   assert.equal(sum(bins.conceivable), 5000);
-  assert.equal(sum(bins.sent), 3, 'what was sent before the run is not of the run');
-  // A rate of the last moments alone would fall, or leap.
+  assert.equal(sum(bins.sent), 3, 'messages sent before time 0 are not counted');
+  // A short remainder is merged into the last bin, because its own rate would be noisy.
   const longer = binsOf({ ...input, durationMs: 60_100, operations: manyOperations(9, 60_100) });
   assert.deepEqual(stretchAt(longer, longer.ok.length - 1), { fromMs: 58_000, toMs: 60_100 });
 });
 
-test('of too many operations those that tell most have a dot, and the page says so', () => {
+test('sampling for the latency plot keeps the slowest and the unserved operations', () => {
   const operations = manyOperations(5000, 60_000);
   const shown = drawn(operations, 1000);
   assert.ok(shown.length <= 1000 && shown.length > 950, `${shown.length}`);
@@ -239,12 +236,15 @@ test('of too many operations those that tell most have a dot, and the page says 
   const slowest = Math.max(...operations.map(({ durationMs }) => durationMs));
   assert.ok(shown.some(({ durationMs }) => durationMs === slowest));
   assert.equal(drawn(operations, 5000), operations);
-  assert.ok(drawn(operations, 10).length <= 10, 'even where all tell something');
+  assert.ok(
+    drawn(operations, 10).length <= 10,
+    'the limit also applies to slow and unserved operations',
+  );
 
   const input = reportOf({ operations, durationMs: 60_000 });
   const { operations: columns, texts } = reportData(input, shown);
   assert.equal(columns.id.length, shown.length);
-  assert.ok(texts.length < 500, 'each text once');
+  assert.ok(texts.length < 500, 'strings are deduplicated');
   let atUs = 0;
   const lastUs = columns.sinceUs.map((us) => {
     atUs += us;
@@ -253,7 +253,7 @@ test('of too many operations those that tell most have a dot, and the page says 
   assert.equal(lastUs.at(-1), Math.round((shown.at(-1)?.startMs ?? 0) * 1000));
 });
 
-test('quantiles of each kind are drawn, and the slowest and the unanswered are listed as links', () => {
+test('the report plots latency quantiles, and links slow and unserved operations to the diagram', () => {
   const operations = [
     ...Array.from({ length: 100 }, (_, at) =>
       operation({ id: at, startMs: at * 10, durationMs: at + 1 }),
@@ -265,14 +265,14 @@ test('quantiles of each kind are drawn, and the slowest and the unanswered are l
   assert.match(html, /data-tip="read: 90.000 % within 90 ms"/);
   const links = [...html.matchAll(/href="diagram\.html#ms=([\d.]+)&amp;operation=(\d+)"/g)];
   assert.deepEqual(links[0]?.slice(1), ['990.0', '99'], 'the slowest');
-  assert.deepEqual(links.at(-1)?.slice(1), ['1200.0', '100'], 'what was not answered');
+  assert.deepEqual(links.at(-1)?.slice(1), ['1200.0', '100'], 'the unserved operation');
   assert.equal(links.length, 21);
-  assert.match(textOf(html), /answered no 1 cas 22 the value is …/);
+  assert.match(textOf(html), /negative reply 1 cas 22 the value is …/);
   const alone = renderReport(reportOf({ operations, durationMs: 2000 }));
   assert.doesNotMatch(alone, /diagram\.html/, 'no diagram, no links to it');
 });
 
-test('faults have rows and a legend by kind; leaders are listed with their terms', () => {
+test('the report lists faults with a legend, and leaders with their terms', () => {
   const html = renderReport(
     reportOf({
       nodes: ['n0', 'n1', 'n2'],
@@ -303,7 +303,7 @@ test('faults have rows and a legend by kind; leaders are listed with their terms
   assert.doesNotMatch(calm, /<h2>Faults|<i class="swatch|<h2>Missed|<h2>Leaders/);
 });
 
-test('where roles are not known, the page says why', () => {
+test('the report explains why roles are unknown', () => {
   const html = renderReport(
     reportOf({
       nodes: ['n0'],
@@ -325,7 +325,7 @@ async function open(url: string, width = 1280, scheme: 'light' | 'dark' = 'light
   return await browser.open(url, { width, height: 900, scheme });
 }
 
-/** Where a latency and a moment are in the window; the plot is brought there. */
+/** Scrolls a plot into view, and returns the window coordinates at a fraction of its time axis. */
 async function placeOf(page: Page, plot: string, share: number): Promise<{ x: number; y: number }> {
   return await page.evaluate(`(() => {
     const canvas = document.querySelector('[data-plot=${plot}]');
@@ -337,7 +337,7 @@ async function placeOf(page: Page, plot: string, share: number): Promise<{ x: nu
 
 const tip = 'document.querySelector(".tip").textContent';
 
-/** Moves over a plot until something is said that matches. */
+/** Moves the pointer down a plot until the tooltip matches `pattern`. */
 async function seek(page: Page, plot: string, share: number, pattern: RegExp) {
   const { x } = await placeOf(page, plot, share);
   const { top, bottom } = await page.evaluate<{ top: number; bottom: number }>(
@@ -369,26 +369,26 @@ const few = reportOf({
   ],
 });
 
-test('under the pointer: an operation, a node, a stretch of time, and a line through all plots', {
+test('hovering over a report plot shows a tooltip and a crosshair', {
   skip: withoutChromium,
 }, async () => {
   const page = await open(write('few.html', few));
   assert.match(await page.evaluate('document.body.textContent'), /a few linearizable/);
   const { said } = await seek(page, 'latency', 0.5, /write key 0/);
-  assert.equal(said, 'write key 0: 3\nok after 40.00 ms\nprocess 7 asks n1 at 1.000 s');
+  assert.equal(said, 'write key 0: 3\nok after 40.00 ms\nprocess 7 via n1 at 1.000 s');
   assert.equal(await page.evaluate('document.querySelector(".crosshair").hidden'), false);
   await seek(page, 'latency', 0.95, /11 no leader/);
   await seek(page, 'lanes', 0.4, /^n1: leader in term 2/);
   await seek(page, 'lanes', 0.4, /partition: n0 \| n1/);
   await seek(page, 'rate', 0.5, /ok: /);
-  await seek(page, 'availability', 0.5, /answered: 100 %/);
+  await seek(page, 'availability', 0.5, /served: 100 %/);
   await seek(page, 'messages', 0.5, /1 messages, 1 operations/);
   assert.deepEqual(page.errors, []);
   await page.close();
 });
 
 deepTest(
-  'a drag over a time comes closer, keys do too, and a double click shows the whole run',
+  'dragging or the keyboard zooms the report plots, and a double click resets them',
   {
     skip: withoutChromium,
   },
@@ -403,7 +403,7 @@ deepTest(
     assert.equal(await page.evaluate('document.querySelector(".selection").hidden'), false);
     await page.mouse('mouseReleased', toX, y, { button: 'left', clickCount: 1 });
     await page.until(`${range} === '0.500 – 1.500 s'`);
-    // What was in the middle still is; what was at the edges is gone.
+    // The operation at the centre is still there after zooming.
     await seek(page, 'latency', 0.5, /write key 0/);
     for (const clickCount of [1, 2]) {
       await page.mouse('mousePressed', x, y, { button: 'left', clickCount });
@@ -429,7 +429,7 @@ deepTest(
   },
 );
 
-test('a click on a dot leads to its moment in the diagram', {
+test('clicking a dot in the latency plot opens its operation in the diagram', {
   skip: withoutChromium,
 }, async () => {
   writeFileSync(join(directory, 'diagram.html'), '<!doctype html><title>diagram</title>');
@@ -442,7 +442,7 @@ test('a click on a dot leads to its moment in the diagram', {
 });
 
 deepTest(
-  '100,000 operations: all have a dot, and what is under the pointer is said',
+  'the report plots all of 100,000 operations, with tooltips',
   {
     skip: withoutChromium,
   },
@@ -450,9 +450,9 @@ deepTest(
     const page = await open(write('large.html', largeReport(100_000)));
     const count = 'JSON.parse(document.getElementById("data").textContent).operations.id.length';
     assert.equal(await page.evaluate(count), 100_000);
-    // Not one element each.
+    // The page must not create a DOM element per operation.
     assert.ok((await page.evaluate<number>('document.querySelectorAll("*").length')) < 3000);
-    await seek(page, 'latency', 0.5, /process \d+ asks n\d at \d+\.\d+ s/);
+    await seek(page, 'latency', 0.5, /process \d+ via n\d at \d+\.\d+ s/);
     const ink = await page.evaluate<number>(`(() => {
     const canvas = document.querySelector('[data-plot=latency]');
     const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
@@ -470,7 +470,7 @@ deepTest(
 );
 
 deepTest(
-  'on a telephone and in the dark: nothing sticks out, and colours follow the theme',
+  'on a phone, the report does not overflow, and follows the light or dark theme',
   {
     skip: withoutChromium,
   },
@@ -492,7 +492,7 @@ deepTest(
 );
 
 deepTest(
-  'on a telephone, the page of many simulations sticks out as little',
+  'on a phone, the soak test page does not overflow',
   {
     skip: withoutChromium,
   },
@@ -529,14 +529,14 @@ deepTest(
 );
 
 deepTest(
-  'on a telephone, a shadow at its edge says where a table goes on',
+  'on a phone, a wide table has a shadow on the side to which it can scroll',
   {
     skip: withoutChromium,
   },
   async () => {
     const page = await open(write('large.html', largeReport(2000)), 390);
     const table = 'document.querySelector(".scroll:has(table.figures)")';
-    // What the table itself looks like at its edges is left out.
+    // Hide the table's content, so that the screenshots compare only the shadows.
     const box = await page.evaluate<{
       x: number;
       y: number;
@@ -565,7 +565,7 @@ deepTest(
   },
 );
 
-test('without script the page still has verdict, figures and tables, and says what is missing', {
+test('without JavaScript, the report shows the verdict, statistics, tables and a notice', {
   skip: withoutChromium,
 }, async () => {
   const page = await open('about:blank');
@@ -589,11 +589,11 @@ test('without script the page still has verdict, figures and tables, and says wh
   ]) {
     assert.notEqual(await find(selector), 0, selector);
   }
-  assert.notEqual(await find('#bar[hidden]'), 0, 'what needs the script is hidden');
+  assert.notEqual(await find('#bar[hidden]'), 0, 'the zoom controls are hidden');
   await page.close();
 });
 
-test('of a workload without keys: no column for them, its own word, and what its checker counted', () => {
+test('the report of a keyless workload has no key column, and shows its checker statistics', () => {
   const slow = operation({ f: 'read (final)', key: '', value: '[1,2]' });
   const html = renderReport(
     reportOf({
@@ -613,7 +613,7 @@ test('of a workload without keys: no column for them, its own word, and what its
     }),
   );
   assert.match(html, /<span class="verdict valid">valid<\/span>/);
-  assert.match(textOf(html), /What the checker counted lost 0/);
+  assert.match(textOf(html), /Checker statistics lost 0/);
   assert.doesNotMatch(html, /<th class="text">key<\/th>/);
   assert.match(html, /read \(final\)/);
   assert.doesNotMatch(textOf(html), /compare-and-set|majority/i);

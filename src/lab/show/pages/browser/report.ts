@@ -38,7 +38,7 @@ function showPlots(): void {
   const canvases = document.querySelectorAll<HTMLCanvasElement>('canvas[data-plot]');
   const shown = Array.from(canvases, (canvas): Shown => {
     const plot = plots[canvas.dataset['plot'] ?? ''];
-    if (plot === undefined) throw new Error(`no plot is called ${canvas.dataset['plot']}`);
+    if (plot === undefined) throw new Error(`unknown plot ${canvas.dataset['plot']}`);
     return { canvas, plot };
   });
   const box = element('#plots');

@@ -1,7 +1,6 @@
 /**
  * The page that shows why a history is not linearizable. For each invalid key it has the smallest
- * invalid part of the history, an order of the operations that can be explained, and the
- * operation that cannot follow.
+ * invalid subset of the history, a partial linearization, and the operation that cannot be linearized after it.
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
@@ -11,7 +10,7 @@ import { formatTime } from '../report/words.ts';
 import type { BadKey, CounterexampleInput, ShownDeadEnd, ShownOperation } from './input.ts';
 import { timeline } from './timeline.ts';
 
-/** How many orders are spelt out. */
+/** The maximum number of attempted orders to list. */
 const maxOrders = 12;
 
 /** One self-contained HTML page. */
@@ -35,7 +34,7 @@ export function renderCounterexample(input: CounterexampleInput): string {
     body: [
       `<nav class="pages">${others.join('')}<a href="counterexample.html" aria-current="page">counterexample</a></nav>`,
       `<h1>${escapeHtml(title)} <span class="verdict invalid">not linearizable</span></h1>`,
-      `<p>${escapeHtml(summary)} What follows is a part of what clients saw that no order explains: in any order of these operations in which each takes effect between its invocation and its completion, one of them does not find what it says that it found.</p>`,
+      `<p>${escapeHtml(summary)} The operations below are a subset of the history that cannot be linearized. Each must take effect between its invocation and its completion, but in every such order, one result contradicts the register’s value.</p>`,
       legend,
       contents,
       ...keys.map((bad) => section(bad, input.diagram)),
@@ -44,10 +43,10 @@ export function renderCounterexample(input: CounterexampleInput): string {
   });
 }
 
-const legend = `<p class="legend"><span><i class="ok"></i>from invocation to completion</span><span><i class="open"></i>may have happened, at any time or never</span><span><i class="impossible"></i>cannot follow</span><span><i class="place"></i>takes effect here, in this order</span><span><i class="held"></i>what the register then holds</span></p>
-<p class="soft">From left to right is the order of events, one step each: not to scale.</p>`;
+const legend = `<p class="legend"><span><i class="ok"></i>from invocation to completion</span><span><i class="open"></i>may have happened, at any time or never</span><span><i class="impossible"></i>cannot be linearized</span><span><i class="place"></i>linearization point, numbered in order</span><span><i class="held"></i>register value</span></p>
+<p class="soft">Events are ordered from left to right and evenly spaced. Time is not to scale.</p>`;
 
-/** The fragment of a key. */
+/** The URL fragment of a key's section. */
 function anchor(key: string | null): string {
   return escapeHtml(`key=${encodeURIComponent(key ?? '')}`);
 }
@@ -85,10 +84,10 @@ function table(operations: readonly ShownOperation[], diagram: string | null): s
         ? from
         : `<a href="${escapeHtml(diagram)}#ms=${invokedMs.toFixed(1)}&amp;operation=${it.id}">${from}</a>`;
     const effect = isImpossible
-      ? 'cannot follow'
+      ? 'cannot be linearized'
       : place === null
-        ? 'is not needed'
-        : `leaves ${leaves ?? ''}`;
+        ? 'not needed in this order'
+        : `register holds ${leaves ?? ''}`;
     return `<tr${isImpossible ? ' class="impossible"' : ''}><th scope="row">${isImpossible ? '✗' : (place ?? '')}</th><td class="text">${escapeHtml(label)}</td><td class="text">process ${escapeHtml(process)}</td><td class="text">${escapeHtml(node)}</td><td>${link}</td><td>${it.completedRank === null ? 'open' : time(completedMs)}</td><td class="text">${escapeHtml(effect)}</td></tr>`;
   });
   return `<div class="scroll"><table>
@@ -103,14 +102,14 @@ function orders(
   if (deadEnds === null || deadEnds.length === 0) return '';
   const name = (at: number): string => `<b>${escapeHtml(operations[at]?.label ?? '')}</b>`;
   const items = deadEnds.slice(0, maxOrders).map(({ order, holds, stuck }) => {
-    const before = order.length === 0 ? 'To begin with' : `After ${order.map(name).join(', ')}`;
+    const before = order.length === 0 ? 'Initially' : `After ${order.map(name).join(', ')}`;
     const next = stuck.map(name).join(' or ');
-    return `<li>${before} the register holds ${escapeHtml(holds)}; next would have to be ${next}.</li>`;
+    return `<li>${before} the register holds ${escapeHtml(holds)}; the next operation would have to be ${next}.</li>`;
   });
   const more = deadEnds.length - items.length;
   const rest = more > 0 ? `<p class="soft">and ${plural(more, 'more order')}, none longer</p>` : '';
   const all = deadEnds.length === 1 ? 'The only order' : `All ${deadEnds.length} orders`;
-  return `<details class="orders"${items.length <= 4 ? ' open' : ''}><summary>${all}, as far as ${deadEnds.length === 1 ? 'it goes' : 'they go'}</summary><ol>${items.join('\n')}</ol>${rest}</details>`;
+  return `<details class="orders"${items.length <= 4 ? ' open' : ''}><summary>${all}, up to the first contradiction</summary><ol>${items.join('\n')}</ol>${rest}</details>`;
 }
 
 /** Styles that only the counterexample page has. */

@@ -6,12 +6,12 @@ export interface CounterexampleInput {
   readonly title: string;
   /** The other pages of the run. */
   readonly links: readonly Link[];
-  /** The space-time diagram, to which operations lead; null when there is none. */
+  /** The URL of the space-time diagram that operations link to; null if there is none. */
   readonly diagram: string | null;
-  /** How many keys are bad, in a sentence. */
+  /** A sentence that says how many keys are not linearizable. */
   readonly summary: string;
   readonly keys: readonly BadKey[];
-  /** How many more keys are bad. */
+  /** The number of non-linearizable keys that are not shown. */
   readonly moreKeys: number;
 }
 
@@ -20,9 +20,9 @@ export interface BadKey {
   readonly key: string | null;
   /** Why the impossible operation is impossible, in a sentence. */
   readonly why: string;
-  /** The part that shows it, in order of invocation. */
+  /** The operations of the counterexample, in invocation order. */
   readonly operations: readonly ShownOperation[];
-  /** All that the register can have held when the impossible operation completed. */
+  /** The values that the register could have held when the impossible operation completed. */
   readonly possible: readonly string[];
   /** Sentences that say which operations are left out, and why. */
   readonly leftOut: readonly string[];
@@ -31,15 +31,15 @@ export interface BadKey {
 }
 
 export interface ShownOperation {
-  /** Names it in the trace of the run. */
+  /** The operation's ID in the trace. */
   readonly id: number;
   readonly process: string;
-  /** The node that was asked; empty when that is not known. */
+  /** The node that received the request; empty if unknown. */
   readonly node: string;
   /** `write 3`, `read 1`. */
   readonly label: string;
   readonly outcome: 'ok' | 'fail' | 'info' | 'open';
-  /** Places among all events of clients. */
+  /** The invocation's position among all client events. */
   readonly invokedRank: number;
   /** Null when it is unknown whether and when it took effect. */
   readonly completedRank: number | null;
@@ -55,7 +55,7 @@ export interface ShownOperation {
 }
 
 export interface ShownDeadEnd {
-  /** Which of the operations, in order. */
+  /** Indexes into the key's `operations`, in linearization order. */
   readonly order: readonly number[];
   readonly holds: string;
   readonly stuck: readonly number[];

@@ -1,7 +1,7 @@
 /**
  * Draws operations as bars, with a row for each process. The horizontal axis is the order of
  * events, one step each, because real time would squeeze the interesting part into a few pixels.
- * The real times are in the tips.
+ * The real times are in the tooltips.
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
@@ -19,7 +19,7 @@ const fullWidth = 905;
 const registerHeight = 58;
 const top = 10;
 
-/** Where each event stands, in steps. */
+/** The horizontal position of each event, in steps. */
 interface Places {
   readonly of: ReadonlyMap<number, number>;
   readonly count: number;
@@ -37,7 +37,7 @@ export function timeline(bad: BadKey, diagram: string | null): string {
   const parts = rows.map((process, row) => {
     const y = top + row * rowHeight;
     const node = operations.find((it) => it.process === process)?.node ?? '';
-    const asked = node === '' ? '' : `<tspan class="soft"> asks ${escapeHtml(node)}</tspan>`;
+    const asked = node === '' ? '' : `<tspan class="soft"> via ${escapeHtml(node)}</tspan>`;
     return `<line class="lane" x1="${left - 8}" x2="${width}" y1="${y + 40}" y2="${y + 40}"/><text class="who" x="0" y="${y + 40}">process ${escapeHtml(process)}${asked}</text>`;
   });
   for (const [at, operation] of operations.entries()) {
@@ -48,7 +48,7 @@ export function timeline(bad: BadKey, diagram: string | null): string {
   }
   parts.push(register(bad, points, registerY, width));
   return `<div class="scroll timeline" tabindex="0" role="group" aria-label="Timeline of the operations">
-<svg width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-label="Operations of each process from invocation to completion, and what the register holds">
+<svg width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-label="Operations of each process from invocation to completion, and the register’s value">
 <defs><pattern id="hatch" width="6" height="6" patternTransform="rotate(45)" patternUnits="userSpaceOnUse"><rect width="6" height="6" class="impossible-back"/><line x1="0" y1="0" x2="0" y2="6" class="impossible-line"/></pattern></defs>
 ${parts.join('\n')}
 </svg></div>`;
@@ -68,10 +68,7 @@ function xOf(places: Places, rank: number): number {
   return left + places.stepWidth * ((places.of.get(rank) ?? 0) + 0.25);
 }
 
-/**
- * Where, between its invocation and its completion, each operation takes effect, so that they do so
- * in their order: as early as that allows.
- */
+/** Places each operation's linearization point between its invocation and completion, as early as the order allows. */
 function pointsOf(operations: readonly ShownOperation[], places: Places): Map<number, number> {
   const ordered = [...operations.entries()]
     .filter(([, { place }]) => place !== null)
@@ -117,16 +114,17 @@ function bar(
 
 function tipOf(operation: ShownOperation): string {
   const { label, process, node, invokedMs, completedMs, outcome, place, leaves } = operation;
-  const lines = [`process ${process}${node === '' ? '' : ` asks ${node}`}: ${label}`];
+  const lines = [`process ${process}${node === '' ? '' : ` via ${node}`}: ${label}`];
   if (invokedMs !== null) {
     const to = completedMs === null ? 'never answered' : `to ${formatTime(completedMs)}`;
     lines.push(`from ${formatTime(invokedMs)} ${to}`);
   }
   if (outcome === 'info' && !operation.isLoosened) lines.push('may have happened, then or later');
   if (operation.isLoosened) {
-    lines.push('was answered; here it is treated as an operation that may have happened');
+    lines.push('completed, but is treated here as having an unknown outcome');
   }
-  if (place !== null) lines.push(`number ${place} in the order: leaves ${leaves ?? ''}`);
+  if (place !== null)
+    lines.push(`number ${place} in the order: the register then holds ${leaves ?? ''}`);
   if (operation.isImpossible) lines.push('cannot have happened');
   return lines.join('\n');
 }

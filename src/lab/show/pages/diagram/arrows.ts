@@ -11,12 +11,12 @@ import type { Keeper, Kept } from './keeper.ts';
 /** One message on its way from one node to the next. Times are in microseconds. */
 export interface Arrow extends Kept {
   readonly sentUs: number;
-  /** When it was received or lost; null while it is on its way. */
+  /** When it was received or lost; null while it is in flight. */
   endUs: number | null;
   fate: Fate;
   readonly from: number;
   readonly to: number;
-  /** The original sender of a relayed message; null for a message that goes straight. */
+  /** The original sender of a relayed message; null for a direct message. */
   readonly origin: number | null;
   readonly packet: number;
   readonly body: Body;
@@ -28,7 +28,7 @@ const maxParts = 1000;
 export class NetworkArrows {
   readonly #keeper: Keeper<Arrow>;
   readonly #laneOf: (name: string) => number | null;
-  /** By the id of what travels, all its parts. */
+  /** The arrows of each packet, by its ID in the trace. */
   readonly #packets = new Map<number, readonly Arrow[]>();
   #packet = 0;
   clientMessages = 0;

@@ -22,9 +22,8 @@ interface OpenShape {
 }
 
 /**
- * Objects may have fields with names of their own, such as those of nodes: a type with more shapes
- * than the first number gets shapes without fields of fields, and above the second number its bodies
- * are values as a whole.
+ * Limits on the shapes per message type, because objects may have dynamic keys, such as node names. Beyond
+ * `deepShapes`, nested objects are no longer split into columns. Beyond `flatShapes`, each body is stored as one value.
  */
 const deepShapes = 16;
 const flatShapes = 48;
@@ -44,7 +43,7 @@ export class Bodies {
     this.#values = values;
   }
 
-  /** Which shape a body has, and what its columns get. */
+  /** Converts a body to a shape and a row of column values. */
   take(body: Body): Contents {
     const known = this.#shapesOfType.get(body.type) ?? 0;
     const fields: string[][] = [];
@@ -76,7 +75,7 @@ export class Bodies {
     return this.#shapes.push({ type, fields, areNumbers }) - 1;
   }
 
-  /** Columns of these contents, in their order. */
+  /** Encodes the rows as columns, by shape, preserving their order. */
   encode(contents: Iterable<Contents>): readonly Shape[] {
     const rows: (readonly number[])[][] = this.#shapes.map(() => []);
     for (const { shape, row } of contents) rows[shape]?.push(row);
@@ -89,7 +88,7 @@ export class Bodies {
   }
 }
 
-/** Objects inside a body become fields of their own; lists stay whole. */
+/** Flattens nested objects into field paths. Arrays are not flattened. */
 function collect(
   object: { readonly [field: string]: unknown },
   path: readonly string[],

@@ -21,12 +21,12 @@ export function encodeColumn(values: Iterable<number>): string {
   let previous = 0;
   for (const value of values) {
     if (!Number.isInteger(value) || Math.abs(value) > maxInColumn) {
-      throw new RangeError(`not for a column: ${value}`);
+      throw new RangeError(`column value must be an integer within ±2^50: ${value}`);
     }
     const difference = value - previous;
     previous = value;
     let rest = difference < 0 ? -2 * difference - 1 : 2 * difference;
-    // Arithmetic, not bits: times outgrow 32 of them.
+    // Bitwise operators would truncate timestamps to 32 bits.
     while (rest >= 32) {
       parts.push(alphabet.charAt((rest % 32) + 32));
       rest = Math.floor(rest / 32);
@@ -54,14 +54,16 @@ export function decodeColumn(text: string, count: number): Float64Array {
     let digit = 32;
     while (digit >= 32) {
       digit = digitOf[text.charCodeAt(at++)] ?? -1;
-      if (digit < 0) throw new RangeError(`a column of ${count} ends or errs at ${at}`);
+      if (digit < 0)
+        throw new RangeError(`column of ${count} values is truncated or invalid at offset ${at}`);
       encoded += (digit % 32) * scale;
       scale *= 32;
     }
     value += encoded % 2 === 0 ? encoded / 2 : -(encoded + 1) / 2;
     values[row] = value;
   }
-  if (at !== text.length) throw new RangeError(`a column of ${count} goes on after ${at}`);
+  if (at !== text.length)
+    throw new RangeError(`column of ${count} values has trailing data at offset ${at}`);
   return values;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Turns messages into arrows when there are only traces of nodes, not of the network. It matches
  * the messages that one node sent with those that another received, by their contents. Among
- * equal messages, the first one sent is taken for the first one received.
+ * equal messages, the first one sent is assumed to be the first one received.
  */
 
 import type { Effect } from '../../../../raft/index.ts';
@@ -16,13 +16,13 @@ interface NodeMessage {
   readonly to: string;
 }
 
-/** Messages that leave only when the write with this token is durable. */
+/** Messages that are sent only when the write with this token is durable. */
 interface Held {
   readonly token: number;
   readonly messages: readonly NodeMessage[];
 }
 
-/** Arrows with the same contents: those on their way, and the last that has arrived. */
+/** Arrows with the same contents: those in flight, and the last that has arrived. */
 interface Alike {
   readonly onTheirWay: Arrow[];
   arrived: Arrow | null;
@@ -43,7 +43,7 @@ export class ContentArrows {
   drain(atUs: number, node: string, effects: readonly Effect<unknown>[]): void {
     for (const effect of effects) {
       if (effect.kind === 'send') this.#send(atUs, effect.message);
-      // A trace may come from anywhere: what stands inside effects has not been looked at.
+      // Traces are untrusted input, and the fields of effects have not been validated.
       if (effect.kind === 'persist' && Array.isArray(effect.messages)) {
         addToGroup(this.#held, node, { token: effect.token, messages: effect.messages });
       }
@@ -124,7 +124,7 @@ function isMessage(message: Partial<NodeMessage> | null | undefined): message is
   return names.every((name) => typeof name === 'string');
 }
 
-/** The same for the same contents, in whatever order the fields stand. */
+/** A key for the message's contents that does not depend on field order. */
 function keyOf(message: NodeMessage): string {
   return JSON.stringify(message, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;

@@ -12,15 +12,15 @@ export interface DiagramData {
   readonly about: readonly (readonly [name: string, value: string])[];
   /** Lanes, from top to bottom. Columns name a node by its position here. */
   readonly nodes: readonly string[];
-  /** When the first and the last thing happened; the run's own time may begin between. */
+  /** The time range of the events. It may start before time 0. */
   readonly startUs: number;
   readonly endUs: number;
-  /** JSON values that columns point to, by position; what occurs often is written once. */
+  /** The deduplicated JSON values that columns refer to by index. */
   readonly values: readonly unknown[];
   readonly messages: MessageColumns;
   readonly shapes: readonly Shape[];
   readonly spans: SpanColumns;
-  /** How far each node is with its log, by the node's position. */
+  /** Each node's log indexes over time, in the order of `nodes`. */
   readonly progress: readonly ProgressColumns[];
   readonly marks: MarkColumns;
   readonly operations: OperationColumns;
@@ -32,21 +32,21 @@ export interface DiagramData {
 export interface MessageColumns {
   readonly count: number;
   readonly sentUs: Column;
-  /** How long it was on its way, until it was received or lost; 0 where that is not known. */
+  /** The time in flight until the message was received or lost; 0 if unknown. */
   readonly durationUs: Column;
   readonly fate: Column;
   readonly from: Column;
   readonly to: Column;
-  /** Messages with the same number travelled as one. */
+  /** Messages with the same number were sent in one packet. */
   readonly packet: Column;
   /** An index into `shapes`. The message's contents are the next row of that shape. */
   readonly shape: Column;
-  /** Position of a relayed message's origin, plus 1; 0 for a message that went straight. */
+  /** Position of a relayed message's origin, plus 1; 0 for a direct message. */
   readonly origin: Column;
 }
 
 /**
- * The fates of a message; a column stores the index. `inFlight`: neither received nor lost before the
+ * The delivery outcomes of a message; a column stores the index. `inFlight`: neither received nor lost before the
  * trace ended. `sentUnseen`: received, but the trace lacks its sending.
  */
 export const fates = ['received', 'receivedAgain', 'lost', 'inFlight', 'sentUnseen'] as const;
@@ -62,7 +62,7 @@ export interface Shape {
   readonly columns: readonly Column[];
 }
 
-/** For how long a node was what: a span lasts until the next of the same node. */
+/** The nodes' roles and terms over time. A span lasts until the same node's next span. */
 export interface SpanColumns {
   readonly node: Column;
   readonly fromUs: Column;
@@ -75,7 +75,7 @@ export interface SpanColumns {
   readonly votedFor: Column;
 }
 
-/** A row each time that one of these has changed. */
+/** One row for each change of a node's log indexes. */
 export interface ProgressColumns {
   readonly atUs: Column;
   readonly lastIndex: Column;
@@ -84,10 +84,10 @@ export interface ProgressColumns {
   readonly appliedIndex: Column;
 }
 
-/** Stands for a node where something concerns the cluster. */
+/** The node index of cluster-wide events. */
 export const noNode = -1;
 
-/** Single moments of a node: `start`, `crash`, `halt`, `snapshot`, `broken` (a rule, by it). */
+/** Point events of a node: `start`, `crash`, `halt`, `snapshot`, and `broken` (a rule violation). */
 export interface MarkColumns {
   readonly atUs: Column;
   readonly node: Column;
@@ -114,7 +114,7 @@ export interface OperationColumns {
   readonly error: Column;
 }
 
-/** `no`: the register has answered that it holds another value, or no such key. */
+/** `no` is a negative reply: a cas mismatch or a missing key. */
 export const outcomes = ['ok', 'no', 'fail', 'info', 'open'] as const;
 export type Outcome = (typeof outcomes)[number];
 
@@ -123,7 +123,7 @@ export interface FaultBand {
   readonly fromUs: number;
   /** Equals `fromUs` for a fault without duration. */
   readonly toUs: number;
-  /** Positions of the nodes that it hits. */
+  /** The indexes of the affected nodes. */
   readonly nodes: readonly number[];
   readonly text: string;
 }
@@ -140,8 +140,8 @@ export interface LeftOut {
   readonly nodes: number;
   /** Messages from or to clients. The operations show the same information. */
   readonly clientMessages: number;
-  /** Steps of the log's progress closer than this are one. */
+  /** Log index changes that are closer together than this were merged. */
   readonly progressUs: number;
-  /** Contents of messages that were cut short or not kept. */
+  /** The number of values that were truncated or omitted. */
   readonly contents: number;
 }

@@ -14,10 +14,10 @@ export interface Kept {
 /** Items in one interval of this length are kept or dropped together. */
 const stretchUs = 250_000;
 
-/** How many stretches on each side of a notable one are also kept. */
+/** How many intervals on each side of a notable one are also kept. */
 const reach = 4;
 
-/** How much there may be above the limit before stretches are dropped: it takes time to choose. */
+/** The factor by which the limit may be exceeded before intervals are dropped, to amortize the cost of sorting them. */
 const slack = 1.2;
 
 export type Interest = 1 | 2;
@@ -45,7 +45,7 @@ export class Keeper<Thing extends Kept> {
     if (this.#count > this.#limit * slack) this.#drop();
   }
 
-  /** Something has happened that people will look at: 2 for a failure, 1 for less. */
+  /** Raises the retention priority around a time: 2 for a failure, 1 for another notable event. */
   mark(atUs: number, interest: Interest): void {
     const stretch = Math.floor(atUs / stretchUs);
     if ((this.#interests.get(stretch) ?? 0) < interest) this.#interests.set(stretch, interest);

@@ -107,7 +107,7 @@ export class NodeStates {
     this.#become({ node, fromUs: atUs, role, term, leader, votedFor, reason });
   }
 
-  /** The node counts as down until it is heard of again. */
+  /** The node counts as down until its next state is recorded. */
   down(atUs: number, node: number, reason: string): void {
     if (this.#current[node]?.role === 'down') return;
     const term = this.#current[node]?.term ?? 0;
@@ -120,7 +120,7 @@ export class NodeStates {
     const span = this.#current[node];
     if (span?.role !== 'down') return;
     const { term } = span;
-    const back = { role: 'unknown', term, leader: null, votedFor: null, reason: 'started again' };
+    const back = { role: 'unknown', term, leader: null, votedFor: null, reason: 'restarted' };
     this.#become({ node, fromUs: atUs, ...back });
   }
 

@@ -1,22 +1,22 @@
 /** Stores the values that columns refer to, each only once, up to a total limit. */
 
-/** A value whose JSON is longer is cut; the commands of a log may be as long as they like. */
+/** Values with longer JSON are truncated, because log commands can be arbitrarily large. */
 const maxValueChars = 4000;
 
-/** All values together, as JSON, in characters. */
+/** The maximum total length of all values, as JSON. */
 const maxChars = 24_000_000;
 
 /** The placeholder for values beyond the limit. */
-export const notKept = '(left out: the page has enough text)';
+export const notKept = '(omitted: the page reached its size limit)';
 
 export class Values {
   readonly list: unknown[] = [];
   readonly #positions = new Map<string, number>();
   #chars = 0;
-  /** How often a value was cut or not kept. */
+  /** The number of values that were truncated or omitted. */
   cuts = 0;
 
-  /** The position of a value, which is kept if it was not. */
+  /** Stores a value if it is new, and returns its index. */
   add(value: unknown): number {
     const text = JSON.stringify(value) ?? 'null';
     const known = this.#positions.get(text);

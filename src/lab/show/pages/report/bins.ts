@@ -3,24 +3,24 @@
 import { outcomeOf, type ReportInput } from './input.ts';
 import { niceCeiling } from './words.ts';
 
-/** One number for each stretch, from the beginning of the run on. */
+/** Each array has one count per time bin, from the start of the run. */
 export interface Bins {
   readonly widthMs: number;
-  /** The last stretch ends with the run: it is longer or shorter than the others by up to a half. */
+  /** The last bin ends with the run, so it may be up to half a width longer or shorter than the others. */
   readonly endMs: number;
-  /** Operations that ended in it. */
+  /** Operations that completed in the bin, by outcome. */
   readonly ok: readonly number[];
   readonly no: readonly number[];
   readonly fail: readonly number[];
   readonly info: readonly number[];
-  /** Operations that were invoked in it; and of these, */
+  /** Operations that were invoked in the bin. */
   readonly invoked: readonly number[];
-  /** those that were answered, whenever, be it with no, */
+  /** Invoked operations that were eventually served, including negative replies. */
   readonly answered: readonly number[];
-  /** and those that any protocol could have answered, or perhaps could. */
+  /** Invoked operations that were certainly servable, and those that were at least possibly servable. */
   readonly attainable: readonly number[] | null;
   readonly conceivable: readonly number[] | null;
-  /** Messages that servers sent each other in it. */
+  /** Messages that servers sent each other in the bin. */
   readonly sent: readonly number[] | null;
 }
 
@@ -60,7 +60,7 @@ export function binsOf({ durationMs, operations, bound, sends }: ReportInput): B
   };
 }
 
-/** The stretch with this number. */
+/** The time range of the bin with index `at`. */
 export function stretchAt(
   { widthMs, endMs, ok }: Bins,
   at: number,

@@ -9,12 +9,12 @@ import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from 
 /** One entry for each operation, in the order of their invocations. */
 export interface OperationColumns {
   readonly id: readonly number[];
-  /** Microseconds since the invocation before; the first, since the run began. */
+  /** Microseconds since the previous invocation, or since the start of the run for the first. */
   readonly sinceUs: readonly number[];
   readonly durationUs: readonly number[];
-  /** Which of `outcomes`. */
+  /** Indexes into `outcomes`. */
   readonly outcome: readonly number[];
-  /** Which of the page's texts. */
+  /** Indexes into `ReportData.texts`. */
   readonly process: readonly number[];
   readonly node: readonly number[];
   readonly f: readonly number[];
@@ -22,7 +22,7 @@ export interface OperationColumns {
   readonly value: readonly number[];
   /** -1 for none. */
   readonly error: readonly number[];
-  /** 1: it could have been answered, and was not. 0 otherwise. */
+  /** 1 if the request was servable but not served, otherwise 0. */
   readonly missed: readonly number[];
 }
 
@@ -39,10 +39,10 @@ export interface ReportData {
 
 export const outcomes: readonly Outcome[] = ['ok', 'no', 'fail', 'info'];
 
-/** More dots than this are not drawn: a page must open quickly. */
+/** The maximum number of plotted operations, so that the page opens quickly. */
 export const maxOperations = 200_000;
 
-/** Longer texts are cut: a value may be as large as a client likes. */
+/** Longer strings are truncated, because clients can write arbitrarily large values. */
 const maxTextCharacters = 120;
 
 export function isMissed({ attainability, isAnswered }: ReportOperation): boolean {
@@ -58,8 +58,8 @@ export function reportData(input: ReportInput, shown: readonly ReportOperation[]
 }
 
 /**
- * The operations whose dots are drawn: all, or if there are too many, all that were not answered or
- * took long, and an even choice of the others.
+ * Selects the operations to plot. If there are too many, it prefers the unserved and slow ones, and samples the others
+ * evenly.
  */
 export function drawn(
   operations: readonly ReportOperation[],
@@ -108,7 +108,7 @@ function columnsOf(operations: readonly ReportOperation[], texts: Texts): Operat
   };
 }
 
-/** Each text once. */
+/** A table of deduplicated strings. */
 class Texts {
   readonly all: string[] = [];
   readonly #places = new Map<string, number>();

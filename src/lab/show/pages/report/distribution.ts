@@ -21,7 +21,7 @@ interface Curve {
   readonly sortedMs: readonly number[];
 }
 
-/** Empty when nothing ended ok. */
+/** Renders the plot. Returns an empty string if no operation succeeded. */
 export function distribution(operations: readonly ReportOperation[]): string {
   const curves = curvesOf(operations);
   if (curves.length === 0) return '';
@@ -51,7 +51,7 @@ ${parts.join('\n')}
 </svg></div>`;
 }
 
-/** How many kinds have a line of their own look. */
+/** The number of distinct line colours. */
 const kinds = 4;
 
 function curvesOf(operations: readonly ReportOperation[]): Curve[] {

@@ -1,4 +1,4 @@
-/** The figures of a run: tiles, a table for each kind of operation, and explanations. */
+/** The statistics of a run: tiles, a table for each kind of operation, and explanations. */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { shortened } from '../../../../observe/pages/words.ts';
@@ -12,32 +12,32 @@ import {
 } from './input.ts';
 import { formatMs, outcomeWords, percent, whyAnsweredAnyway } from './words.ts';
 
-/** The figures that one looks for first. */
+/** Renders the headline statistics. */
 export function tiles({ figures, bound, operations }: ReportInput): string {
   const { all, longestWithoutOkMs, messages } = figures;
   const shown: [figure: string, what: string][] = [];
   if (bound !== null && bound.attainable > 0) {
-    shown.push([percent(bound.attainedShare), 'answered of what could be answered']);
+    shown.push([percent(bound.attainedShare), 'of the servable requests were served']);
   }
   const answered = all.ok + answersOfNo(operations);
   const share = percent(answered / Math.max(1, all.invoked));
-  shown.push([share, `answered, of ${plural(all.invoked, 'operation')}`]);
+  shown.push([share, `of ${plural(all.invoked, 'operation')} served`]);
   if (all.latencyMs !== null) {
     const { median, p99 } = all.latencyMs;
     shown.push([formatMs(median), `median latency; p99 ${formatMs(p99)}`]);
   }
   if (operations.length > 0) {
-    shown.push([formatMs(longestWithoutOkMs), 'longest time without an ok']);
+    shown.push([formatMs(longestWithoutOkMs), 'longest gap between successes']);
   }
   if (messages !== null) {
     const figure = messages.serverMessagesPerOperation;
-    shown.push([String(Number(figure.toFixed(2))), 'messages between servers for each operation']);
+    shown.push([String(Number(figure.toFixed(2))), 'messages between servers per operation']);
   }
   const items = shown.map(([figure, what]) => `<div><strong>${figure}</strong>${what}</div>`);
   return `<div class="tiles">${items.join('')}</div>`;
 }
 
-/** How many operations the register has answered with another value, or with no such key. */
+/** Counts negative replies: cas mismatches and missing keys. */
 function answersOfNo(operations: readonly ReportOperation[]): number {
   return operations.filter((it) => outcomeOf(it) === 'no').length;
 }
@@ -58,12 +58,12 @@ export function figuresTable({ figures, operations }: ReportInput): string {
     return `<tr><th scope="row">${escapeHtml(name)}</th>${cells}</tr>`;
   });
   return `<div class="scroll"><table class="figures">
-<thead><tr><th></th><th>invoked</th><th>ok</th>${hasNo ? '<th>answered no</th>' : ''}<th>fail</th><th>info</th><th>median</th><th>p95</th><th>p99</th><th>max</th></tr></thead>
+<thead><tr><th></th><th>invoked</th><th>ok</th>${hasNo ? '<th>negative reply</th>' : ''}<th>fail</th><th>info</th><th>median</th><th>p95</th><th>p99</th><th>max</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody>
 </table></div>`;
 }
 
-/** The explanations of the figures. */
+/** Renders the notes that explain the statistics. */
 export function remarks({
   figures,
   bound,
@@ -72,10 +72,10 @@ export function remarks({
   forwardsAsClient = false,
 }: ReportInput): string {
   const { messages, faults } = figures;
-  const sentences = ['Latency is that of operations that ended ok.'];
+  const sentences = ['Latencies cover successful operations only.'];
   if (answersOfNo(operations) > 0) {
     sentences.push(
-      'Answered no: the key held another value than compare-and-set expected, or was not there. Histories and <code>results.json</code> count that as <code>fail</code>.',
+      'A negative reply is a compare-and-set mismatch or a missing key. Histories and <code>results.json</code> count that as <code>fail</code>.',
     );
   }
   if (messages !== null) {
@@ -85,10 +85,10 @@ export function remarks({
   const { kills, pauses, restarts, restartMs } = faults;
   const hits = [kills > 0 ? `killed: ${kills}` : '', pauses > 0 ? `paused: ${pauses}` : ''];
   if (kills + pauses > 0) sentences.push(`Nodes ${hits.filter((hit) => hit !== '').join(', ')}.`);
-  if (restarts > 0 && restartMs === null) sentences.push(`Started again: ${restarts}.`);
+  if (restarts > 0 && restartMs === null) sentences.push(`Restarts: ${restarts}.`);
   if (restartMs !== null) {
     sentences.push(
-      `Started again: ${restarts}; until <code>init</code> was answered: median ${formatMs(restartMs.median)}, longest ${formatMs(restartMs.max)}.`,
+      `Restarts: ${restarts}; time until <code>init</code> was answered: median ${formatMs(restartMs.median)}, longest ${formatMs(restartMs.max)}.`,
     );
   }
   return `<p>${sentences.join(' ')}</p>${bound === null ? '' : boundText(bound, answersAlone, forwardsAsClient)}`;
@@ -101,28 +101,30 @@ function boundText(
 ): string {
   const could =
     attainable === 0
-      ? 'No request could be answered.'
-      : `${grouped(attained)} of the ${plural(attainable, 'request')} that could be answered ${attained === 1 ? 'was' : 'were'} answered.`;
+      ? 'No request was servable.'
+      : `${grouped(attained)} of the ${plural(attainable, 'servable request')} ${attained === 1 ? 'was' : 'were'} served.`;
   const not =
-    unattainable.invoked === 0 ? '' : ` ${grouped(unattainable.invoked)} could not be answered.`;
+    unattainable.invoked === 0
+      ? ''
+      : ` ${grouped(unattainable.invoked)} ${unattainable.invoked === 1 ? 'was' : 'were'} not servable.`;
   const perhaps =
     uncertain.invoked === 0
       ? ''
-      : ` For ${grouped(uncertain.invoked)} this is uncertain; ${answeredOf(uncertain)}.`;
+      : ` ${grouped(uncertain.invoked)} may or may not have been servable; ${answeredOf(uncertain)}.`;
   const wrong =
     unattainable.answered === 0
       ? ''
-      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} answered nevertheless</strong>, ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}.`;
+      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} served anyway</strong>, ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}.`;
   const way =
     answersAlone === true
       ? 'was running'
       : 'had time for two round trips to a majority, through other nodes if need be';
-  return `<p>${could} A request could be answered if its node ${way}, in spite of the faults.${not}${wrong}${perhaps}</p>`;
+  return `<p>${could} A request is servable if its node ${way}, in spite of the faults.${not}${wrong}${perhaps}</p>`;
 }
 
 function answeredOf({ answered }: Bound['uncertain']): string {
-  if (answered === 0) return 'none of these was answered';
-  return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} answered`;
+  if (answered === 0) return 'none of these was served';
+  return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} served`;
 }
 
 /** How many kinds of errors are listed. */
@@ -153,13 +155,13 @@ export function errorTable(operations: readonly ReportOperation[]): string {
     );
   const more = sorted.length - rows.length;
   const rest = more > 0 ? `<p class="soft">and ${plural(more, 'more kind')}</p>` : '';
-  return `<h2>What did not end ok</h2>
+  return `<h2>Errors</h2>
 <div class="scroll"><table>
-<thead><tr><th></th><th>how often</th><th class="text">operations</th><th class="text">error</th></tr></thead>
+<thead><tr><th></th><th>count</th><th class="text">operations</th><th class="text">error</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody></table></div>${rest}`;
 }
 
-/** Errors that differ in the value that was found, or in a node's name, are of one kind. */
+/** Masks the numbers in an error's text, to group errors that differ only in a value or a node name. */
 function errorKind(error: string | null): string {
   const [code, ...words] = shortened(error ?? 'no error was given', 80).split(' ');
   return [code, ...words.map((word) => word.replace(/\d+/g, '…'))].join(' ');

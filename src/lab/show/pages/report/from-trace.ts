@@ -12,7 +12,7 @@ export interface TraceFindings {
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
   readonly faults: readonly Fault[];
-  /** Null when it has no message between servers. */
+  /** Null when the trace has no message between servers. */
   readonly sends: SendTimes | null;
   /** Messages between servers that were lost. */
   readonly lost: number;

@@ -14,13 +14,10 @@ export interface Link {
 
 export type Verdict = 'valid' | 'invalid' | 'unknown';
 
-/** As histories have them. */
+/** An operation's outcome as recorded in a history. */
 export type OutcomeType = 'ok' | 'fail' | 'info';
 
-/**
- * As pages show them: `no` is a `fail` by which the register has answered, since it held another value
- * or no such key.
- */
+/** An operation's outcome as displayed. `no` is a negative reply: a `fail` due to a cas mismatch or a missing key. */
 export type Outcome = OutcomeType | 'no';
 
 export function outcomeOf({ type, isAnswered }: ReportOperation): Outcome {
@@ -30,7 +27,7 @@ export function outcomeOf({ type, isAnswered }: ReportOperation): Outcome {
 export interface ReportInput {
   readonly title: string;
   readonly verdict: Verdict;
-  /** The word for a valid run. */
+  /** The label of a valid verdict, such as "linearizable". */
   readonly validWord: string;
   /** Why the run is invalid or undecided. Each reason has one or a few lines. */
   readonly reasons: readonly string[];
@@ -40,15 +37,15 @@ export interface ReportInput {
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** The other pages of the run. */
   readonly links: readonly Link[];
-  /** The space-time diagram, to which operations lead; null when there is none. */
+  /** The URL of the space-time diagram that operations link to; null if there is none. */
   readonly diagram: string | null;
   /** In the order in which they are drawn. */
   readonly nodes: readonly string[];
   readonly durationMs: number;
   readonly figures: Figures;
-  /** The requests that any protocol could have answered; null if unknown. */
+  /** The availability bound: how many requests were servable despite the faults. Null if unknown. */
   readonly bound: Bound | null;
-  /** The checker's figures. */
+  /** The checker's statistics. */
   readonly findings: readonly (readonly [name: string, value: string])[];
   /** Whether the workload's guarantees allow a node to answer without asking others. */
   readonly answersAlone: boolean | 'sometimes';
@@ -61,7 +58,7 @@ export interface ReportInput {
   readonly lanes: readonly NodeLane[];
   /** Why lanes do not show roles; null when they do. */
   readonly whyNoRoles: string | null;
-  /** When servers sent each other messages; null when that was not written down. */
+  /** When servers sent each other messages; null when that was not recorded. */
   readonly sends: SendTimes | null;
   /** The cluster's history, if the nodes have left samples. */
   readonly cluster?: ClusterHistory | undefined;
@@ -70,21 +67,21 @@ export interface ReportInput {
 }
 
 export interface ReportOperation {
-  /** Names it in the trace of the run. */
+  /** The operation's ID in the trace. */
   readonly id: number;
   readonly process: string;
-  /** The node that was asked; empty when that is not known. */
+  /** The node that received the request; empty if unknown. */
   readonly node: string;
-  /** The function, with `(final)` if it was invoked after the quiet time at the end. */
+  /** The function, with `(final)` if it was invoked after the recovery period at the end. */
   readonly f: string;
   /** Empty where there are no keys. */
   readonly key: string;
   /** The value written or read, or both values of a compare-and-set. */
   readonly value: string;
   readonly type: OutcomeType;
-  /** The operation ended ok, or the state machine refused it. */
+  /** Whether the request was served: it succeeded, or got a negative reply. */
   readonly isAnswered: boolean;
-  /** Whether any protocol could have answered it; null where that was not asked. */
+  /** Whether the request was servable despite the faults; null if that was not computed. */
   readonly attainability: 'attainable' | 'uncertain' | 'unattainable' | null;
   readonly error: string | null;
   readonly startMs: number;
@@ -92,9 +89,9 @@ export interface ReportOperation {
 }
 
 export interface SendTimes {
-  /** In order. */
+  /** Ascending. */
   readonly timesMs: readonly number[];
-  /** How many of each type. */
+  /** The number of messages of each type. */
   readonly byType: readonly (readonly [type: string, count: number])[];
 }
 
@@ -103,7 +100,7 @@ export interface OperationFigures {
   readonly ok: number;
   readonly fail: number;
   readonly info: number;
-  /** Of those that ended ok. */
+  /** The latency of successful operations. */
   readonly latencyMs: {
     readonly median: number;
     readonly p95: number;
@@ -115,7 +112,7 @@ export interface OperationFigures {
 export interface Figures {
   readonly all: OperationFigures;
   readonly byFunction: { readonly [f: string]: OperationFigures };
-  /** Operations that ended ok, of those that were invoked. */
+  /** The fraction of invoked operations that succeeded. */
   readonly availability: number;
   readonly longestWithoutOkMs: number;
   readonly messages: {

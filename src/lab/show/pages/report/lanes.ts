@@ -26,7 +26,7 @@ export class RoleSpans {
     } else if (event.kind === 'crash' || event.kind === 'halt') {
       this.#close(event.node, fromMs);
     } else if (event.kind === 'fault' && event.fault === 'kill' && event.phase === 'begin') {
-      // A killed process writes nothing down any more.
+      // A killed process cannot trace its own crash.
       for (const node of event.nodes) this.#close(node, fromMs);
     }
   }
@@ -53,7 +53,7 @@ export class RoleSpans {
   }
 }
 
-/** `preCandidate` is called as its colour is. */
+/** Converts a role to the name of its CSS colour: `preCandidate` becomes `pre-candidate`. */
 function roleName(role: string): string {
   return role.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
@@ -65,7 +65,7 @@ function reasonOf(input: Extract<TraceEvent, { kind: 'step' }>['input']): string
     : input.kind;
 }
 
-/** Each time in which a node was leader, in order. */
+/** The leadership periods of all nodes, sorted by start time. */
 export function reigns(
   lanes: readonly { readonly node: string; readonly roles: readonly RoleSpan[] }[],
 ): readonly (RoleSpan & { readonly node: string })[] {

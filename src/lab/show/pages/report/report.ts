@@ -56,11 +56,11 @@ function navigation(links: readonly Link[]): string {
   return `<nav class="pages"><a href="report.html" aria-current="page">report</a>${others.join('')}</nav>`;
 }
 
-/** The page that shows why the history is wrong must not be overlooked. */
+/** Renders a prominent link to the counterexample, if there is one. */
 function whyNot(links: readonly Link[]): string {
   const link = links.find(({ href }) => href === 'counterexample.html');
   if (link === undefined) return '';
-  return `<p class="lead"><a href="${link.href}">Why it is not linearizable: the smallest part of the history that shows it</a></p>`;
+  return `<p class="lead"><a href="${link.href}">Why it is not linearizable: see the counterexample</a></p>`;
 }
 
 /** Violations of Raft's invariants. They do not affect the verdict, which is about what clients saw. */
@@ -76,10 +76,10 @@ function violations({ cluster }: ReportInput): string {
 <ul>${items.join('')}</ul></div>`;
 }
 
-/** The checker's figures. */
+/** The checker's statistics. */
 function findings({ findings: all }: ReportInput): string {
   if (all.length === 0) return '';
-  return `<h2>What the checker counted</h2>\n${namedValues(all)}`;
+  return `<h2>Checker statistics</h2>\n${namedValues(all)}`;
 }
 
 /** Notes on data that the page leaves out. */
@@ -87,7 +87,7 @@ function notes({ operations, omitted }: ReportInput, shown: number): string {
   const lines = [...omitted];
   if (shown < operations.length) {
     lines.push(
-      `Of ${grouped(operations.length)} operations ${grouped(shown)} have a dot: the slow ones, those that were not answered, and an even choice of the others. All figures, rates, shares and quantiles are of all of them.`,
+      `The latency plot shows ${grouped(shown)} of ${grouped(operations.length)} operations: the slow ones, the unserved ones, and an even sample of the others. The statistics and the other plots cover all operations.`,
     );
   }
   return lines.map((line) => `<p class="soft note">${escapeHtml(line)}</p>`).join('\n');
@@ -98,8 +98,8 @@ function pictures(input: ReportInput): string {
   const parts = [
     input.cluster === undefined ? '' : `<h2>The cluster, moment by moment</h2>\n${momentSection()}`,
     `<div class="bar" id="bar" hidden><p id="range"></p><button type="button" id="whole" disabled>Whole run</button>
-<p class="soft">Drag over a time to zoom in, double-click to see the whole run. With the keyboard: Tab to the plots, then ← → + − 0.</p></div>`,
-    '<noscript><p class="soft">The pictures over time need the script in this page; figures and tables do not.</p></noscript>',
+<p class="soft">Drag over a time range to zoom in, double-click to see the whole run. With the keyboard: Tab to the plots, then ← → + − 0.</p></div>`,
+    '<noscript><p class="soft">The time plots need JavaScript; statistics and tables do not.</p></noscript>',
     '<div id="plots" role="group" aria-label="What happened over time" tabindex="0">',
   ];
   if (lanes.length > 0) {
@@ -114,25 +114,23 @@ function pictures(input: ReportInput): string {
       '<h2>Latency</h2>',
       latencyLegend(input),
       canvas('latency', 'Latency of each operation, at the time of its invocation'),
-      '<h2>Rate</h2>',
+      '<h2>Throughput</h2>',
       `<p class="legend">${outcomesIn(input)
         .map((outcome) => lineKey(outcome, outcomeWords[outcome]))
         .join('')}</p>`,
-      canvas('rate', 'Operations that ended in each second, by outcome'),
+      canvas('rate', 'Operations completed per second, by outcome'),
       '<h2>Availability</h2>',
-      `<p class="legend">${lineKey('answered', 'answered, of those invoked then')}${
-        bound === null
-          ? ''
-          : '<span><i class="could"></i>what any protocol could have answered</span>'
+      `<p class="legend">${lineKey('answered', 'served requests, by invocation time')}${
+        bound === null ? '' : '<span><i class="could"></i>servable despite the faults</span>'
       }</p>`,
-      canvas('availability', 'The share of operations that were answered, over time'),
+      canvas('availability', 'The share of operations that were served, over time'),
     );
   }
   if (sends !== null && operations.length > 0) {
     parts.push(
-      '<h2>Messages for each operation</h2>',
-      '<p class="legend"><span>between servers, in each stretch of time, for each operation invoked in it</span></p>',
-      canvas('messages', 'Messages between servers for each operation, over time'),
+      '<h2>Messages per operation</h2>',
+      '<p class="legend"><span>messages between servers, divided by the operations invoked in the same interval</span></p>',
+      canvas('messages', 'Messages between servers per operation, over time'),
     );
   }
   parts.push('<div id="graphs"></div>', '</div>');
@@ -172,7 +170,7 @@ function laneLegend({ lanes, whyNoRoles }: ReportInput): string {
   return `${why}<p class="legend">${keys.join('')}</p>`;
 }
 
-/** The outcomes that histories have, and `no` where there is one. */
+/** The outcomes to list in legends. Negative replies are listed only if the run has any. */
 function outcomesIn({ operations }: ReportInput): readonly Outcome[] {
   const hasNo = operations.some((it) => outcomeOf(it) === 'no');
   return outcomes.filter((outcome) => outcome !== 'no' || hasNo);
@@ -180,7 +178,7 @@ function outcomesIn({ operations }: ReportInput): readonly Outcome[] {
 
 const meanings: { readonly [O in Outcome]: string } = {
   ok: 'ok',
-  no: 'answered no: another value, or no such key',
+  no: 'negative reply: cas mismatch or missing key',
   fail: 'fail: did not happen',
   info: 'info: may have happened',
 };
@@ -191,19 +189,19 @@ function latencyLegend(input: ReportInput): string {
     (outcome) => `<span><i class="dot ${outcome}"></i>${meanings[outcome]}</span>`,
   );
   if (operations.some(isMissed)) {
-    keys.push('<span><i class="ring"></i>missed: could have been answered</span>');
+    keys.push('<span><i class="ring"></i>missed: servable, but not served</span>');
   }
   for (const kind of new Set(faults.map(({ kind }) => kind))) {
     const name = escapeHtml(faultWord(kind));
     keys.push(`<span><i class="swatch ${faultClass(kind)}"></i>${name}</span>`);
   }
-  if (diagram !== null) keys.push('<span>a click on a dot shows it in the diagram</span>');
+  if (diagram !== null) keys.push('<span>click a dot to see it in the diagram</span>');
   return `<p class="legend">${keys.join('')}</p>`;
 }
 
 function facts({ facts: all }: ReportInput): string {
   if (all.length === 0) return '';
-  return `<h2>The run</h2>\n${namedValues(all)}`;
+  return `<h2>Run details</h2>\n${namedValues(all)}`;
 }
 
 function namedValues(all: readonly (readonly [name: string, value: string])[]): string {

@@ -13,7 +13,7 @@ import { formatMs, formatTime } from './words.ts';
 /** The maximum length of a table. The run's files have the rest. */
 const maxRows = 200;
 
-/** How many operations are listed as slow, and how many as not answered. */
+/** The maximum number of rows in the tables of slowest and of unserved operations. */
 const maxListed = 20;
 
 export function operationTables(input: ReportInput): string {
@@ -23,17 +23,17 @@ export function operationTables(input: ReportInput): string {
     .sort((a, b) => b.durationMs - a.durationMs)
     .slice(0, maxListed);
   const unanswered = operations.filter(({ isAnswered }) => !isAnswered);
-  const what = input.diagram === null ? '' : ' Each leads to its moment in the diagram.';
+  const what = input.diagram === null ? '' : ' The times link to the diagram.';
   const parts: string[] = [];
   if (slowest.length > 0) {
-    parts.push(`<h2>Slowest</h2>
-<p class="soft">Of those that ended ok.${what}</p>
+    parts.push(`<h2>Slowest operations</h2>
+<p class="soft">Only successful operations are listed.${what}</p>
 ${listing(slowest, input)}`);
   }
   if (unanswered.length > 0) {
     const isCut = unanswered.length > maxListed;
     const which = `${isCut ? `The first ${maxListed} of` : 'All'} ${grouped(unanswered.length)}.`;
-    parts.push(`<h2>Not answered</h2>
+    parts.push(`<h2>Requests not served</h2>
 <p class="soft">${which}${what}</p>
 ${listing(unanswered.slice(0, maxListed), input)}`);
   }
@@ -93,7 +93,7 @@ export function faultTable(faults: readonly Fault[]): string {
     );
   return `<h2>Faults</h2>
 <div class="scroll tall" tabindex="0"><table class="faults">
-<thead><tr><th></th><th>from</th><th>to (s)</th><th class="text">who</th></tr></thead>
+<thead><tr><th></th><th>from</th><th>to (s)</th><th class="text">details</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody></table></div>${rest(faults.length)}`;
 }
 
@@ -105,7 +105,7 @@ export function missedTable(bound: Bound | null): string {
       ({ node, fromMs, toMs, requests }) =>
         `<tr><th scope="row">${escapeHtml(node)}</th><td>${seconds(fromMs)}</td><td>${seconds(toMs)}</td><td>${requests}</td></tr>`,
     );
-  return `<h2>Missed: could have been answered</h2>
+  return `<h2>Missed: servable, but not served</h2>
 <div class="scroll tall" tabindex="0"><table>
 <thead><tr><th>node</th><th>invoked from</th><th>to (s)</th><th>requests</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody></table></div>${rest(bound.missed.length)}`;
@@ -138,7 +138,7 @@ export function messageTable({ sends, figures }: ReportInput): string {
     );
   return `<h2>Messages between servers</h2>
 <div class="scroll tall" tabindex="0"><table>
-<thead><tr><th>type</th><th>sent</th><th>for each operation</th></tr></thead>
+<thead><tr><th>type</th><th>sent</th><th>per operation</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody></table></div>${rest(sends.byType.length)}`;
 }
 

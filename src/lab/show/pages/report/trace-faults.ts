@@ -8,7 +8,7 @@ const conditions = { partition: 'cut-off', kill: 'down', pause: 'paused' } as co
 
 type Condition = ConditionSpan['condition'];
 
-/** When which node was down, paused or cut off. */
+/** Collects the intervals in which each node was down, paused or cut off. */
 export class ConditionSpans {
   readonly #spans = new Map<string, ConditionSpan[]>();
   /** By node and condition. */
@@ -31,7 +31,7 @@ export class ConditionSpans {
     }
     if (event.phase !== 'begin') return;
     for (const node of event.isolated ?? event.nodes) {
-      // A process that is killed does not come back paused.
+      // A kill ends the node's pause.
       if (event.fault === 'kill') this.#end(node, 'paused', timeMs);
       const text = event.fault === 'partition' ? `cut off: ${event.text}` : condition;
       this.#begin(node, condition, timeMs, text);

@@ -1,10 +1,10 @@
-/** Formats figures, and names outcomes and faults. */
+/** Formats numbers, and names outcomes and faults. */
 
 import type { Outcome } from './input.ts';
 
 export const outcomeWords: { readonly [O in Outcome]: string } = {
   ok: 'ok',
-  no: 'answered no',
+  no: 'negative reply',
   fail: 'fail',
   info: 'info',
 };
@@ -14,7 +14,7 @@ export function formatMs(ms: number): string {
   return `${ms < 10 ? ms.toFixed(2) : ms.toFixed(0)} ms`;
 }
 
-/** When, in seconds since the run began. */
+/** Formats a time as seconds since the start of the run. */
 export function formatTime(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }
@@ -25,10 +25,10 @@ export function percent(share: number): string {
   return `${(Math.floor(1000 * share + 1e-9) / 10).toFixed(1)} %`;
 }
 
-/** The least of 1, 2, 5, 10, 20, 50, … times a power of ten that is not below a positive value. */
+/** Rounds a positive value up to 1, 2 or 5 times a power of ten. */
 export function niceCeiling(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));
-  // A power of ten may come out a little below itself.
+  // The comparison tolerates floating-point error in the power of ten.
   const nice = [1, 2, 5, 10].map((factor) => factor * power);
   return nice.find((it) => it >= value * (1 - 1e-9)) ?? 10 * power;
 }

@@ -1,4 +1,4 @@
-/** The page of a soak: which seeds ran, how fast, and which failed. */
+/** The page of a soak test (many simulations): which seeds ran, how fast, and which failed. */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
@@ -8,7 +8,7 @@ import { formatTime } from '../report/words.ts';
 
 export interface SoakInput {
   readonly verdict: 'valid' | 'invalid' | 'unknown';
-  /** The first seed and the last that were to run, and how many did. */
+  /** The planned range of seeds, and the number that actually ran. */
   readonly from: number;
   readonly to: number;
   readonly seeds: number;
@@ -44,9 +44,9 @@ const words = { valid: 'every rule held', invalid: 'invalid', unknown: 'unknown'
 const countWords: { readonly [what: string]: string } = {
   elections: 'elections won',
   committed: 'entries committed',
-  ok: 'operations that ended ok',
-  fail: 'that ended fail: refused, or the key held another value',
-  info: 'with an unknown outcome',
+  ok: 'successful operations',
+  fail: 'failed operations (rejected, or cas mismatch)',
+  info: 'operations with an unknown outcome',
 };
 
 /** One self-contained HTML page. */
@@ -55,7 +55,7 @@ export function renderSoak(input: SoakInput): string {
   const planned = to - from + 1;
   const short =
     seeds < planned
-      ? `<p class="warning">Only ${grouped(seeds)} of ${plural(planned, 'seed')} ran: enough had failed, or somebody broke it off.</p>`
+      ? `<p class="warning">Only ${grouped(seeds)} of ${plural(planned, 'seed')} ran: the failure limit was reached, or the run was interrupted.</p>`
       : '';
   return renderPage({
     title: `Simulations: ${verdict}`,
@@ -65,11 +65,11 @@ ${short}
 ${tiles(input)}
 ${failureTables(input)}
 ${undecided(input)}
-<h2>What ran</h2>
+<h2>Totals</h2>
 <table><tbody>
 ${input.counts.map(([what, count]) => row(countWords[what] ?? what, grouped(count))).join('\n')}
 </tbody></table>
-<h2>The run</h2>
+<h2>Run details</h2>
 <table class="facts"><tbody>
 ${row('to repeat it', `<code>${escapeHtml(input.command)}</code>`)}
 ${row('trace hash', `<code>${escapeHtml(input.traceHash)}</code>`)}
@@ -88,8 +88,8 @@ function tiles({ seeds, failures, simulatedSeconds, seconds, cpuSeconds }: SoakI
     [grouped(seeds), seeds === 1 ? 'seed ran' : 'seeds ran'],
     [grouped(failures.length), failures.length === 1 ? 'broke a rule' : 'broke rules'],
     [duration(simulatedSeconds), 'simulated'],
-    [grouped(Math.round(speed)), 'simulated seconds a CPU second'],
-    [seconds > 0 ? (seeds / seconds).toFixed(1) : '', 'seeds a second'],
+    [grouped(Math.round(speed)), 'simulated seconds per CPU second'],
+    [seconds > 0 ? (seeds / seconds).toFixed(1) : '', 'seeds per second'],
   ];
   const items = shown.map(([figure, what]) => `<div><strong>${figure}</strong>${what}</div>`);
   return `<div class="tiles">${items.join('')}</div>`;
@@ -117,11 +117,11 @@ function failureTables({ failures }: SoakInput): string {
   const more = failures.length - rows.length;
   const rest = more > 0 ? `<p class="soft">and ${grouped(more)} more</p>` : '';
   const without = failures.some(({ links }) => links.length === 0)
-    ? '<p class="soft">For those without pages, run <code>raftwright simulate --seed N</code> with the same other flags.</p>'
+    ? '<p class="soft">For seeds without pages, run <code>raftwright simulate --seed N</code> with the same other flags.</p>'
     : '';
   return `<h2>Broken rules</h2>
 <table><tbody>${rules.join('\n')}</tbody></table>
-<h2>Seeds that broke them</h2>
+<h2>Failing seeds</h2>
 <div class="scroll"><table class="failures">
 <thead><tr><th>seed</th><th class="text">pages</th><th class="text">rule</th><th class="text">node</th><th>at</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody></table></div>${rest}${without}`;

@@ -17,7 +17,7 @@ import type { Model } from './model.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
 import { moment, stretch } from './times.ts';
 
-/** How much time is seen when one comes to a moment from far away, in milliseconds. */
+/** The maximum visible time span after jumping to an event, in milliseconds. */
 const closeMs = 400;
 
 export class Application {
@@ -29,7 +29,7 @@ export class Application {
   readonly #tip = new Tip();
   readonly #jumps: readonly Jump[];
   #settling = 0;
-  /** The part of the address after #, as this page has written or followed it. */
+  /** The URL fragment that this page last wrote or navigated to. */
   #fragment = location.hash;
 
   constructor(model: Model) {
@@ -61,7 +61,7 @@ export class Application {
     this.canvases.change();
   }
 
-  /** Selects something and brings it into the middle, close enough to be seen. */
+  /** Selects an item, centres the view on it, and zooms in far enough to see it. */
   show(selection: Selection, spanMs: number | null = null): void {
     if (selection.kind === 'message' && !this.#passes(selection.message)) this.#controls.reveal();
     this.select(selection);
@@ -183,7 +183,7 @@ export class Application {
       return;
     }
     if (kind === 'index' && (value < 1 || !Number.isInteger(value))) {
-      this.#say(`the first entry of a log is 1: ${input.value}`);
+      this.#say(`log index must be a positive integer: ${input.value}`);
       return;
     }
     if (kind === 'ms') this.show({ kind: 'moment', atMs: value, node: null });
@@ -198,11 +198,11 @@ export class Application {
     else this.show({ kind: 'operation', operation }, spanMs);
   }
 
-  /** Where the first node came to a term. */
+  /** Jumps to the first time that any node reached `term`. */
   #showTerm(term: number): void {
     const spans = this.#scene.model.spans.flat().filter((span) => span.term >= term);
     const first = spans.sort((a, b) => a.fromMs - b.fromMs)[0];
-    if (first === undefined) this.#say(`no node has come to term ${term}`);
+    if (first === undefined) this.#say(`no node reached term ${term}`);
     else this.show({ kind: 'span', span: first });
   }
 
@@ -211,7 +211,7 @@ export class Application {
     element('#status').textContent = text;
   }
 
-  /** Goes where the address says; without one, to the first election, where messages can be told apart. */
+  /** Sets the initial view from the URL fragment. Without one, zooms in on the first election. */
   #open(place: Place): void {
     const { model, view } = this.#scene;
     const election = firstElection(model);
@@ -221,7 +221,7 @@ export class Application {
     view.centre((fromMs + toMs) / 2, Math.max(closeMs, 1.4 * (toMs - fromMs)));
   }
 
-  /** Goes where an address says. */
+  /** Navigates to the target of a URL fragment. */
   #follow(place: Place): void {
     const { model, view } = this.#scene;
     const { ms, operation, message, index, node, span } = place;
@@ -234,7 +234,7 @@ export class Application {
     } else if (ms !== null) {
       const lane = node === null ? -1 : model.nodes.indexOf(node);
       const its = lane < 0 ? null : model.spanAt(lane, ms);
-      // A link that another page has made names a moment; one of ours, what begins there.
+      // Links from other pages refer to a time. This page's own links refer to the span that starts at that time.
       const isIts = its !== null && Math.abs(its.fromMs - ms) < 0.001;
       if (isIts) this.show({ kind: 'span', span: its }, span);
       else this.show({ kind: 'moment', atMs: ms, node: lane < 0 ? null : lane }, span);
@@ -259,7 +259,7 @@ export class Application {
     if (node !== null && node >= 0) place.node = model.nameOf(node);
     if (selection !== null) place.span = view.goalSpanMs;
     const fragment = selection === null ? '' : writeFragment(place);
-    // Another address was just entered, and is followed next.
+    // If the user has just changed the URL, keep it: a `hashchange` event is pending.
     if (location.hash !== this.#fragment || fragment === this.#fragment) return;
     history.replaceState(
       null,
@@ -283,13 +283,13 @@ export class Application {
     }, 120);
   }
 
-  /** For tests: the positions of the parts. */
+  /** For tests: the scene, and the conversion from pixels to time. */
   get probe(): { readonly scene: Scene; readonly msAt: (x: number) => number } {
     return { scene: this.#scene, msAt: (x) => msAt(this.#scene, x) };
   }
 }
 
-/** On a small screen the picture comes first. */
+/** Collapses the controls on small screens, to make room for the diagram. */
 function foldTools(): void {
   const isSmall = matchMedia('(max-width: 600px)');
   const tools = element<HTMLDetailsElement>('#tools');
@@ -300,7 +300,7 @@ function foldTools(): void {
   fold();
 }
 
-/** When something selected happened; null for what did not. */
+/** The start time of the selected item; null if it never occurred. */
 export function momentOf(selection: Selection, { model }: Pick<Scene, 'model'>): number | null {
   switch (selection.kind) {
     case 'message':
@@ -325,7 +325,7 @@ export function momentOf(selection: Selection, { model }: Pick<Scene, 'model'>):
   }
 }
 
-/** How long something selected took, in milliseconds. */
+/** The duration of the selected item, in milliseconds. */
 function lengthOf(selection: Selection, { model }: Pick<Scene, 'model'>): number {
   if (selection.kind === 'operation') {
     return selection.operation.completedMs - selection.operation.invokedMs;

@@ -3,7 +3,7 @@
 import type { Layout } from './layout.ts';
 import { type Drawn, type Scene, xOf } from './scene.ts';
 
-/** x and y of where it begins and where it ends, in CSS pixels. */
+/** The start and end points of an arrow, in CSS pixels. */
 export type Line = readonly [x1: number, y1: number, x2: number, y2: number];
 
 /** The length of an arrow whose other end is unknown, in pixels. */
@@ -11,8 +11,8 @@ const stubWidth = 12;
 const stubHeight = 22;
 
 /**
- * From sender to receiver. A lost message does not get there; of one whose end, or beginning, is not
- * in the trace a stub is shown.
+ * The line from sender to receiver. It stops short for a lost message, and is a stub if the trace lacks the send or the
+ * receive event.
  */
 export function lineOf(scene: Scene, message: number): Line {
   const { model, layout } = scene;

@@ -58,7 +58,7 @@ export class Canvases {
     this.change();
   }
 
-  /** As large as the page has room for, with as many pixels as the screen has. */
+  /** Fits the canvas to the available space, at the screen's pixel density. */
   resize(): void {
     const { model, operations, faultRows } = this.scene;
     const width = this.canvas.clientWidth;

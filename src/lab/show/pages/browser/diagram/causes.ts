@@ -1,20 +1,19 @@
 /**
- * Finds the causes and the consequences of a message. Some contents show the cause, because a
- * reply repeats its request. Otherwise the cause is assumed to be the last message that the node
- * received, at the same time or a moment before.
+ * Finds the causes and effects of a message. A response is matched to its request by the fields that it echoes. For
+ * other messages, the cause is assumed to be the last message that the sender received just before sending.
  */
 
 import { firstAbove } from '../../../../ground/collections.ts';
 import type { Model } from './model.ts';
 
-/** How long after a message a node may do something because of it, where nothing says so. */
+/** The maximum delay between a receive and a send for the receive to be assumed the cause. */
 const reactionMs = 1;
 
-/** How far answers are looked for. */
+/** The maximum number of messages to scan for a request, response or cause. */
 const maxLooked = 50_000;
 const maxChain = 24;
 
-/** Which kind of answer a message gets, and the fields by which it is known. */
+/** For each request type: its response type, and the fields that the response echoes. */
 const answers: {
   readonly [type: string]: { readonly type: string; readonly echo: readonly string[] };
 } = {
@@ -31,7 +30,7 @@ const questions = new Map(
   Object.entries(answers).map(([type, { type: answer, echo }]) => [answer, { type, echo }]),
 );
 
-/** The first answer to a message that was received; null when there is none. */
+/** The first response to a message that was received; null when there is none. */
 export function answerOf(model: Model, message: number): number | null {
   const { messages } = model;
   const answer = answers[model.typeOf(message)];
@@ -98,7 +97,7 @@ export function causeOf(model: Model, message: number): number | null {
   return cause;
 }
 
-/** A message with its chain of causes and its answers. */
+/** A message with its chain of causes and its response. */
 export function chainOf(model: Model, message: number): ReadonlySet<number> {
   const chain = new Set([message]);
   let cause = causeOf(model, message);
@@ -116,8 +115,8 @@ export function chainOf(model: Model, message: number): ReadonlySet<number> {
 }
 
 /**
- * All that may have led to a moment of a node, and all that it may have led to: of each node what it
- * did up to `pastMs`, and what it does from `futureMs`. (Lamport 1978: happened before)
+ * The causal past and future of an event (Lamport's happened-before relation, 1978). On each node, events up to
+ * `pastMs` happened before it, and events from `futureMs` on happened after it.
  */
 export interface Cone {
   readonly pastMs: Float64Array;

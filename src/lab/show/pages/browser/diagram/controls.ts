@@ -26,7 +26,7 @@ export class Controls {
     this.#makeSearch();
   }
 
-  /** Lets this message through, whatever hides it. */
+  /** Clears all filters, so that every message is visible. */
   reveal(): void {
     for (const box of document.querySelectorAll<HTMLInputElement>('.kinds input'))
       box.checked = true;
@@ -120,7 +120,7 @@ export class Controls {
   }
 }
 
-/** The kinds of events, with how many there are; those with none cannot be chosen. */
+/** Fills the "Go to" menu with the event kinds and their counts. Kinds without events are disabled. */
 export function makeJumps(jumps: readonly Jump[]): void {
   const select = element<HTMLSelectElement>('#jump');
   for (const { name, label, stops } of jumps) {
@@ -133,7 +133,7 @@ export function makeJumps(jumps: readonly Jump[]): void {
 
 const svg = 'http://www.w3.org/2000/svg';
 
-/** A short arrow as the picture has them. */
+/** A sample arrow for the legend. */
 function sampleOf({ dash, width, head, colour }: Group): SVGElement {
   const picture = document.createElementNS(svg, 'svg');
   picture.setAttribute('width', '34');

@@ -55,7 +55,7 @@ export class Detail {
         this.#facts([
           ['from', moment(fault.fromMs)],
           ['for', length > 0 ? duration(length) : 'a moment'],
-          ['hits', fault.nodes.map((node) => this.#scene.model.nameOf(node)).join(' ')],
+          ['affects', fault.nodes.map((node) => this.#scene.model.nameOf(node)).join(' ')],
         ]);
         return;
       }
@@ -72,21 +72,21 @@ export class Detail {
     const [sender, receiver] = [from[message] ?? 0, to[message] ?? 0];
     this.#text('h2', `${model.typeOf(message)}: ${sayMessage(model, message)}`);
     const by = origin[message] ?? sender;
-    const relayed = by === sender ? '' : `, which passes it on for ${model.nameOf(by)}`;
+    const relayed = by === sender ? '' : `, relaying for ${model.nameOf(by)}`;
     this.#facts([
       ['from', `${model.nameOf(sender)}${relayed}`],
       ['to', model.nameOf(receiver)],
       ['sent', moment(sentMs[message] ?? 0)],
-      ['fate', tellFate(this.#scene, message)],
+      ['delivery', tellFate(this.#scene, message)],
     ]);
     if (model.wasReceived(message)) this.#effect(message, receiver);
-    this.#step('answers', questionOf(model, message));
+    this.#step('response to', questionOf(model, message));
     const cause = causeOf(model, message);
-    if (questionOf(model, message) === null) this.#step('after', cause);
+    if (questionOf(model, message) === null) this.#step('likely cause', cause);
     if (cause === null)
       this.#text(
         'p',
-        'Nothing was received just before it was sent: a timer, a client or a disk was its cause.',
+        'The sender received no message just before this one, so a timer, a client or a disk write triggered it.',
         'soft',
       );
     const answer = answerOf(model, message);
@@ -97,7 +97,7 @@ export class Detail {
     }
     for (const step of [-1, 1]) {
       for (let near = message + step; packet[near] === packet[message]; near += step) {
-        this.#step('travelled with', near);
+        this.#step('bundled with', near);
       }
     }
     const contents = document.createElement('pre');
@@ -119,7 +119,7 @@ export class Detail {
       tellProgress(this.#scene, receiver, atMs - 0.0005),
       tellProgress(this.#scene, receiver, atMs + 0.0005),
     ];
-    if (is !== '') facts.push([was === is ? 'its log, as before' : 'its log now', is]);
+    if (is !== '') facts.push([was === is ? 'log (unchanged)' : 'log afterwards', is]);
     this.#facts(facts);
   }
 
@@ -128,7 +128,7 @@ export class Detail {
     const { model } = this.#scene;
     this.#text('h2', `operation ${id}: ${sayOperation(operation)}`);
     this.#facts([
-      ['asked of', model.nameOf(node)],
+      ['sent to', model.nameOf(node)],
       ['invoked', moment(invokedMs)],
       [outcome === 'open' ? 'waited' : 'took', duration(completedMs - invokedMs)],
       ['outcome', `${outcome}: ${outcomeWords[outcome] ?? ''}`],
@@ -145,7 +145,7 @@ export class Detail {
     this.#facts([
       ['from', moment(span.fromMs)],
       ['for', duration(span.toMs - span.fromMs)],
-      ['log then', tellProgress(this.#scene, span.node, span.fromMs)],
+      ['log at the start', tellProgress(this.#scene, span.node, span.fromMs)],
       ['log at the end', tellProgress(this.#scene, span.node, span.toMs - 0.0005)],
     ]);
     const spans = model.spans[span.node] ?? [];
@@ -159,7 +159,7 @@ export class Detail {
     }
   }
 
-  /** When each node had an entry. */
+  /** Shows when each node appended, persisted, committed and applied an entry. */
   #index(index: number): void {
     const { model } = this.#scene;
     this.#text('h2', `entry ${index} of the log`);
@@ -167,7 +167,7 @@ export class Detail {
     if (lanes.every((its) => its.every(({ atMs }) => atMs === null))) {
       this.#text(
         'p',
-        'No node tells that it had this entry: the log is shorter, or the trace has no steps of nodes (level full).',
+        'The trace shows this entry on no node. Either the log is shorter, or the trace was not recorded at level "full".',
         'soft',
       );
       return;

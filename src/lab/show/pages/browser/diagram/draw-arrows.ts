@@ -6,7 +6,7 @@ import type { Drawn, Scene } from './scene.ts';
 import { inFlightFate, lostFate } from './shown.ts';
 import { sayMessage } from './words.ts';
 
-/** No frame has more arrows. */
+/** The maximum number of arrows per frame. */
 export const maxArrows = 2600;
 
 /** The maximum number of arrows per pixel of width that can be told apart. Denser groups are aggregated. */
@@ -21,7 +21,7 @@ const maxBeside = 6;
 /** When labels of arrows would overlap, these groups have priority, in this order. */
 const namedFirst = ['vote', 'order', 'snapshot', 'append', 'preVote'];
 
-/** Fewer than this get the details that take time: strokes, and what they say. */
+/** Dashes and labels are slow to draw, so they are omitted above these numbers of arrows. */
 const maxDashed = 400;
 const maxLabelled = 400;
 
@@ -104,7 +104,7 @@ export function drawArrows(context: CanvasRenderingContext2D, scene: Scene): voi
   context.restore();
 }
 
-/** Arrows that look the same. */
+/** Draws a batch of arrows that share a style. */
 function drawAlike(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -231,7 +231,7 @@ function drawRelated(context: CanvasRenderingContext2D, scene: Scene): void {
   }
 }
 
-/** Each arrow says what it is, where there is room. */
+/** Labels the arrows that have enough space. */
 function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
   const { drawn, model, palette, layout, related } = scene;
   context.font = '11px system-ui, sans-serif';
@@ -251,14 +251,14 @@ function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
     const [x1, y1, x2, y2] = lineAt(drawn, at);
     const text = sayMessage(model, message);
     const half = context.measureText(text).width / 2;
-    // On a steep arrow a text could not be read, and would lie over its neighbours.
+    // A label on a steep arrow would be unreadable, and would overlap its neighbours.
     const [dx, dy] = [x2 - x1, y2 - y1];
     const length = Math.hypot(dx, dy);
     const isSteep = dx < 0.22 * Math.abs(dy);
     const fits =
       !isSteep && length >= half * 2 + 24 && half * (Math.abs(dy) / length) <= layout.gap * 0.45;
     if (!fits) continue;
-    // In the gap beside the sender's lane, since what crosses other lanes is behind them.
+    // Place the label in the gap next to the sender's lane, because lanes are drawn over arrows.
     const part = Math.min(0.42, (layout.gap * 0.5) / Math.abs(dy || 1));
     const [x, y] = [x1 + dx * part, y1 + dy * part];
     if (x < layout.left + 8 || x > layout.width - 8) continue;
@@ -283,7 +283,7 @@ function isNear(
   y: number,
   half: number,
 ): boolean {
-  // A turned text is at most this high and this wide; nearer ones might touch.
+  // Approximates the bounding box of a rotated label; closer labels might overlap.
   const reach = Math.min(other.half + half, 42);
   return Math.abs(other.x - x) < reach && Math.abs(other.y - y) < 15;
 }

@@ -10,21 +10,21 @@ import { lostFate } from './shown.ts';
 /** The width of a column, in pixels. */
 const columnWidth = 3;
 
-/** Beside the groups there are lost messages, of any group. */
+/** One category per message group, plus one for lost messages of any group. */
 const kinds = groups.length + 1;
 const lostKind = groups.length;
 
 export interface Density {
   readonly columns: number;
-  /** How many a node sent of a kind: `[(node * columns + column) * kinds + kind]`. */
+  /** The numbers of sent messages, indexed by: `[(node * columns + column) * kinds + kind]`. */
   readonly counts: Uint32Array;
-  /** The most that a node sent within a column. */
+  /** The maximum number of messages that one node sent within one column. */
   readonly most: number;
 }
 
 let buffer = new Uint32Array();
 
-/** Counts what the groups that are not drawn as arrows have sent in the time that is seen. */
+/** Counts the messages in the visible time range, for the groups that are drawn as bars. */
 export function countDensity(scene: Scene): Density {
   const { layout, view, model, shown, drawn } = scene;
   const columns = Math.max(1, Math.ceil((layout.width - layout.left) / columnWidth));
@@ -61,7 +61,7 @@ export function drawDensity(context: CanvasRenderingContext2D, scene: Scene): vo
   const { columns, counts, most } = countDensity(scene);
   if (most === 0) return;
   const height = Math.min(layout.gap - 10, 90);
-  // The root of a count: a busy leader does not flatten everybody else.
+  // A square-root scale keeps the followers' bars visible beside a busy leader's.
   const scale = height / Math.sqrt(most);
   context.save();
   context.globalAlpha = scene.related === null ? 0.8 : 0.35;
@@ -100,7 +100,7 @@ export function densityAt(scene: Scene, x: number, node: number): string | null 
   const column = Math.floor((x - layout.left) / columnWidth);
   if (column < 0 || column >= columns) return null;
   const lines: string[] = [];
-  // A few columns around the pointer, because one of two pixels is hard to hit.
+  // Include the adjacent columns, because a single one is too narrow to point at.
   for (let kind = 0; kind < kinds; kind++) {
     let count = 0;
     for (let near = Math.max(0, column - 1); near <= Math.min(columns - 1, column + 1); near++) {
@@ -110,10 +110,10 @@ export function densityAt(scene: Scene, x: number, node: number): string | null 
   }
   if (lines.length === 0) return null;
   const spanMs = (3 * columnWidth * view.spanMs) / (layout.width - layout.left);
-  return `${model.nameOf(node)} sent within ${Math.max(1, Math.round(spanMs))} ms:\n${lines.join('\n')}\nzoom in to see each`;
+  return `${model.nameOf(node)} sent within ${Math.max(1, Math.round(spanMs))} ms:\n${lines.join('\n')}\nzoom in to see individual messages`;
 }
 
-/** Where the run's time lies that messages were left out of, on the canvas. */
+/** Shades the time ranges whose messages were omitted from the page. */
 export function drawLeftOut(context: CanvasRenderingContext2D, scene: Scene): void {
   const { model, layout, palette } = scene;
   context.fillStyle = palette.of('--line');

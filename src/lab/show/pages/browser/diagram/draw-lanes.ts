@@ -83,7 +83,7 @@ export function sayFault({ kind, text }: { readonly kind: string; readonly text:
   return text.startsWith(kind) || text === '' ? text || kind : `${kind}: ${text}`;
 }
 
-/** How much room the name of a moment has until the next fault of its row. */
+/** The width available for an instantaneous fault's label, up to the next fault in its row. */
 function roomAfter(scene: Scene, at: number): number {
   const { faults } = scene.model;
   const row = scene.faultRows[at];
@@ -94,7 +94,7 @@ function roomAfter(scene: Scene, at: number): number {
   return scene.layout.width - x;
 }
 
-/** As much of a text as there is room for; nothing when that would say nothing. */
+/** Truncates a label to the available width. Returns an empty string if too little would remain. */
 function fitted(context: CanvasRenderingContext2D, text: string, room: number): string {
   if (room < 14) return '';
   if (context.measureText(text).width <= room) return text;
@@ -103,13 +103,13 @@ function fitted(context: CanvasRenderingContext2D, text: string, room: number): 
   return length < 3 ? '' : `${text.slice(0, length)}…`;
 }
 
-/** A stretch of a lane, in pixels. */
+/** A horizontal range of a lane, in pixels. */
 export interface Stretch {
   readonly x: number;
   readonly endX: number;
 }
 
-/** Returns for each lane where names stand. */
+/** Draws the lanes, and returns the pixel ranges of each lane's labels. */
 export function drawLanes(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -129,7 +129,7 @@ export function drawLanes(
   });
 }
 
-/** Spans that are worth drawing: of many within a pixel, one of each role. */
+/** The visible spans of a node, at most one per role and pixel. */
 function spansSeen(scene: Scene, node: number): readonly Span[] {
   const { model, view } = scene;
   const spans = model.spans[node] ?? [];
@@ -186,7 +186,7 @@ function drawSpanName(
   if (wide < 18) return null;
   context.font = isPale(span.role) ? font : boldFont;
   context.textAlign = 'left';
-  // A crash has a cross where a node goes down.
+  // Leave room for the cross that marks a crash.
   const indent = span.role === 'down' ? 10 : wide < 70 ? 3 : 5;
   const text = widestFitting(context, namesOf(span), wide - 2 * indent);
   if (text === '') return null;
@@ -205,7 +205,7 @@ function drawSpanName(
   return { x, endX: textEnd };
 }
 
-/** From long to short. */
+/** The candidate labels of a span, longest first. */
 function namesOf({ role, term }: Span): readonly string[] {
   if (role === 'unknown') return ['up'];
   if (role === 'down') return ['down'];
@@ -220,7 +220,7 @@ function widestFitting(
   return texts.find((text) => context.measureText(text).width <= room) ?? '';
 }
 
-/** A node that stands still is hatched over what it was; returns where. */
+/** Hatches the intervals in which a node was paused, and returns their pixel ranges. */
 function drawPauses(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -240,7 +240,7 @@ function drawPauses(
   return seen;
 }
 
-/** Names stand still at the left, over whatever comes there. */
+/** Draws the node names in the fixed left margin, on top of everything else. */
 export function drawNames(context: CanvasRenderingContext2D, scene: Scene): void {
   const { layout, model, palette } = scene;
   context.fillStyle = palette.of('--paper');

@@ -8,7 +8,7 @@ import { type Scene, xOf } from './scene.ts';
 /** The maximum number of visible log steps that are marked one by one. */
 const maxSteps = 160;
 
-/** @param names where names stand on each lane: nothing is written over them */
+/** @param names the pixel ranges of each lane's labels, which other text must not cover */
 export function drawMarks(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -48,7 +48,7 @@ export function drawMarks(
   drawSingle(context, scene);
 }
 
-/** Snapshots only where they can be told apart: some clusters take one after every few entries. */
+/** Draws point events. Snapshots are skipped when marks are dense, because some clusters take one every few entries. */
 function drawSingle(context: CanvasRenderingContext2D, scene: Scene): void {
   const { model, view } = scene;
   const { marks } = model;
@@ -60,7 +60,7 @@ function drawSingle(context: CanvasRenderingContext2D, scene: Scene): void {
     const mark = marks[at];
     if (mark === undefined || mark.kind === 'start') continue;
     if (mark.kind === 'snapshot' && !hasSnapshots) continue;
-    // Crosses that lie on each other are one.
+    // Skip a mark that would overlap the previous one.
     const x = xOf(scene, mark.atMs);
     if (x - (lastX.get(mark.node) ?? Number.NEGATIVE_INFINITY) < 2) continue;
     lastX.set(mark.node, x);
@@ -101,7 +101,7 @@ function drawMark(
   context.stroke();
 }
 
-/** Where the commit index has moved, and to which. */
+/** Marks each advance of the commit index with its new value. */
 function drawSteps(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -151,7 +151,7 @@ function outlined(
   context.fillText(text, x, y);
 }
 
-/** When each node had an entry of the log: appended, durable, committed, applied. */
+/** Marks when each node appended, persisted, committed and applied a log entry. */
 export function drawIndex(context: CanvasRenderingContext2D, scene: Scene, index: number): void {
   const { layout, palette } = scene;
   const moments = indexMoments(scene, index);

@@ -11,7 +11,7 @@ const maxSingle = 300;
 /** With more operations, each cell of this width in pixels shows only its most important outcome. */
 const cell = 2;
 
-/** From what matters least to what matters most: later ones are drawn over earlier ones. */
+/** Outcomes in ascending priority: later ones are drawn over earlier ones. */
 const byWeight = ['ok', 'no', 'fail', 'open', 'info'];
 
 /** Draws the client operations of a node. */
@@ -29,7 +29,7 @@ export function drawOperations(
   const end = firstAbove(operations.length, (at) => (operations[at]?.invokedMs ?? 0) > view.toMs);
   const isSingle = end - begin <= maxSingle;
   const columns = Math.ceil(layout.width / cell) + 1;
-  /** For each cell of each row the heaviest outcome there, as its position above plus 1. */
+  /** The highest-priority outcome in each cell, as its index in `outcomesByPriority` plus 1. */
   const painted = new Uint8Array(isSingle ? 0 : columns * maxOperationRows);
   const bar = (outcome: string, row: number, x: number, endX: number): void => {
     context.fillStyle = palette.outcome(outcome);
@@ -67,7 +67,7 @@ export function drawOperations(
   }
 }
 
-/** Neighbours that are the same are drawn at once. */
+/** Draws each run of equal adjacent cells with one call. */
 function drawRuns(
   cells: Uint8Array,
   draw: (weight: number, x: number, endX: number) => void,

@@ -48,7 +48,7 @@ export class EventsTable {
         return row;
       }),
     );
-    // The moment itself is in the middle of the box, and the page stays where it is.
+    // Centre the current row in the table without scrolling the page.
     const after = rows.findIndex((row) => row.atMs >= atMs);
     const current = this.#body.querySelector('[aria-current]') ?? this.#body.children[after];
     const box = this.#body.closest('.tall');
@@ -125,7 +125,7 @@ export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
     ({ invokedMs }) => invokedMs,
     (operation) => ({
       where: model.nameOf(operation.node),
-      text: `operation ${operation.id}: ${sayOperation(operation)}, ${operation.outcome === 'no' ? 'answered no' : operation.outcome}`,
+      text: `operation ${operation.id}: ${sayOperation(operation)}, ${operation.outcome === 'no' ? 'negative reply' : operation.outcome}`,
       selection: { kind: 'operation', operation },
     }),
   );

@@ -1,4 +1,4 @@
-/** Stores the selection in the address after `#`, so that it can be shared as a link. */
+/** Stores the selection in the URL fragment, so that it can be shared as a link. */
 
 export interface Place {
   /** Milliseconds since the run began. */
@@ -7,7 +7,7 @@ export interface Place {
   readonly message: number | null;
   readonly index: number | null;
   readonly node: string | null;
-  /** How much time is seen, in milliseconds. */
+  /** The visible time span, in milliseconds. */
   readonly span: number | null;
 }
 

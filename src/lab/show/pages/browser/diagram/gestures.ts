@@ -6,11 +6,11 @@ import { msAt, type Scene } from './scene.ts';
 export interface GestureListener {
   /** The pointer is over the canvas, or has left it. */
   readonly onHover: (at: { readonly x: number; readonly y: number } | null) => void;
-  /** Somebody has clicked, and not dragged. */
+  /** Called for a click, but not at the end of a drag. */
   readonly onClick: (x: number, y: number) => void;
 }
 
-/** A pointer that moves less than this clicks. */
+/** A movement of fewer pixels than this counts as a click. */
 const clickReach = 4;
 
 export function listenToCanvas(
@@ -86,7 +86,7 @@ function wheel(event: WheelEvent, scene: Scene, x: number): void {
     scene.view.pan((delta * scene.view.spanMs) / scene.layout.width);
     return;
   }
-  // Fingers on a touchpad that pinch come as a wheel with Ctrl, in small steps.
+  // Browsers report a touchpad pinch as wheel events with Ctrl and small deltas.
   const strength = event.ctrlKey ? 0.01 : 0.0018;
   const delta = Math.max(-240, Math.min(240, event.deltaY * lines));
   scene.view.zoom(Math.exp(delta * strength), msAt(scene, Math.max(x, scene.layout.left)));

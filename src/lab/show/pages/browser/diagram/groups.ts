@@ -5,13 +5,13 @@ export interface Group {
   readonly label: string;
   /** The CSS variable of its colour. */
   readonly colour: string;
-  /** Lengths of strokes and gaps, in pixels; none for a whole line. */
+  /** The dash pattern in pixels; empty for a solid line. */
   readonly dash: readonly number[];
   readonly width: number;
-  /** The shape of the arrowhead. Answers have an open one. */
+  /** The shape of the arrowhead. Responses have an open one. */
   readonly head: 'triangle' | 'diamond' | 'barb';
   readonly help: string;
-  /** Goes on all the time; where there are many, single ones say little. */
+  /** Whether this is steady background traffic, which is aggregated into bars sooner. */
   readonly isRoutine: boolean;
   /** Hidden until they are selected. */
   readonly isHiddenAtFirst?: boolean;
@@ -25,7 +25,7 @@ export const groups: readonly Group[] = [
     dash: [2, 3],
     width: 1.5,
     head: 'diamond',
-    help: 'would you vote for me? nobody’s term changes',
+    help: 'a node asks whether it could win an election, without changing any term',
     isRoutine: false,
   },
   {
@@ -35,7 +35,7 @@ export const groups: readonly Group[] = [
     dash: [7, 4],
     width: 2,
     head: 'diamond',
-    help: 'a candidate asks for votes, and gets them or not',
+    help: 'vote requests and their responses',
     isRoutine: false,
   },
   {
@@ -45,7 +45,7 @@ export const groups: readonly Group[] = [
     dash: [],
     width: 1.5,
     head: 'triangle',
-    help: 'entries of the log, and what followers say to them',
+    help: 'log replication requests and their responses',
     isRoutine: true,
   },
   {
@@ -55,7 +55,7 @@ export const groups: readonly Group[] = [
     dash: [1.5, 2.5],
     width: 1,
     head: 'barb',
-    help: 'the leader is alive, and how far the log is committed',
+    help: 'the leader’s heartbeats, which carry its commit index',
     isRoutine: true,
   },
   {
@@ -65,7 +65,7 @@ export const groups: readonly Group[] = [
     dash: [],
     width: 2.5,
     head: 'triangle',
-    help: 'parts of a snapshot, for a follower that is too far behind',
+    help: 'snapshot chunks, for a follower that is too far behind',
     isRoutine: false,
   },
   {
@@ -75,7 +75,7 @@ export const groups: readonly Group[] = [
     dash: [4, 2, 1, 2],
     width: 1.2,
     head: 'barb',
-    help: 'at which index may I read?',
+    help: 'ReadIndex requests and responses, for linearizable reads',
     isRoutine: true,
   },
   {
@@ -85,7 +85,7 @@ export const groups: readonly Group[] = [
     dash: [10, 2],
     width: 1.2,
     head: 'barb',
-    help: 'a client’s command, passed on to the leader',
+    help: 'a client’s command, forwarded to the leader',
     isRoutine: true,
   },
   {
@@ -95,17 +95,17 @@ export const groups: readonly Group[] = [
     dash: [],
     width: 2,
     head: 'diamond',
-    help: 'there is a newer term; campaign now',
+    help: 'notices of a newer term, and TimeoutNow for leadership transfer',
     isRoutine: false,
   },
   {
     name: 'survey',
-    label: 'surveys',
+    label: 'link probes',
     colour: '--m-survey',
     dash: [1, 4],
     width: 1,
     head: 'barb',
-    help: 'which links work, so that messages can go around broken ones',
+    help: 'probes that find working links, so that messages can be relayed around broken ones',
     isRoutine: true,
     isHiddenAtFirst: true,
   },
@@ -133,7 +133,9 @@ const patterns: readonly (readonly [RegExp, string])[] = [
   [/timeout_?now|newer_?term|transfer/i, 'order'],
 ];
 
-/** The position of the group of a message's type; node programs of others have types of their own. */
+/**
+ * The index of a message type's group. Matches by pattern, because other node programs name their types differently.
+ */
 export function groupOf(type: string): number {
   const name = patterns.find(([pattern]) => pattern.test(type))?.[1] ?? 'other';
   return groups.findIndex((group) => group.name === name);

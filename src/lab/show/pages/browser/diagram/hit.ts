@@ -37,7 +37,7 @@ export function hitAt(scene: Scene, x: number, y: number): Hit | null {
   return { selection: null, text: `${moment(msAt(scene, x))}\n${text}` };
 }
 
-/** The nearest arrow within reach; of those that lie on each other the last drawn. */
+/** The nearest arrow within the hit radius. Among overlapping arrows, the one drawn last wins. */
 function arrowAt(scene: Scene, x: number, y: number): number | null {
   const { drawn, related } = scene;
   let nearest: number | null = null;
@@ -45,7 +45,7 @@ function arrowAt(scene: Scene, x: number, y: number): number | null {
   for (let at = 0; at < drawn.count; at++) {
     const message = drawn.messages[at] ?? 0;
     const away = distance(drawn.lines, at * 4, x, y);
-    // While a chain is lit, its arrows come first.
+    // Prefer the arrows of the highlighted causal chain.
     const isLit = related?.chain.has(message) === true;
     const weighed = isLit ? away * 0.5 : away;
     if (away > reachPixels || weighed > least) continue;
@@ -102,7 +102,7 @@ function bandAt(scene: Scene, x: number, node: number): Hit | null {
   return { selection: { kind: 'span', span }, text };
 }
 
-/** How far a node's log was, in words. */
+/** Describes a node's last, durable, commit and applied indexes at a given time. */
 export function tellProgress({ model }: Pick<Scene, 'model'>, node: number, atMs: number): string {
   const row = model.progressAt(node, atMs);
   const progress = model.progress[node];
@@ -139,25 +139,25 @@ export function tellOperation({ model }: Pick<Scene, 'model'>, operation: Operat
     .filter((value) => value !== null)
     .map(sayValue);
   return [
-    `operation ${id}: ${sayOperation(operation)}, asked of ${model.nameOf(node)}`,
+    `operation ${id}: ${sayOperation(operation)}, sent to ${model.nameOf(node)}`,
     `${moment(invokedMs)}, ${duration(completedMs - invokedMs)}`,
     `${outcome}: ${outcomeWords[outcome] ?? ''}`,
     ...said,
   ].join('\n');
 }
 
-/** Describes the fate of a message. */
+/** Describes whether and when a message was delivered. */
 export function tellFate({ model }: Pick<Scene, 'model'>, message: number): string {
   const took = (model.messages.endMs[message] ?? 0) - (model.messages.sentMs[message] ?? 0);
   switch (model.fateOf(message)) {
     case 'received':
       return `received after ${duration(took)}`;
     case 'receivedAgain':
-      return `received once more, ${duration(took)} after it was sent`;
+      return `duplicate received ${duration(took)} after it was sent`;
     case 'lost':
       return took === 0 ? 'lost at once' : `lost, ${duration(took)} after it was sent`;
     case 'inFlight':
-      return 'the trace does not say that it was received, or lost';
+      return 'the trace records neither its delivery nor its loss';
     case 'sentUnseen':
       return 'received; the trace does not say when it was sent';
   }

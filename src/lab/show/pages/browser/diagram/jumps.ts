@@ -18,7 +18,7 @@ export interface Jump {
   readonly stops: readonly Stop[];
 }
 
-/** More than these of a kind are not walked through one by one. */
+/** The maximum number of jump targets per event kind. */
 const maxStops = 50_000;
 
 export function jumpsOf(model: Model): readonly Jump[] {
@@ -70,7 +70,7 @@ export function jumpsOf(model: Model): readonly Jump[] {
 /** The next event after a moment, or the one before it; null when there is none. */
 export function nextStop(jump: Jump, atMs: number, step: 1 | -1): Stop | null {
   const { stops } = jump;
-  // A moment that was rounded on its way through the address is still the same moment.
+  // Tolerates the rounding of times in the URL fragment.
   const slack = 0.0006;
   if (step > 0)
     return stops[firstAbove(stops.length, (at) => (stops[at]?.atMs ?? 0) > atMs + slack)] ?? null;

@@ -17,7 +17,7 @@ export function listenToKeys(canvas: HTMLElement, scene: Scene, listener: KeyLis
   });
 }
 
-/** Returns whether the key means something here. */
+/** Returns whether the key was handled. */
 function act(key: string, isShift: boolean, scene: Scene, listener: KeyListener): boolean {
   const { view, model, selection } = scene;
   const part = isShift ? 0.6 : 0.12;
@@ -48,7 +48,7 @@ function act(key: string, isShift: boolean, scene: Scene, listener: KeyListener)
   return action !== undefined;
 }
 
-/** Selects the message that was sent nearest to the middle; again, the next one. */
+/** Selects the message nearest to the centre of the view, or the next message if one is already selected. */
 function selectMiddle({ shown, view, model, selection }: Scene, listener: KeyListener): void {
   const { sentMs } = model.messages;
   if (selection?.kind === 'message') {

@@ -6,19 +6,19 @@ export interface Lane {
   /** The band that shows role and term. */
   readonly top: number;
   readonly bandBottom: number;
-  /** Below the band, what clients have asked this node. */
+  /** The bottom of the strip of client operations below the band. */
   readonly bottom: number;
 }
 
 export interface Layout {
   readonly width: number;
   readonly height: number;
-  /** Names of nodes stand left of this. */
+  /** The width of the left margin, which holds the node names. */
   readonly left: number;
   readonly axisBottom: number;
   readonly lanesTop: number;
   readonly lanes: readonly Lane[];
-  /** Between two lanes, and below the last. */
+  /** The space between two lanes, and below the last. */
   readonly gap: number;
 }
 
@@ -40,7 +40,7 @@ export function layOut(
   const block = bandHeight + strip;
   const count = Math.max(1, model.nodes.length);
   const wanted = Math.max(360, Math.min(windowHeight * (isNarrow ? 0.6 : 0.66), 760));
-  // Whole pixels: what lies between two of them is blurred, and takes longer to draw.
+  // Round to whole pixels: fractional coordinates are blurred, and slower to draw.
   const room = Math.floor((wanted - lanesTop) / count - block);
   const gap = Math.min(130, Math.max(isNarrow ? 30 : 38, room));
   const lanes = Array.from({ length: count }, (_, at) => {
@@ -60,7 +60,7 @@ export function layOut(
   };
 }
 
-/** For each thing the lowest row in which nothing else is at the time; the last takes the rest. */
+/** Assigns each interval the first row that is free at its start, or the last row if none is. */
 export function rowsOf(
   things: readonly { readonly fromMs: number; readonly toMs: number }[],
   maxRows: number,
@@ -78,7 +78,7 @@ export function rowsOf(
 export interface OperationLane {
   readonly operations: readonly Operation[];
   readonly rows: Uint8Array;
-  /** For each the latest end of it and all before it. */
+  /** The running maximum of the operations' completion times. */
   readonly latestEndMs: Float64Array;
 }
 

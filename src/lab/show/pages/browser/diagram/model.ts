@@ -23,11 +23,11 @@ export interface Messages {
   readonly to: Uint16Array;
   readonly packet: Int32Array;
   readonly shape: Uint16Array;
-  /** The row of its contents among those of its shape. */
+  /** The message's row in its shape's columns. */
   readonly row: Int32Array;
   /** The original sender of a relayed message; otherwise the same as `from`. */
   readonly origin: Uint16Array;
-  /** -1 where a message has none. */
+  /** -1 where a message has no term. */
   readonly term: Float64Array;
   readonly group: Uint8Array;
   readonly isAnswer: Uint8Array;
@@ -140,7 +140,7 @@ export class Model {
     }));
   }
 
-  /** When a node stood still. One that is killed does not come back paused, whatever others do. */
+  /** The intervals in which a node was paused. A kill ends the node's pause, even if other nodes stay paused. */
   pausesOf(node: number): readonly { readonly fromMs: number; readonly toMs: number }[] {
     const own = this.faults.filter(({ nodes }) => nodes.includes(node));
     const kills = own.filter(({ kind }) => kind === 'kill');
@@ -286,7 +286,7 @@ export class Model {
     return fate !== 'lost' && fate !== 'inFlight';
   }
 
-  /** One field of a message; `result.kind` looks inside. Undefined when it has none. */
+  /** The message's field at `path`, such as `'result', 'kind'`; undefined if it is absent. */
   field(message: number, ...path: readonly string[]): unknown {
     const shape = this.#shapes[this.messages.shape[message] ?? 0];
     const at = shape?.fields.findIndex(
@@ -294,7 +294,7 @@ export class Model {
     );
     if (shape === undefined || at === undefined) return undefined;
     if (at >= 0) return this.#leaf(shape, at, this.messages.row[message] ?? 0);
-    // Some bodies are kept as a whole, or with their inner objects as a whole.
+    // Some bodies and nested objects are stored as single values rather than as columns.
     return path.reduce<unknown>(
       (value, name) => (isObject(value) ? value[name] : undefined),
       this.contents(message),
@@ -306,7 +306,7 @@ export class Model {
     return shape.areNumbers[field] === true ? number : (this.#values[number] ?? null);
   }
 
-  /** All that a message says. */
+  /** Reconstructs the body of a message. */
   contents(message: number): Contents {
     const shape = this.#shapes[this.messages.shape[message] ?? 0];
     const contents: { type: string; [field: string]: unknown } = { type: shape?.type ?? '' };
@@ -334,7 +334,7 @@ export class Model {
     return spans[after - 1] ?? null;
   }
 
-  /** How far a node was at a moment: the row of its progress, or -1. */
+  /** The row of `progress` that applies to a node at a given time; -1 if there is none. */
   progressAt(node: number, atMs: number): number {
     const times = this.progress[node]?.atMs ?? new Float64Array();
     return firstAbove(times.length, (at) => (times[at] ?? 0) > atMs) - 1;

@@ -18,7 +18,7 @@ function overviewHeight(nodes: number): number {
 export class Overview {
   readonly canvas: HTMLCanvasElement;
   readonly #scene: Scene;
-  /** Everything but the window, which alone moves. */
+  /** Caches the static background: everything except the moving viewport frame. */
   readonly #still = document.createElement('canvas');
 
   constructor(canvas: HTMLCanvasElement, scene: Scene) {

@@ -13,7 +13,7 @@ export class Palette {
     return colour;
   }
 
-  /** The scheme has changed. */
+  /** Reloads the colours after the colour scheme has changed. */
   renew(): void {
     this.#known.clear();
     this.#style = getComputedStyle(document.documentElement);

@@ -16,7 +16,7 @@ export type Selection =
   | { readonly kind: 'index'; readonly index: number }
   | { readonly kind: 'moment'; readonly atMs: number; readonly node: number | null };
 
-/** Messages that have to do with the one that is selected. */
+/** The messages that are causally related to the selection. */
 export interface Related {
   /** The selected message, its causes and its effects. */
   readonly chain: ReadonlySet<number>;
@@ -30,7 +30,7 @@ export interface Scene {
   readonly operations: readonly OperationLane[];
   readonly faultRows: Uint8Array;
   layout: Layout;
-  /** By group. */
+  /** The messages that pass the filter, by group. */
   shown: readonly TimeIndex[];
   selection: Selection | null;
   related: Related | null;
@@ -42,10 +42,10 @@ export interface Scene {
 /** Arrows of a frame, as lines in CSS pixels. */
 export interface Drawn {
   readonly messages: Int32Array;
-  /** x1, y1, x2, y2 of each. */
+  /** x1, y1, x2, y2 of each arrow. */
   readonly lines: Float32Array;
   count: number;
-  /** Groups that were too many to be drawn as arrows, and how many of their messages were seen. */
+  /** The groups that are too dense for arrows, and the number of their messages in the visible range. */
   dense: readonly number[];
   denseCount: number;
 }

@@ -3,7 +3,7 @@
 import type { Model } from './model.ts';
 import { sayMessage } from './words.ts';
 
-/** How long a slice takes, about, in milliseconds. */
+/** The approximate time to search before yielding to the event loop. */
 const sliceMs = 8;
 
 export class Search {
@@ -17,7 +17,7 @@ export class Search {
     this.#onDone = onDone;
   }
 
-  /** All words of the text must occur; the search before is given up. */
+  /** Cancels any running search, and searches for messages that contain all words of `text`. */
   start(text: string): void {
     clearTimeout(this.#timer);
     const words = text.toLowerCase().split(/\s+/).filter(Boolean);

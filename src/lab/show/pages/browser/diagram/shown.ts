@@ -6,12 +6,12 @@ import { groups } from './groups.ts';
 import type { Messages, Model } from './model.ts';
 
 export interface Filter {
-  /** Positions of groups and nodes that are not wanted. */
+  /** The indexes of hidden groups and nodes. */
   readonly hiddenGroups: ReadonlySet<number>;
   readonly hiddenNodes: ReadonlySet<number>;
   readonly term: number | null;
   readonly onlyLost: boolean;
-  /** For each message whether the text that is looked for occurs in it; null when none is. */
+  /** For each message, whether it matches the search; null without a search. */
   readonly matches: Uint8Array | null;
 }
 
@@ -33,7 +33,7 @@ export const noFilter: Filter = {
   matches: null,
 };
 
-/** Messages that pass, by group. */
+/** Messages that pass the filter, by group. */
 export function applyFilter(model: Model, filter: Filter): readonly TimeIndex[] {
   const { messages } = model;
   const passing: number[][] = groups.map(() => []);
@@ -54,11 +54,11 @@ export function applyFilter(model: Model, filter: Filter): readonly TimeIndex[] 
 
 const blockSize = 64;
 
-/** Messages in the order in which they were sent, with an index to find those that were on their way. */
+/** Messages sorted by send time, indexed to find those in flight during a time range. */
 export class TimeIndex {
   readonly members: Int32Array;
   readonly #messages: Messages;
-  /** When the last of each block of members had arrived. */
+  /** The latest end time in each block of members. */
   readonly #blockEnds: Float64Array;
 
   constructor(messages: Messages, members: Int32Array) {
@@ -82,7 +82,7 @@ export class TimeIndex {
     return this.firstSent(toMs) - this.firstSent(fromMs);
   }
 
-  /** Adds at most `limit` members that were on their way between these times. */
+  /** Adds at most `limit` members that were in flight between these times. */
   collect(fromMs: number, toMs: number, into: number[], limit: number): void {
     const { endMs } = this.#messages;
     const end = this.firstSent(toMs);

@@ -1,6 +1,6 @@
 /** Formats times. */
 
-/** `1.234 s`, `12.3 ms`, `250 µs`: three or four digits that matter. */
+/** `1.234 s`, `12.3 ms`, `250 µs`: three or four significant digits. */
 export function duration(ms: number): string {
   if (ms >= 10_000) return `${(ms / 1000).toFixed(1)} s`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(2)} s`;
@@ -9,12 +9,12 @@ export function duration(ms: number): string {
   return `${Math.round(ms * 1000)} µs`;
 }
 
-/** A moment of the run, to the microsecond: `12.345678 s`; `12.345 s` where nothing is lost. */
+/** Formats a timestamp to the microsecond, `12.345678 s`, or as `12.345 s` if that is exact. */
 export function moment(ms: number): string {
   return signed((ms / 1000).toFixed(6).replace(/000$/, ''));
 }
 
-/** Formats the visible range, as precisely as one can point: `2.49 s – 2.89 s (400.0 ms)`. */
+/** Formats the visible range, with a precision that suits its length: `2.49 s – 2.89 s (400.0 ms)`. */
 export function stretch(fromMs: number, toMs: number): string {
   const spanMs = toMs - fromMs;
   const digits = Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(spanMs / 1000))));
@@ -22,12 +22,12 @@ export function stretch(fromMs: number, toMs: number): string {
   return `${from} – ${to} (${duration(spanMs)})`;
 }
 
-/** Before the run began there is a sign, not a hyphen; and nothing is less than zero by nothing. */
+/** Uses a minus sign rather than a hyphen for negative times, and avoids negative zero. */
 function signed(seconds: string): string {
   return `${Number(seconds) === 0 ? seconds.replace('-', '') : seconds.replace('-', '−')} s`;
 }
 
-/** Moments for an axis, at least so far apart, and how they are written. */
+/** Chooses a round tick interval of at least `minStepMs`, and a label format. */
 export function ticks(
   fromMs: number,
   toMs: number,

@@ -1,6 +1,6 @@
 /** The visible time range, and how it moves. */
 
-/** The closest look, in milliseconds across the canvas. */
+/** The visible time span at maximum zoom. */
 const minSpanMs = 0.05;
 
 export class View {
@@ -10,7 +10,7 @@ export class View {
   fromMs = 0;
   toMs = 1;
   #animation = 0;
-  /** Where what moves now will come to rest. */
+  /** The target range of the current animation. */
   #goal = { fromMs: 0, toMs: 1 };
 
   constructor(startMs: number, endMs: number, onChange: () => void) {
@@ -26,7 +26,7 @@ export class View {
     return this.toMs - this.fromMs;
   }
 
-  /** How much is seen when what moves now has come to rest. */
+  /** The visible time span once the current animation ends. */
   get goalSpanMs(): number {
     return this.#goal.toMs - this.#goal.fromMs;
   }
@@ -62,7 +62,7 @@ export class View {
     this.set(this.fromMs + byMs, this.toMs + byMs);
   }
 
-  /** @param factor below 1 to come closer; the moment `aroundMs` stays where it is */
+  /** @param factor below 1 zooms in; the moment `aroundMs` stays where it is */
   zoom(factor: number, aroundMs: number): void {
     const span = this.#within(this.spanMs * factor);
     const from = aroundMs - ((aroundMs - this.fromMs) / this.spanMs) * span;
@@ -79,7 +79,7 @@ export class View {
     this.set(this.#goal.fromMs, this.#goal.toMs);
   }
 
-  /** Moves there so that eyes can follow, unless the reader wants nothing to move. */
+  /** Animates to a time range, or jumps there if the user prefers reduced motion. */
   glide(fromMs: number, toMs: number): void {
     cancelAnimationFrame(this.#animation);
     const halfMs = this.#within(toMs - fromMs) / 2;

@@ -36,7 +36,7 @@ export function sayMessage(model: Model, message: number): string {
     case 'snapshotRequest':
       return `snapshot ${field('snapshot', 'index') ?? ''} @${field('offset')}`;
     case 'snapshotResponse':
-      return field('result', 'kind') === 'installed' ? 'installed' : 'go on';
+      return field('result', 'kind') === 'installed' ? 'installed' : 'next chunk';
     case 'newerTerm':
       return `term is ${field('term')}`;
     case 'timeoutNow':
@@ -46,7 +46,7 @@ export function sayMessage(model: Model, message: number): string {
     case 'forwardQuestion':
       return 'forwarded?';
     case 'forwardResponse':
-      return 'answer';
+      return 'forward reply';
     default:
       return sayOfCourse(type, field);
   }
@@ -85,14 +85,14 @@ const roles: { readonly [role: string]: string } = { preCandidate: 'pre-candidat
 export const sayRole = (role: string): string => roles[role] ?? role;
 
 const reasons: { readonly [reason: string]: string } = {
-  electionTimeout: 'no leader was heard for an election timeout',
+  electionTimeout: 'its election timeout expired',
   preVoteWon: 'a quorum would vote for it',
   electionWon: 'a quorum has voted for it',
-  voteGranted: 'it gave its vote',
-  transferReceived: 'the leader handed over to it',
-  removed: 'it is no member any more',
-  higherTerm: 'it heard of a newer term',
-  leaderFound: 'it heard of a leader',
+  voteGranted: 'it granted its vote',
+  transferReceived: 'leadership was transferred to it',
+  removed: 'it was removed from the cluster',
+  higherTerm: 'it saw a higher term',
+  leaderFound: 'it discovered a leader',
   quorumLost: 'it did not hear from a quorum',
 };
 
@@ -117,8 +117,8 @@ export function sayValue(value: unknown): string {
 
 export const outcomeWords: { readonly [outcome: string]: string } = {
   ok: 'took effect',
-  no: 'the answer was no: the key held another value, or was not there',
-  fail: 'surely did not take effect',
-  info: 'may have taken effect: nobody knows',
+  no: 'negative reply (cas mismatch or missing key)',
+  fail: 'definitely did not take effect',
+  info: 'may or may not have taken effect',
   open: 'was not answered before the trace ended',
 };

@@ -1,4 +1,4 @@
-/** The plots of rate, availability, and messages for each operation. */
+/** The plots of throughput, availability, and messages per operation. */
 
 import { BinsPlot } from '../../../../../observe/pages/browser/plots/bins-plot.ts';
 import type { Span } from '../../../../../observe/pages/timeline.ts';
@@ -20,7 +20,7 @@ export function ratePlot({ bins, faults }: ReportData): BinsPlot {
       { name: 'info', colour: 'info', values: aSecond(bins.info) },
       { name: 'fail', colour: 'fail', values: aSecond(bins.fail) },
       ...(bins.no.some((count) => count > 0)
-        ? [{ name: 'answered no', colour: 'ok', isDashed: true, values: aSecond(bins.no) }]
+        ? [{ name: 'negative reply', colour: 'ok', isDashed: true, values: aSecond(bins.no) }]
         : []),
       { name: 'ok', colour: 'ok', values: aSecond(bins.ok) },
     ],
@@ -28,14 +28,14 @@ export function ratePlot({ bins, faults }: ReportData): BinsPlot {
   });
 }
 
-/** The answered share of the operations that were invoked in each interval. */
+/** The served fraction of the operations that were invoked in each interval. */
 export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
   const { attainable, conceivable, invoked } = bins;
   const areas =
     attainable === null || conceivable === null
       ? []
       : [
-          // Certainly, and perhaps.
+          // One area for certainly servable requests, and one that includes possibly servable ones.
           { colour: 'missed', low: shares(zeros(bins), bins), high: shares(attainable, bins) },
           { colour: 'missed', low: shares(zeros(bins), bins), high: shares(conceivable, bins) },
         ];
@@ -43,7 +43,7 @@ export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
     heightPx: 170,
     stretches: stretchesOf(bins),
     faults,
-    curves: [{ name: 'answered', colour: 'accent', values: shares(bins.answered, bins) }],
+    curves: [{ name: 'served', colour: 'accent', values: shares(bins.answered, bins) }],
     areas,
     most: 1,
     label: (value) => `${Number((100 * value).toFixed(1))} %`,
@@ -51,8 +51,8 @@ export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
       const lines = [`of ${invoked[at] ?? 0} invoked`];
       if (attainable !== null && conceivable !== null) {
         const [sure, perhaps] = [attainable[at] ?? 0, conceivable[at] ?? 0];
-        const more = perhaps > sure ? `, perhaps ${perhaps}` : '';
-        lines.push(`any protocol could have answered ${sure}${more}`);
+        const more = perhaps > sure ? `, possibly ${perhaps}` : '';
+        lines.push(`servable: ${sure}${more}`);
       }
       return lines;
     },
@@ -65,7 +65,7 @@ export function messagesPlot({ bins, faults }: ReportData): BinsPlot {
     heightPx: 150,
     stretches: stretchesOf(bins),
     faults,
-    curves: [{ name: 'messages for each operation', colour: 'accent', values: shares(sent, bins) }],
+    curves: [{ name: 'messages per operation', colour: 'accent', values: shares(sent, bins) }],
     label: (value) => String(Number(value.toPrecision(3))),
     more: (at) => [`${sent[at] ?? 0} messages, ${bins.invoked[at] ?? 0} operations`],
   });

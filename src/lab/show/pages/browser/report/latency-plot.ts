@@ -12,8 +12,8 @@ import type { Operations } from './operations.ts';
 const reachPx = 14;
 
 /**
- * How each outcome is marked, so that it can be told without colours: a dot, a ring, a cross, a diamond.
- * `covers` says for a place in the mark, from -1 to 1 both ways, whether it is inked.
+ * The marker of each outcome, distinguishable without colour: a dot, a ring, a cross, a diamond. `covers` returns
+ * whether a point of the marker is filled, for x and y from -1 to 1.
  */
 const marks: { readonly [O in Outcome]: Mark } = {
   ok: { colour: 'ok', size: 3, covers: () => true },
@@ -24,7 +24,7 @@ const marks: { readonly [O in Outcome]: Mark } = {
 
 interface Mark {
   readonly colour: string;
-  /** In pixels of the page. */
+  /** In CSS pixels. */
   readonly size: number;
   readonly covers: (x: number, y: number) => boolean;
 }
@@ -41,9 +41,9 @@ export class LatencyPlot implements Plot {
   readonly #faults: readonly Fault[];
   readonly #low: number;
   readonly #high: number;
-  /** How far up each operation is. */
+  /** The vertical position of each operation, as a fraction of the plot's height. */
   readonly #shares: Float64Array;
-  /** Which operations ended in which way, in order; and which were missed. */
+  /** The indexes of the operations with each outcome, and of the missed ones, in invocation order. */
   readonly #byOutcome: readonly (readonly [Outcome, Int32Array])[];
   readonly #missed: Int32Array;
   #brush: Brush | null = null;
@@ -57,7 +57,7 @@ export class LatencyPlot implements Plot {
       if (ms > 0 && ms < least) least = ms;
       if (ms > most) most = ms;
     }
-    // A little room, so that no dot is cut off; and at least a decade.
+    // Pad the range so that no dot is clipped, and make it span at least a factor of ten.
     this.#low = Math.max(-2, Math.min(Math.log10(least), Math.log10(most) - 0.8) - 0.1);
     this.#high = Math.log10(most) + 0.12;
     this.#shares = operations.durationMs.map((ms) => this.#share(ms));
@@ -82,8 +82,7 @@ export class LatencyPlot implements Plot {
   }
 
   /**
-   * Dots are put into an image, pixel by pixel: of 100,000 that takes a tenth of the time that as
-   * many rectangles take.
+   * Writes the dots directly into an `ImageData`. For 100,000 dots, that is ten times faster than drawing rectangles.
    */
   #dots(brush: Brush): void {
     const { context, plotWidth, plotHeight } = brush;
@@ -122,7 +121,7 @@ export class LatencyPlot implements Plot {
     });
   }
 
-  /** Calls `put` for each place where some of these operations are, once. */
+  /** Calls `put` once for each pixel that holds at least one of the given operations. */
   #places(brush: Brush, those: Int32Array, put: (x: number, y: number) => void): void {
     const { startMs } = this.#operations;
     const columns = Math.ceil(brush.width) + 1;
@@ -148,7 +147,7 @@ export class LatencyPlot implements Plot {
     return brush.y(this.#shares[at] ?? 0);
   }
 
-  /** How far up a latency is. */
+  /** Maps a latency to a fraction of the plot's height. */
   #share(ms: number): number {
     const power = Math.log10(Math.max(10 ** this.#low, ms));
     return (power - this.#low) / (this.#high - this.#low);

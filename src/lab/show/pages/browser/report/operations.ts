@@ -7,7 +7,7 @@ import { outcomeWords } from '../../report/words.ts';
 
 export class Operations {
   readonly count: number;
-  /** In order. */
+  /** Invocation times, ascending. */
   readonly startMs: Float64Array;
   readonly durationMs: Float64Array;
   readonly #data: ReportData;
@@ -37,7 +37,7 @@ export class Operations {
     return this.#data.operations.missed[at] === 1;
   }
 
-  /** Where the diagram shows it; null when there is no diagram. */
+  /** The URL of an operation in the diagram; null if there is no diagram. */
   placeInDiagram(at: number): string | null {
     const { diagram, operations } = this.#data;
     if (diagram === null) return null;
@@ -48,14 +48,14 @@ export class Operations {
     const { process, node, f, key, value, error } = this.#data.operations;
     const text = (column: readonly number[]): string => this.#data.texts[column[at] ?? -1] ?? '';
     const startMs = this.startMs[at] ?? 0;
-    const where = text(node) === '' ? '' : ` asks ${text(node)}`;
+    const where = text(node) === '' ? '' : ` via ${text(node)}`;
     const lines = [
       `${text(f)}${text(key) === '' ? '' : ` key ${text(key)}`}: ${text(value)}`,
       `${outcomeWords[this.outcomeOf(at)]} after ${(this.durationMs[at] ?? 0).toFixed(2)} ms`,
       `process ${text(process)}${where} at ${(startMs / 1000).toFixed(3)} s`,
     ];
     if (text(error) !== '') lines.splice(2, 0, text(error));
-    if (this.isMissed(at)) lines.push('missed: could have been answered');
+    if (this.isMissed(at)) lines.push('missed: servable, but not served');
     return lines.join('\n');
   }
 }

@@ -12,7 +12,7 @@ export interface Shown {
   readonly plot: Plot;
 }
 
-/** A drag that is shorter is a click. */
+/** A drag of fewer pixels than this counts as a click. */
 const leastDragPx = 5;
 
 export class Pointer {

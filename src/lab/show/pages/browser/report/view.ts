@@ -1,6 +1,6 @@
 /** The visible part of the run. */
 
-/** A part shorter than this is not shown: nothing here is timed that finely. */
+/** The visible time span at maximum zoom. The report's data has no finer detail. */
 const leastMs = 1;
 
 export class View {
@@ -39,7 +39,7 @@ export class View {
     this.show(0, this.wholeMs);
   }
 
-  /** @param factor below 1 comes closer */
+  /** @param factor below 1 zooms in */
   zoom(factor: number): void {
     const middle = (this.#fromMs + this.#toMs) / 2;
     const half = ((this.#toMs - this.#fromMs) / 2) * factor;

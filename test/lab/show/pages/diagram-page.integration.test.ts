@@ -142,7 +142,7 @@ test('when zoomed in, a message arrow shows a tooltip on hover and details on cl
     assert.match(detail, /"value": "value \d+"/, 'the whole content');
     assert.ok((await page.evaluate<number>(`${scene}.related.chain.size`)) >= 2);
     const { hash } = await page.evaluate<{ hash: string }>('({ hash: location.hash })');
-    assert.match(hash, new RegExp(`message=${message}`), 'the address follows');
+    assert.match(hash, new RegExp(`message=${message}`), 'the URL reflects the selection');
     await page.until('document.querySelector("#events [aria-current]") !== null');
   });
 });

@@ -20,7 +20,7 @@ function role(timeMs: number, node: string, name: string, term: number): TraceEv
   return { timeMs, kind: 'role', node, role: name, term, leader, reason: 'why' };
 }
 
-test('roles last until the next, a crash or the end; what was before the run begins with it', () => {
+test('a role span ends at the next role, a crash or the end of the run, and never starts before time 0', () => {
   const { roles } = readingOf([
     role(-5, 'n0', 'follower', 1),
     role(10, 'n0', 'preCandidate', 1),
@@ -42,7 +42,7 @@ test('roles last until the next, a crash or the end; what was before the run beg
   assert.equal(told('n2'), undefined);
 });
 
-test('faults of a trace: one partition at a time, kills and pauses by node, moments', () => {
+test('a traced partition replaces the previous one, kills and pauses end per node, and instant faults have no duration', () => {
   const fault = (timeMs: number, name: string, phase: 'begin' | 'end' | 'moment', of: string[]) =>
     ({ timeMs, kind: 'fault', fault: name, phase, nodes: of, text: of.join(' ') }) as const;
   const { faults, conditions } = readingOf([
@@ -122,7 +122,7 @@ test('a partition marks the nodes that it cuts off from every majority, and no o
   assert.deepEqual([...conditions.keys()], isolated, 'by a trace');
 });
 
-test('messages between servers are counted by type; those of clients are not, nor are doubles lost', () => {
+test('the report counts server messages by type, and ignores client messages and lost duplicates', () => {
   const send = (id: number, from: string, type: string): TraceEvent => ({
     timeMs: id,
     kind: 'send',
@@ -151,7 +151,7 @@ test('messages between servers are counted by type; those of clients are not, no
   assert.equal(lost, 1);
 });
 
-test('a history says when nodes were down, starting, paused, and whom they heard', () => {
+test('conditionsIn derives from a history when each node was down, starting, paused or cut off', () => {
   const history = new History();
   const grudge = new Map([
     ['n0', new Set(['n1', 'n2'])],
@@ -170,8 +170,8 @@ test('a history says when nodes were down, starting, paused, and whom they heard
       ?.map(({ condition, fromMs, toMs, text }) => [condition, fromMs, toMs, text]);
   assert.deepEqual(told('n0'), [['cut-off', 10, 50, 'cut off: hears nobody']]);
   assert.deepEqual(told('n1'), [
-    ['down', 20, 30, 'killed, and not started again yet'],
-    ['starting', 30, 45, 'started again, has not answered init yet'],
+    ['down', 20, 30, 'killed, and not restarted yet'],
+    ['starting', 30, 45, 'restarted, has not answered init yet'],
   ]);
   assert.deepEqual(told('n2'), [['paused', 60, 100, 'paused']]);
 });

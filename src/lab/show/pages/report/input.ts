@@ -72,7 +72,7 @@ export interface ReportOperation {
   readonly process: string;
   /** The node that received the request; empty if unknown. */
   readonly node: string;
-  /** The function, with `(final)` if it was invoked after the recovery period at the end. */
+  /** The function, with `(final)` if it was invoked after `--quiet-time` at the end. */
   readonly f: string;
   /** Empty where there are no keys. */
   readonly key: string;

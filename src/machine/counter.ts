@@ -3,18 +3,18 @@ import { jsonFormat } from './json-format.ts';
 import type { StateMachine } from './machine.ts';
 import type { MachineKit } from './machine-kit.ts';
 
-/** Adds an integer, which may be negative. */
+/** A command that adds an integer, which may be negative, to the counter. */
 export interface AddDelta {
   readonly kind: 'add';
   readonly delta: number;
 }
 
-/** Reads the value. */
+/** A query that reads the counter's value. */
 export interface ReadCounter {
   readonly kind: 'read';
 }
 
-/** The result of a command or a query of a counter. */
+/** The result of a counter command or query. */
 export type CounterResult =
   | { readonly kind: 'added' }
   /** The sum would exceed the safe integer range, so nothing was added. */

@@ -1,4 +1,4 @@
-/** Adapts a machine so that its snapshots are bytes, which stores and transports need. */
+/** Wraps a state machine to serialize its snapshots, because log stores and transports handle only bytes. */
 
 import type { Assembler, MachineFiles, StateMachine } from './machine.ts';
 import { bufferingAssembler, primed } from './snapshot-parts.ts';

@@ -52,7 +52,10 @@ export function pairOf(value: unknown, name: string): readonly [Json, Json] {
   return [first, second];
 }
 
-/** Estimates a value's size as JSON, at no less than half the real size. Numbers, booleans and null count as 8. */
+/**
+ * Estimates the size of a value as JSON, in bytes. The estimate is at least half of the real size. Numbers, booleans
+ * and null count as 8 bytes.
+ */
 export function estimateJsonSize(value: Json): number {
   if (typeof value === 'string') return 2 * value.length;
   return typeof value === 'object' && value !== null ? 2 * stringifyJson(value).length : 8;

@@ -11,9 +11,8 @@ import { type Json, parseJson, stringifyJson } from './json.ts';
 import { findJsonProblem } from './json-problem.ts';
 
 /**
- * A format that writes values as JSON in UTF-8, without silent changes. `encode` rejects what JSON
- * cannot represent, such as a Map, NaN or an undefined member. Its TypeError says where the value
- * is and what to do.
+ * A format that serializes values as UTF-8 JSON. `encode` throws a TypeError for values that JSON would silently
+ * change, such as a Map, NaN or an undefined property. The error gives the path of the value and suggests a fix.
  *
  * @param parse checks and converts a value; if it throws, `decode` throws too
  */
@@ -28,7 +27,7 @@ export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   };
 }
 
-/** The longest string in V8, and so in Node.js, in characters. Each takes up to three bytes. */
+/** V8's maximum string length, in characters. Each character takes up to three bytes in UTF-8. */
 const maxStringLength = 2 ** 29 - 24;
 
 function decodeString(data: Uint8Array): string {
@@ -58,7 +57,7 @@ function tooLong(cause?: unknown): RangeError {
 /** Copies bytes and preserves their class. `Buffer.prototype.slice` would return a view instead of a copy. */
 const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
 
-/** A format for values that are bytes. They are copied, so that no machine shares them. */
+/** A pass-through format for byte arrays. It copies them, so that a state machine never shares a mutable buffer. */
 export const bytesFormat: SnapshotFormat<Uint8Array> = {
   encode(value) {
     if (isUint8Array(value)) return copyOf(value);

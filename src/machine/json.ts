@@ -39,7 +39,7 @@ export const maxJsonDepth = 500;
 
 class NeedsExactWriter extends Error {}
 
-/** Each level needs two characters, so a shorter text cannot be nested too deeply. */
+/** The shortest JSON document that can exceed `maxJsonDepth`, since each nesting level needs two brackets. */
 const deepTextLength = 2 * (maxJsonDepth + 1);
 
 /** Lets `parseJson` scan a batch of JSON documents for inexact numbers once, instead of once per document. */
@@ -74,8 +74,8 @@ export function parseJson(text: string, among: JsonTexts | null = null): Json {
 }
 
 /**
- * Whether the text contains a number that is not a short integer, or a string that looks like one.
- * Three searches are faster than one combined search.
+ * A quick pre-check for numbers that may lose precision: fractions, exponents, -0 and integers of 16 or more digits. It
+ * may also match inside strings. Three separate searches are faster than one combined search.
  */
 function hasUnusualNumber(text: string): boolean {
   return /[0-9][.eE]/.test(text) || text.includes('-0') || hasSixteenDigits(text);
@@ -107,8 +107,9 @@ function hasInexactNumber(text: string): boolean {
 }
 
 /**
- * Merges two parses of one document into `rounded`, in place. Where `rounded` has a number and `quoted` has a string,
- * that string is the exact number. Genuine strings are therefore never mistaken for numbers.
+ * Replaces the rounded numbers in `rounded` with `ExactNumber`s, in place. `quoted` is the same document, parsed after
+ * its inexact numbers were put in quotes. Wherever `rounded` has a number and `quoted` has a string, that string is the
+ * number's source text.
  */
 function withExactNumbers(rounded: Json, quoted: unknown): Json {
   if (typeof rounded === 'number' && typeof quoted === 'string') return new ExactNumber(quoted);
@@ -121,7 +122,7 @@ function withExactNumbers(rounded: Json, quoted: unknown): Json {
 }
 
 /**
- * Like `JSON.stringify`, but writes exact numbers as they were.
+ * Like `JSON.stringify`, but writes each `ExactNumber` as its original source text.
  *
  * @throws TypeError like `JSON.stringify`: for circular values, and for values that JSON cannot
  * represent
@@ -221,7 +222,7 @@ function canonicalNumber(text: string): string {
   return exponent === 0 ? sign + significant : `${sign}${significant}e${exponent}`;
 }
 
-/** A loop, because a pattern such as /0+$/ needs quadratic time for many zeros. */
+/** Strips trailing zeros. It uses a loop, because the regex /0+$/ takes quadratic time on long runs of zeros. */
 function withoutTrailingZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end--;

@@ -40,9 +40,9 @@ type Item = readonly [key: Json, value: Json];
 export class KeyValueMachine
   implements StateMachine<KeyValueCommand, KeyValueQuery, KeyValueResult, KeyValueSnapshot>
 {
-  /** The key is in canonical form, so that 1, "1", [1] and null are different keys. */
+  /** The key-value pairs, indexed by the key's canonical JSON, so that 1, "1", [1] and null are different keys. */
   readonly #items = new Map<string, Item>();
-  /** The total size of the items, or null before it is first needed. */
+  /** The cached total size of all key-value pairs, or null until `weight` is first read. */
   #weight: number | null = null;
 
   /** The number of keys. */

@@ -12,8 +12,10 @@ const itemsPerPart = 4096;
 const lengthPerPart = 1024 * 1024;
 
 /**
- * @param itemsOf the items of a snapshot; they are read while later commands are applied
- * @param fromItems creates a snapshot from its items; throws when they are not valid
+ * Creates a snapshot format that writes one JSON item per line.
+ *
+ * @param itemsOf lists a snapshot's items; it is iterated lazily, while later commands are being applied
+ * @param fromItems rebuilds a snapshot from its items, and throws if they are invalid
  */
 export function linesFormat<Snapshot>(
   itemsOf: (snapshot: Snapshot) => Iterable<unknown>,
@@ -58,7 +60,7 @@ export function linesFormat<Snapshot>(
   };
 }
 
-/** Splits bytes into lines, because a string is limited to half a billion characters. */
+/** Decodes a byte stream into lines incrementally, because a whole snapshot may exceed V8's maximum string length. */
 class LineReader {
   readonly #onLine: (line: string) => void;
   readonly #decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

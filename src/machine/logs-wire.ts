@@ -50,7 +50,7 @@ function parseResult(value: unknown): LogsResult {
   return { kind };
 }
 
-/** Each message as `{"key":K,"message":M}`, log by log. Each committed offset as `[K,offset]`. */
+/** Yields the snapshot's lines: each message as `{"key":K,"message":M}`, then each committed offset as `[K,offset]`. */
 function* itemsOf({ logs, committed }: LogsSnapshot): Iterable<unknown> {
   for (const [key, messages, length] of logs) {
     for (let offset = 0; offset < length; offset++) yield { key, message: messages[offset] };

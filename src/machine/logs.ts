@@ -13,19 +13,19 @@ import type { StateMachine } from './machine.ts';
 /** Adds a message to the log of a key, or commits offsets. */
 export type LogsCommand =
   | { readonly kind: 'send'; readonly key: string; readonly message: Json }
-  /** All messages up to and including these offsets were processed. */
+  /** Commits consumer offsets, marking all messages up to and including them as processed. */
   | { readonly kind: 'commit'; readonly offsets: readonly KeyOffset[] };
 
-/** Reads messages from given offsets on, or the committed offsets. */
+/** A query that polls for messages starting at the given offsets, or reads the committed offsets. */
 export type LogsQuery =
   | { readonly kind: 'poll'; readonly from: readonly KeyOffset[] }
   | { readonly kind: 'committed'; readonly keys: readonly string[] };
 
-/** The result of a command or a query of logs. */
+/** The result of a `LogsMachine` command or query. */
 export type LogsResult =
   | {
       readonly kind: 'sent';
-      /** The number of earlier messages in its log. */
+      /** The zero-based offset assigned to the sent message. */
       readonly offset: number;
     }
   | { readonly kind: 'done' }
@@ -37,14 +37,14 @@ export type LogsResult =
 /** A key, and an offset in its log: messages are counted from 0. */
 export type KeyOffset = readonly [key: string, offset: number];
 
-/** Messages of one key, without a gap. The first is at the offset `first`. */
+/** Consecutive messages from one key's log, starting at the offset `first`. */
 export interface PolledLog {
   readonly key: string;
   readonly first: number;
   readonly messages: readonly Json[];
 }
 
-/** A snapshot of the logs. They are append-only, so it shares their arrays and records only their lengths. */
+/** A `LogsMachine` snapshot. Logs are append-only, so it references their arrays and records their current lengths. */
 export interface LogsSnapshot {
   readonly logs: readonly (readonly [key: string, messages: readonly Json[], length: number])[];
   readonly committed: readonly KeyOffset[];

@@ -27,7 +27,7 @@ export interface StateFiles {
 export interface ReceivingFiles {
   /** All files, in the order of `StateFiles.files`. */
   readonly files: readonly StateFile[];
-  /** The files that are still needed. */
+  /** The snapshot's files that this node does not have yet. */
   readonly missing: readonly StateFile[];
   /** Writes the next chunk of a missing file at the byte offset `offset`. */
   write(name: string, offset: number, data: Uint8Array): Promise<void>;
@@ -46,8 +46,9 @@ export interface ReceivingFiles {
  */
 export interface MachineFiles {
   /**
-   * Replaces the current files with those in `manifest`, which comes from an earlier `save` or `keep`. With null,
-   * starts without files. Called at startup and before a snapshot is restored. Unreferenced files can then be deleted.
+   * Opens the state files listed in `manifest`, replacing the current ones, after which unreferenced files may be
+   * deleted. `manifest` comes from `save` or `ReceivingFiles.keep`; null means an empty state. Called at startup and
+   * before a snapshot is restored.
    */
   open(manifest: Uint8Array | null): Promise<StateFiles>;
   /**
@@ -72,7 +73,7 @@ export interface HealableFiles {
    * properties `problem: 'damaged'`, `where` and `what`.
    */
   scrub(stepBytes: number): AsyncIterable<{ readonly bytes: number }>;
-  /** Registers a callback for corruption found by any other operation. It is called before that operation fails. */
+  /** Registers a callback for corruption found outside `scrub`. It runs before the operation that found it fails. */
   watch(onDamage: (damage: { readonly where: string; readonly what: string }) => void): void;
   /** Closes the files. `MachineFiles.open` may follow. */
   close(): Promise<void>;
@@ -94,7 +95,7 @@ export interface StateMachine<Command, Query, Result, Snapshot> {
    * promise resolves. Returns null if nothing needs loading.
    */
   prepare?(commands: readonly Command[]): Promise<void> | null;
-  /** Like `prepare`, but for a query. Later commands also wait for the promise. */
+  /** Preloads the data that a query needs, like `prepare`. Later commands also wait until the promise resolves. */
   prepareQuery?(query: Query): Promise<void> | null;
   /** Answers a query without changing the state. */
   query(query: Query): Result;

@@ -1,4 +1,4 @@
-/** The commands and results of a machine with sessions; see sessions.ts. */
+/** The command and result types of `SessionMachine`, which deduplicates commands; see sessions.ts. */
 
 /** The owner of a session. */
 export interface SessionOwner {
@@ -31,9 +31,9 @@ export type SessionResult<Result> =
   | { readonly kind: 'opened'; readonly session: number }
   /** The command took effect, at this or an earlier index. `result` is the result of its first execution. */
   | { readonly kind: 'applied'; readonly result: Result }
-  /** The session does not exist. This entry had no effect, but an earlier one may have had one. */
+  /** The session no longer exists. The command was not applied now, but an earlier attempt may have been. */
   | { readonly kind: 'sessionExpired' }
-  /** The result was dropped. This entry had no effect, but an earlier one may have had one. */
+  /** The command's cached result was evicted. The command was not applied now, but an earlier attempt may have been. */
   | { readonly kind: 'forgotten' }
   /** The answer to a query. */
   | { readonly kind: 'answered'; readonly result: Result };

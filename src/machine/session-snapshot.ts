@@ -12,7 +12,7 @@ import type { SnapshotFormat } from './encoded-snapshots.ts';
 
 export interface CachedResult<Result> {
   readonly result: Result;
-  /** When the command was applied; see SessionState. */
+  /** The logical time (`SessionState.now`) at which the command was applied. */
   readonly appliedAt: number;
 }
 
@@ -21,7 +21,7 @@ export interface Session<Result> {
   readonly node: string;
   /** When the session was opened or last used. */
   usedAt: number;
-  /** Commands with lower sequences are not applied any more. */
+  /** The session's low-water mark: commands with lower sequence numbers are rejected. */
   floor: number;
   /** Cached results by sequence number, in the order in which they were applied. */
   readonly results: TransientMap<number, CachedResult<Result>>;
@@ -36,7 +36,7 @@ export interface SessionState<Result> {
   sessions: Map<number, Session<Result>>;
 }
 
-/** The last character is the version of this format. */
+/** The magic string at the start of a snapshot. Its last character is the format version. */
 const magic = 'sessions1';
 
 export function encodeSessions<Result>(
@@ -109,7 +109,7 @@ export function tryDecodeSessions<Result>(
 
 function readSession<Result>(reader: Reader, format: SnapshotFormat<Result>): Session<Result> {
   const id = reader.number();
-  // Keep a byte order mark in a name. Otherwise two different names could become equal.
+  // Preserve a leading byte order mark in the node ID. Stripping it could make two different IDs equal.
   const node = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(reader.sized());
   const [usedAt, floor, count] = [reader.number(), reader.number(), reader.number()];
   const results = new TransientMap<number, CachedResult<Result>>();

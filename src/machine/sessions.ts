@@ -43,7 +43,7 @@ export interface SessionLimits {
   readonly maxResultBytes: number;
 }
 
-/** 1,024 sessions, 16,384 results in each, 16 MiB of results in all. */
+/** The default limits: 1,024 sessions, 16,384 cached results per session, and 16 MiB of cached results in total. */
 export const defaultSessionLimits: SessionLimits = {
   maxSessions: 1024,
   maxResults: 16_384,
@@ -56,7 +56,7 @@ export interface SessionOptions<Result> {
   readonly sizeOf: (result: Result) => number;
   /** The format of results in a snapshot. */
   readonly results: SnapshotFormat<Result>;
-  /** Default for each missing limit: `defaultSessionLimits`. */
+  /** Overrides for individual limits. The others come from `defaultSessionLimits`. */
   readonly limits?: Partial<SessionLimits>;
 }
 
@@ -84,7 +84,7 @@ export class SessionMachine<Command, Query, Result>
   #state: SessionState<Result> = { nextSession: 1, now: 0, sessions: new Map() };
   #resultBytes = 0;
   #repeatedCommands = 0;
-  /** Defined only if the wrapped machine defines it, because preparing adds overhead. */
+  /** Delegates to the wrapped machine's `prepare`. Undefined if it has none, to avoid the overhead of calling it. */
   readonly prepare?: (commands: readonly SessionCommand<Command>[]) => Promise<void> | null;
   readonly prepareQuery?: (query: Query) => Promise<void> | null;
   readonly files?: MachineFiles;
@@ -232,13 +232,13 @@ export class SessionMachine<Command, Query, Result>
   }
 
   /**
-   * Drops results below the floor, which the owner no longer needs. A late command may name a lower
-   * floor, which is ignored.
+   * Raises the session's low-water mark (`floor`), and drops the cached results with lower sequence numbers. A delayed
+   * command may carry a lower mark than the current one, which is ignored.
    */
   #raiseFloor(session: Session<Result>, floor: number): void {
     if (floor <= session.floor) return;
     const { results } = session;
-    // Never takes more steps than there are results, however far the floor rises.
+    // Iterate over the skipped sequence numbers or over the cached results, whichever are fewer.
     if (floor - session.floor <= results.size) {
       for (let sequence = session.floor; sequence < floor; sequence++)
         this.#drop(session, sequence);

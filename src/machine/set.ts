@@ -15,14 +15,14 @@ export interface ReadSet {
   readonly kind: 'read';
 }
 
-/** `add` does not return the set, because command results are cached and must be small. */
+/** The result of a set operation. `add` does not return the elements, because cached command results must be small. */
 export type SetResult =
   | { readonly kind: 'added' }
   | { readonly kind: 'elements'; readonly elements: readonly Json[] };
 
 /** A set that only grows. Its elements are any JSON, in the order in which they were added. */
 export class SetMachine implements StateMachine<AddElement, ReadSet, SetResult, readonly Json[]> {
-  /** The key is in canonical form: 1 and 1.0 are the same element, 1 and "1" are not. */
+  /** The elements, indexed by their canonical JSON, so that 1 and 1.0 are the same element but 1 and "1" are not. */
   readonly #elements = new Map<string, Json>();
 
   apply({ element }: AddElement): SetResult {

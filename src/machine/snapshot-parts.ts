@@ -48,7 +48,7 @@ export function bufferingAssembler<Whole>(
   };
 }
 
-/** Restores a machine from parts, even if it needs the whole snapshot at once. */
+/** Returns an assembler that restores a state machine from chunks, buffering them if it lacks `restoreParts`. */
 export function restoreAssembler(
   machine: Pick<StateMachine<never, never, unknown, Uint8Array>, 'restore' | 'restoreParts'>,
   bytes: number,
@@ -87,7 +87,7 @@ export function headerAssembler(
       if (assembler !== null) return assembler.add(part);
       buffered = buffered.length === 0 ? part : joined([buffered, part]);
       const isComplete = buffered.length >= bytes;
-      // Retry only when the buffer has doubled, so that all attempts together cost at most twice as much as the last.
+      // Try to parse the header again only once the buffer has doubled, which keeps the total parsing cost linear.
       if (buffered.length < nextBytes && !isComplete) return;
       nextBytes = 2 * buffered.length;
       tryParseHeader(isComplete);

@@ -53,7 +53,7 @@ function parseResult(value: unknown): TransactionResult {
   return { kind, reason };
 }
 
-/** Each item as `{"key":K,"value":V,"weight":W}`. A value that is a list can be appended to. */
+/** Yields one snapshot line per key, as `{"key":K,"value":V,"weight":W}`. Lists are written as plain arrays. */
 function* itemsOf(snapshot: TransactionsSnapshot): Iterable<unknown> {
   for (const item of snapshot) yield { key: item.key, value: contentOf(item), weight: item.weight };
 }

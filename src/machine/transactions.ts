@@ -29,7 +29,10 @@ export type Item = {
   readonly weight: number;
 } & (
   | { readonly kind: 'value'; readonly value: Json }
-  /** The first `length` elements. Later ones belong to newer items or to aborted transactions. */
+  /**
+   * A list, stored as the first `length` entries of a shared array. Any further entries were appended by later or
+   * aborted transactions.
+   */
   | {
       readonly kind: 'list';
       readonly elements: Json[];
@@ -51,7 +54,7 @@ export const maxReadBytes: number = 2 * 1024 * 1024;
 export class TransactionsMachine
   implements StateMachine<Transaction, Transaction, TransactionResult, TransactionsSnapshot>
 {
-  /** The key is in canonical form, so that 1, "1", [1] and null are different keys. */
+  /** The key-value pairs, indexed by the key's canonical JSON, so that 1, "1", [1] and null are different keys. */
   readonly #items = new Map<string, Item>();
 
   apply(transaction: Transaction): TransactionResult {
@@ -106,7 +109,7 @@ function write({ key, value }: WriteOperation): Item {
   return { kind: 'value', key, value, weight: 8 + estimateJsonSize(value) };
 }
 
-/** Appends without copying the list. Older items use only their `length` of the shared array. */
+/** Appends to a key's list without copying it. Older versions share the array, but read only up to their `length`. */
 function append(item: Item | undefined, { key, value }: WriteOperation): Item | null {
   if (item?.kind === 'value' && !Array.isArray(item.value)) return null;
   const elements = item?.kind === 'list' ? item.elements : [...((item?.value ?? []) as Json[])];

@@ -8,7 +8,7 @@ export interface GenerateId {
   readonly kind: 'generate';
 }
 
-/** The new id. If the answer is lost, the id is never used. */
+/** A generated ID. If the response that carries it is lost, the ID is skipped rather than issued again. */
 export type GeneratedId = number;
 
 /** Generates unique ids: 1, 2, 3, and so on. */

@@ -58,7 +58,7 @@ export function commitTo(state: RaftState<unknown>, index: LogIndex): void {
 export function takeApply<Command>(
   state: RaftState<Command>,
 ): Extract<Effect<Command>, { kind: 'apply' }> | null {
-  // Entries that follow a snapshot are applied after it is restored.
+  // While a received snapshot is being installed, later entries must wait until the state machine has restored it.
   if (state.applyingIndex === state.commitIndex || state.snapshots.installing !== null) return null;
   const from = asLogIndex(state.applyingIndex + 1);
   const to = state.commitIndex;

@@ -66,7 +66,7 @@ export type Input<Command> =
   | { readonly kind: 'snapshotPreferred'; readonly peer: NodeId }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
-  /** The snapshot was not taken. The log stays complete, and the core asks again later. */
+  /** The driver failed to take the requested snapshot. The log is not compacted, and the core retries later. */
   | { readonly kind: 'snapshotFailed'; readonly index: LogIndex }
   /** The snapshot chunk that `readSnapshot` asked for. */
   | {
@@ -77,8 +77,8 @@ export type Input<Command> =
   /** The snapshot that `readSnapshot` asked for has been replaced by a newer one. */
   | { readonly kind: 'snapshotLost'; readonly peer: NodeId; readonly snapshotIndex: LogIndex }
   /**
-   * The driver already has the bytes `from` to `to` of the snapshot that is arriving. They follow
-   * the chunk that it has just written, and the leader need not send them.
+   * The driver already has the byte range [`from`, `to`) of the incoming snapshot, so the leader can skip it. The range
+   * starts directly after the last chunk written.
    */
   | {
       readonly kind: 'snapshotKnown';
@@ -152,9 +152,9 @@ export type Effect<Command> =
       readonly offset: number;
       readonly maxBytes: number;
     }
-  /** The transfer succeeded: this node has stepped down for a later term. */
+  /** The leadership transfer succeeded: this node has seen a higher term and stepped down. */
   | { readonly kind: 'transferred'; readonly requestId: RequestId }
-  /** The read may be served once `index` is applied. Earlier effects contain all entries up to `index`. */
+  /** The read may be served once `index` is applied. Earlier effects have already delivered the entries up to it. */
   | { readonly kind: 'readReady'; readonly requestId: RequestId; readonly index: LogIndex }
   | { readonly kind: 'refuse'; readonly requestId: RequestId; readonly refusal: Refusal }
   | RoleChange
@@ -230,15 +230,18 @@ export type Refusal =
   | { readonly kind: 'overloaded'; readonly definite: true }
   /** A leadership transfer is in progress, during which the leader accepts no new requests. */
   | { readonly kind: 'transferring'; readonly definite: true; readonly target: NodeId }
-  /** Another leader's entry was committed at the proposal's index, or an entry of a later term at a lower index. */
+  /**
+   * The proposal can never commit, because another leader committed an entry at its index, or committed an entry with a
+   * higher term at a lower index.
+   */
   | { readonly kind: 'superseded'; readonly definite: true }
   /** The leader stepped down before the request had any effect. */
   | { readonly kind: 'leadershipLost'; readonly definite: true }
   /** Another membership change, perhaps of an earlier leader, is not committed yet. */
   | { readonly kind: 'membershipChangeInProgress'; readonly definite: true }
   /**
-   * No entry of the leader's own term is committed yet. So an earlier leader's membership change
-   * may be unfinished without this leader seeing it. (Ongaro, raft-dev, July 2015)
+   * The leader cannot change the membership until it has committed an entry in its own term, because a previous leader
+   * may have left an unfinished change that is missing from this log. (Ongaro, raft-dev, July 2015)
    */
   | { readonly kind: 'termNotCommitted'; readonly definite: true }
   /** The request is not valid; `problem` says why. */
@@ -247,9 +250,9 @@ export type Refusal =
   | { readonly kind: 'learnerTooSlow'; readonly definite: true; readonly learner: NodeId }
   /** A snapshot replaced the entry at the proposal's index, so it is unknown whether the proposal was committed. */
   | { readonly kind: 'outcomeUnknown'; readonly definite: false }
-  /** The target did not become leader in time. It may still do so later. */
+  /** The target of the leadership transfer did not become leader in time. It may still do so later. */
   | { readonly kind: 'transferTimedOut'; readonly definite: false }
-  /** The core has halted, because the store failed. Used only for requests made after that. */
+  /** The request was made after the core had halted because of a storage failure. */
   | { readonly kind: 'halted'; readonly definite: true };
 
 /** Why a message was dropped. */
@@ -258,5 +261,5 @@ export type DropReason =
   | 'stale'
   /** A vote request arrived while this node has a live leader. Its term is not adopted. (Dissertation 4.2.3) */
   | 'leaderIsAlive'
-  /** No correct node sends this in this state; acting on it could break safety. */
+  /** The message violates the protocol: no correct node would send it, and processing it could break safety. */
   | 'impossible';

@@ -37,15 +37,15 @@ type Handler<R extends RoleKind, M extends MessageKind> = <Command>(
   message: MessageOf<Command, M>,
 ) => void;
 
-/** The message answers a request that this node no longer waits for in this role. */
+/** Drops a message that is obsolete in the node's current role, such as a vote response after the election. */
 const stale = (state: RaftState<unknown>, _role: Role, message: Message<unknown>): void =>
   drop(state, message, 'stale');
 
-/** This node leads the term, so no other node can be its leader. */
+/** Drops a leader-only message received by the leader itself, because a term cannot have two leaders. */
 const impossible = (state: RaftState<unknown>, _role: Role, message: Message<unknown>): void =>
   drop(state, message, 'impossible');
 
-/** How a node that is not the leader handles messages. `handlers` has the exceptions of each role. */
+/** The default message handlers for non-leaders. `handlers` overrides some of them for each role. */
 const common: {
   readonly [M in MessageKind]: <Command>(
     state: RaftState<Command>,
@@ -100,14 +100,14 @@ const handlers: {
 
 /** Handles a message from another node, or drops it with a reason. */
 export function receive<Command>(state: RaftState<Command>, message: Message<Command>): void {
-  // Read each field once: with messages of many kinds, each property access needs a lookup.
+  // Read each field only once. Messages have many object shapes, which makes property access slow in V8.
   const { kind, from, to, term } = message;
   if (from === state.id || to !== state.id) return drop(state, message, 'impossible');
 
-  // Two exceptions to the rules of Figure 2 below.
-  // No node has entered the term of a pre-vote yet, so it is not adopted. (Dissertation 9.6)
+  // Two cases bypass the term rules of Figure 2. First, a pre-vote request carries a term that no node has entered yet,
+  // so this node must not adopt that term. (Dissertation 9.6)
   if (kind === 'preVoteRequest') return dispatch(state, message, kind);
-  // Ignore a request that could depose a live leader, unless the leader itself asked for it.
+  // Second, ignore a vote request that could depose a live leader, unless it is part of a leadership transfer.
   // (Dissertation 4.2.3)
   if (kind === 'voteRequest' && protectsLeader(state, message as VoteRequest)) {
     return drop(state, message, 'leaderIsAlive');
@@ -117,8 +117,8 @@ export function receive<Command>(state: RaftState<Command>, message: Message<Com
   if (term > state.currentTerm) adoptTerm(state, term);
   if (term === state.currentTerm) return dispatch(state, message, kind);
 
-  // Figure 2, step 1 of each RPC: reject an older term. Only a pre-vote may be granted by a node
-  // of an older term.
+  // Reject messages from older terms (Figure 2, step 1 of each RPC). Pre-vote responses are exempt, because a voter may
+  // grant a pre-vote while it is still in an older term.
   if (kind === 'preVoteResponse') return dispatch(state, message, kind);
   rejectOldTerm(state, message);
   drop(state, message, 'stale');
@@ -148,7 +148,7 @@ function dispatch<Command>(
   message: Message<Command>,
   kind: MessageKind,
 ): void {
-  // The table pairs each handler with its role and message, which the compiler cannot follow here.
+  // The cast is needed because TypeScript cannot infer that the handler matches this role and message kind.
   const handler = handlers[state.role.kind][kind] as (
     state: RaftState<Command>,
     role: Role,

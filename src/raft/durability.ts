@@ -85,7 +85,7 @@ export function sendWhenDurable<Command>(
   }
 }
 
-/** Sends a message once the write of the next drain is durable. */
+/** Queues a message to be sent once the next `persist` effect is durable. */
 export function sendWithNextWrite<Command>(
   state: RaftState<Command>,
   message: Message<Command>,
@@ -94,8 +94,8 @@ export function sendWithNextWrite<Command>(
 }
 
 /**
- * Truncates the log. Writes in flight may contain deleted entries. These do not count when the
- * write is reported, because the log may have other entries at the same indices by then.
+ * Deletes the log entries from index `from` on. In-flight writes of the deleted entries must not advance the durable
+ * index when they complete, because the log may hold different entries at those indices by then.
  */
 export function truncate(state: RaftState<unknown>, from: LogIndex): void {
   assert(from > state.commitIndex, 'a committed entry is never truncated');
@@ -111,7 +111,7 @@ export function truncate(state: RaftState<unknown>, from: LogIndex): void {
   withdrawAcknowledgements(state, kept);
 }
 
-/** Records that, beyond this index, the disk and the writes in flight differ from the log. */
+/** Caps the durable index, including that of in-flight writes, because stored entries after `index` are obsolete. */
 function capDurableIndex(durability: Durability, index: LogIndex): void {
   durability.durableIndex = minIndex(durability.durableIndex, index);
   for (const write of durability.inFlight) {
@@ -120,8 +120,8 @@ function capDurableIndex(durability: Durability, index: LogIndex): void {
 }
 
 /**
- * Drops waiting acknowledgements of entries that were deleted. This includes those for the leader
- * of an older term, although they would be harmless.
+ * Discards unsent acknowledgements of entries after index `kept`, because those entries were deleted. Acknowledgements
+ * addressed to an earlier term's leader would be harmless, but are discarded too.
  */
 function withdrawAcknowledgements({ outbox }: RaftState<unknown>, kept: LogIndex): void {
   outbox.gated = outbox.gated.filter((message) => acknowledgedIndex(message) <= kept);
@@ -134,8 +134,8 @@ function acknowledgedIndex(message: Message<unknown>): number {
 }
 
 /**
- * Replaces the log by a snapshot, whose last chunk is in the next write. Until that write is
- * durable, only the entries that were committed or verified here count as durable.
+ * Replaces the log with a received snapshot, and queues the snapshot's last chunk for writing. Until that write
+ * completes, the durable index is capped at the last entry known to be committed or to match the leader's log.
  */
 export function installInLog(state: RaftState<unknown>, chunk: SnapshotChunk): void {
   const { durability } = state;
@@ -149,7 +149,7 @@ export function installInLog(state: RaftState<unknown>, chunk: SnapshotChunk): v
   durability.truncateFrom = null;
 }
 
-/** The next write, or null. It contains everything that changed since the last one. */
+/** Returns a `persist` effect with all changes since the previous one, or null if nothing is waiting for a write. */
 export function takePersist<Command>(state: RaftState<Command>): PersistEffect<Command> | null {
   const { durability, log, outbox } = state;
   const last = lastIndex(log);

@@ -56,14 +56,14 @@ export function handleVoteRequest(state: RaftState<unknown>, message: VoteReques
   // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
   assert(message.term === state.currentTerm, 'a vote belongs to the current term');
 
-  // 2. Vote for the first candidate that asks, if its log has every entry that may be committed.
+  // 2. Grant the vote if this node has not voted for another candidate and the candidate's log is up to date.
   const granted =
     (state.votedFor === null || state.votedFor === message.from) &&
     isUpToDate(state.log, message.lastLogTerm, message.lastLogIndex);
   if (granted) {
     state.votedFor = message.from;
     resetElectionTimer(state);
-    // A node that has just voted for another node does not campaign against it in the next term.
+    // Abandon this node's own pre-vote, so that it does not compete with the candidate that it just voted for.
     if (state.role.kind === 'preCandidate') becomeFollower(state, null, 'voteGranted');
   }
   sendWhenDurable(state, {
@@ -91,7 +91,7 @@ export function tickElection(
     if (mayCampaign(state)) startPreVote(state);
     else resetElectionTimer(state);
   } else if (role.kind !== 'follower' && tickVoteRequests(state, role)) {
-    // A request or its response may have been lost.
+    // Retransmit the vote requests, because a request or its response may have been lost.
     if (role.kind === 'candidate') requestVotes(state, role);
     else requestPreVotes(state, role);
   }
@@ -155,7 +155,7 @@ export function handleVoteResponse(
   countVotes(state, role);
 }
 
-/** A candidate's own vote counts once it is durable, like any other vote. */
+/** Counts the candidate's vote for itself, but only once that vote has been persisted. */
 export function countOwnVote(state: RaftState<unknown>, role: Candidate): void {
   assert(state.votedFor === state.id, 'a candidate has voted for itself');
   if (!isHardStateDurable(state)) return;
@@ -175,7 +175,10 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
 
 // ---- Beyond Figure 2: match hints and leadership transfer ----
 
-/** Records how far a voter's log can agree with this one. A new leader starts to replicate there. */
+/**
+ * Records the highest index at which a voter's log may match this node's. If this node wins, it initializes the voter's
+ * `nextIndex` from that index.
+ */
 function recordMatchHint(state: RaftState<unknown>, role: Candidate, message: VoteResponse): void {
   const { from, lastLogIndex, lastLogTerm } = message;
   if (role.matchHints.some(({ peer }) => peer === from)) return;
@@ -212,7 +215,7 @@ function startPreVote(state: RaftState<unknown>): void {
   countPreVotes(state, role);
 }
 
-/** Sends pre-vote requests to the voters that have not granted one yet; while probing, to only one of them. */
+/** Requests pre-votes from the voters that have not granted one, or from just one if many requests went unanswered. */
 function requestPreVotes(state: RaftState<unknown>, role: PreCandidate): void {
   startPreVoteRound(state);
   for (const voter of chooseVoters(state, role)) {
@@ -259,7 +262,7 @@ export function handlePreVoteResponse(
   message: PreVoteResponse,
 ): void {
   adaptToPreVoteLatency(state, message.round);
-  // A round number outside this range comes from before a restart of this node.
+  // Ignore responses to other pre-vote attempts, including those made before this node restarted.
   const isAwaited = message.round >= role.firstRound && message.round <= state.preVoteRound;
   if (!isAwaited) return drop(state, message, 'stale');
   if (message.granted) addOnce(role.granted, message.from);

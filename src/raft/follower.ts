@@ -57,12 +57,15 @@ function isImpossibleAppend(state: RaftState<unknown>, message: AppendRequest<un
   return conflictIndex !== null && conflictIndex <= settled && hasPrevEntry(log, message);
 }
 
-/** The consistency check. A compacted entry passes, because it is committed. (Paper 5.3, 5.4) */
+/**
+ * The AppendEntries consistency check: whether the log has an entry at `prevIndex` with `prevTerm`. A compacted index
+ * always matches, because only committed entries are compacted. (Paper 5.3, 5.4)
+ */
 function hasPrevEntry(log: Log<unknown>, message: AppendRequest<unknown>): boolean {
   return message.prevIndex < log.baseIndex || termAt(log, message.prevIndex) === message.prevTerm;
 }
 
-/** The result of a failed consistency check, with a conflict hint: where the logs may agree. */
+/** Builds the rejection for a failed consistency check, with a hint at the last index where the logs may match. */
 function rejectionOf(log: Log<unknown>, message: AppendRequest<unknown>): AppendResult {
   const { prevIndex, prevTerm } = message;
   const hint = lastWithTermAtMost(log, prevIndex, prevTerm);
@@ -84,7 +87,7 @@ function missingEntries<Command>(
   return known === 0 ? entries : entries.slice(known);
 }
 
-/** Whether an append contradicts the entry at the log's base, which is committed. */
+/** Whether an append has a different term for the last compacted entry, which is committed and cannot change. */
 function conflictsWithBase(
   log: Log<unknown>,
   { prevIndex, entries }: AppendRequest<unknown>,
@@ -95,8 +98,8 @@ function conflictsWithBase(
 }
 
 /**
- * Records that the log matches the leader's up to `index`, and advances the commit index to the leader's, but no
- * further than the verified prefix. It advances again as later messages verify more of the log.
+ * Records that the follower's log matches the leader's up to `index`. Then advances the commit index to `leaderCommit`,
+ * but never past the last entry known to match.
  */
 export function verifyTo(state: RaftState<unknown>, index: LogIndex, leaderCommit: LogIndex): void {
   state.leaderCommit = maxIndex(state.leaderCommit, leaderCommit);

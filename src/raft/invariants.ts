@@ -11,7 +11,7 @@ import { latestMembership } from './membership.ts';
 import type { RaftState } from './state.ts';
 import type { LogIndex, NodeId, Term } from './types.ts';
 
-/** Values from before a step, to compare with the state after it. A core reuses one object. */
+/** The values saved before a step, for comparison with the state after it. Each core reuses a single instance. */
 export interface PreviousState {
   currentTerm: Term;
   votedFor: NodeId | null;
@@ -57,7 +57,7 @@ export function checkStep(state: RaftState<unknown>, previous: PreviousState): v
   previous.isLeader = state.role.kind === 'leader';
 }
 
-/** All checks are in one function that reads each field once, because they run after every step. */
+/** Checks all invariants. This runs after every step, so it is one function that reads each field only once. */
 function checkInvariants(state: RaftState<unknown>, before: PreviousState): void {
   const { currentTerm, votedFor, termLeader, commitIndex, applyingIndex, appliedIndex } = state;
   const { durability, snapshots, role, log } = state;
@@ -65,7 +65,7 @@ function checkInvariants(state: RaftState<unknown>, before: PreviousState): void
   const last = lastIndex(log);
   const termOfLast = lastTerm(log);
 
-  // Compared with the state before the step.
+  // Invariants that compare the state before and after the step.
   assert(currentTerm >= before.currentTerm, 'the term never decreases');
   if (currentTerm === before.currentTerm) {
     const isVoteKept = before.votedFor === null || votedFor === before.votedFor;

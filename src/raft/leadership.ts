@@ -41,9 +41,8 @@ export function becomeLeader(state: RaftState<unknown>, candidate: Candidate): v
 }
 
 /**
- * The state of a new leader. In Figure 2, each `nextIndex` starts after the leader's last entry.
- * Here it starts after the voter's match hint, if there is one, so the first append is usually
- * accepted.
+ * Creates a new leader's state. Figure 2 initializes each `nextIndex` to the leader's last index + 1. Here it is
+ * derived from the log position in the peer's vote response, if any, so that the first append usually succeeds.
  */
 function createLeader(state: RaftState<unknown>, { matchHints }: Candidate): Leader {
   const last = lastIndex(state.log);
@@ -127,16 +126,16 @@ export function tickLeader(state: RaftState<unknown>, leader: Leader, lateTicks:
   adaptToNetwork(state, leader);
 }
 
-/** Continues a membership change or a transfer, if the last input made that possible. */
+/** Advances any pending membership change or leadership transfer. Called after every input. */
 export function advanceLeader(state: RaftState<unknown>, leader: Leader): void {
   advanceChange(state, leader);
   advanceTransfer(state, leader);
 }
 
 /**
- * Sends the messages that are due. A new leader sends nothing in the drain that reports its
- * election, so that waiting requests can be part of its first append. A leader whose removal is
- * committed sends the commit index to its followers, transfers leadership and steps down.
+ * Sends the leader's pending messages. The first drain after an election sends nothing, so that the driver can submit
+ * its queued requests in time for the first append. If the leader's own removal from the cluster has committed, it
+ * sends the commit index to its followers, transfers leadership and steps down.
  */
 export function drainLeader<Command>(state: RaftState<Command>, leader: Leader): void {
   if (!leader.isAnnounced) {

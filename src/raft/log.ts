@@ -17,13 +17,17 @@ import { asLogIndex, asTerm, type Entry, type LogIndex, minIndex, type Term } fr
 /** The log in memory: entries without gaps, the first at `baseIndex` + 1. (Paper 5.3) */
 export interface Log<Command> {
   readonly entries: Entry<Command>[];
-  /** The position before the first entry; 0 for a complete log. */
+  /** The index of the last compacted entry, or 0 if the log has never been compacted. */
   baseIndex: LogIndex;
   /** The term of the entry at `baseIndex`. */
   baseTerm: Term;
 }
 
-/** @throws InvariantViolation when the entries do not form a log that follows the base. */
+/**
+ * Creates a log whose entries follow the position `base`.
+ *
+ * @throws InvariantViolation if the indices are not consecutive after `base`, or the terms decrease
+ */
 export function createLog<Command>(
   entries: readonly Entry<Command>[],
   base: { readonly index: LogIndex; readonly term: Term } = {
@@ -66,7 +70,7 @@ export function entriesBetween<Command>(
   return sliceEntries(log, from - log.baseIndex - 1, to - log.baseIndex);
 }
 
-/** Copies a range of entries. Most copies are of one entry, for which `slice` is slow. */
+/** Copies a range of entries, with a fast path for the common single-entry case, where `slice` is slow. */
 function sliceEntries<Command>(
   { entries }: Log<Command>,
   start: number,
@@ -182,8 +186,8 @@ export function isUpToDate(log: Log<unknown>, otherTerm: Term, otherIndex: LogIn
 }
 
 /**
- * Counts how many of `entries` the log already has. `entries[n]` is then the first one that it
- * lacks or has with another term. Compacted entries are included, because they were committed.
+ * Returns the length of the prefix of `entries` that the log already contains with matching terms. Compacted entries
+ * count as matching, because they are committed.
  */
 export function countKnown<Command>(log: Log<Command>, entries: readonly Entry<Command>[]): number {
   let known = 0;

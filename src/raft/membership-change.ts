@@ -67,7 +67,10 @@ function startCatchUp(state: RaftState<unknown>, peer: NodeId): CatchUp {
   return { peer, round: 1, roundEnd, roundTicks: 0, reached: 0, idleTicks: 0 };
 }
 
-/** Takes the next possible step: leaves a joint membership, or appends the waiting change. */
+/**
+ * Advances a membership change: leaves joint consensus once the joint entry is committed, or appends the requested
+ * membership once all new voters have caught up.
+ */
 export function advanceChange(state: RaftState<unknown>, leader: Leader): void {
   const { index, membership } = latestMembership(state);
   if (isJoint(membership) && index <= state.commitIndex && hasCommittedInTerm(state, leader)) {
@@ -80,7 +83,7 @@ export function advanceChange(state: RaftState<unknown>, leader: Leader): void {
   if (waiting.length === 0 && isSettled(state)) appendChange(state, leader, change);
 }
 
-/** Appends the new membership. Its request is answered when the entry is committed. */
+/** Appends the requested membership to the log. The change request completes when that entry is committed. */
 function appendChange(state: RaftState<unknown>, leader: Leader, change: MembershipChange): void {
   const { voters, learners, requestId } = change;
   const current = membershipInEffect(state);
@@ -113,7 +116,7 @@ export function tickChange(state: RaftState<unknown>, leader: Leader): void {
     catchUp.roundTicks++;
     const progress = progressOf(leader, catchUp.peer);
     if (progress !== null) recordCatchUpProgress(catchUp, progress);
-    // A learner may have been silent long before the change began.
+    // Count silence only from the start of this catch-up round, because the learner may have been down long before it.
     const silence = Math.min(progress?.ticksSinceContact ?? 0, catchUp.roundTicks);
     const isAlive = silence < electionTimeoutTicks.max + linkTicks(state, catchUp.peer);
     const isProgressing = catchUp.idleTicks < maxCatchUpRounds * electionTimeoutTicks.max;
@@ -131,7 +134,7 @@ function recordCatchUpProgress(catchUp: CatchUp, { matchIndex, mode }: Progress)
   catchUp.reached = reached;
 }
 
-/** Rejects the waiting change of a leader that steps down. */
+/** Rejects the leader's pending membership change when it steps down. */
 export function rejectPendingChange(state: RaftState<unknown>, leader: Leader): void {
   if (leader.change === null) return;
   refuse(state, leader.change.requestId, { kind: 'leadershipLost', definite: true });

@@ -45,9 +45,9 @@ export function membershipAt(state: RaftState<unknown>, index: LogIndex): Member
 }
 
 /**
- * Whether this node may campaign: it is a voter, or its removal is not known to be committed. The
- * second case is needed if this node is the only one that has the entry which removes it. It could
- * then neither win nor let another node win. (Dissertation 4.2.2)
+ * Whether this node may start an election: it is a voter, or its removal is not yet known to be committed. The second
+ * case prevents a deadlock. If only this node has the entry that removes it, it denies its vote to the other nodes,
+ * whose logs are shorter, so it may be the only node that can win. (Dissertation 4.2.2)
  */
 export function mayCampaign(state: RaftState<unknown>): boolean {
   const committed = state.memberships.findLastIndex((it) => it.index <= state.commitIndex);
@@ -56,7 +56,7 @@ export function mayCampaign(state: RaftState<unknown>): boolean {
     .some(({ membership }) => isVoter(membership, state.id));
 }
 
-/** Puts the memberships among newly appended entries into effect. */
+/** Activates any membership entries in `entries`, which were just appended to the log. */
 export function adoptMemberships(
   state: RaftState<unknown>,
   entries: readonly Entry<unknown>[],
@@ -67,13 +67,13 @@ export function adoptMemberships(
   }
 }
 
-/** Restores the membership before `from`, because the entries from there on were deleted. */
+/** Rolls back the memberships at index `from` and later, after their log entries have been truncated. */
 export function rollBackMemberships(state: RaftState<unknown>, from: LogIndex): void {
   const kept = state.memberships.filter((it, position) => position === 0 || it.index < from);
   state.memberships.splice(0, state.memberships.length, ...kept);
 }
 
-/** Drops memberships that ended before the log's new start, which is after `index`. */
+/** After compaction up to `index`, drops the memberships that precede the one in effect at that index. */
 export function forgetMembershipsBefore(state: RaftState<unknown>, index: LogIndex): void {
   const first = state.memberships.findLastIndex((it) => it.index <= index);
   if (first > 0) state.memberships.splice(0, first);

@@ -38,7 +38,7 @@ export interface PreVoteResponse extends Envelope {
   readonly kind: 'preVoteResponse';
   /** The responder's current term. A pre-candidate with an older term adopts it. */
   readonly term: Term;
-  /** Echo of the request's round. */
+  /** The `round` of the pre-vote request that this message responds to. */
   readonly round: number;
   /** Whether the responder would vote for the pre-candidate. */
   readonly granted: boolean;
@@ -97,9 +97,9 @@ export interface AppendRequest<Command> extends Envelope {
   readonly entries: readonly Entry<Command>[];
   /** The leader's commit index. It may lie beyond `entries`. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
-  /** The leader's current round, used to confirm its leadership for reads. The response echoes it. */
+  /** The leader's heartbeat round number. The response echoes it, which confirms leadership for pending reads. */
   readonly round: number;
-  /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
+  /** The base election timeout that followers should adopt, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 
@@ -118,12 +118,12 @@ export type AppendResult =
       readonly hintTerm: Term;
     };
 
-/** The results of AppendEntries. If it accepts entries, it is sent once they are durable. (5.3) */
+/** The AppendEntries response. A follower acknowledges entries only once they are durable. (Paper 5.3) */
 export interface AppendResponse extends Envelope {
   readonly kind: 'appendResponse';
   /** The follower's current term, which is also the leader's. */
   readonly term: Term;
-  /** Echo of the request's round. */
+  /** The heartbeat round number, echoed from the request. */
   readonly round: number;
   /** Whether the follower accepted the entries. (Figure 2: `success`) */
   readonly result: AppendResult;
@@ -139,21 +139,21 @@ export interface HeartbeatRequest extends Envelope {
   readonly term: Term;
   /** The leader's commit index. The follower's log may end before it. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
-  /** The leader's current round, used to confirm its leadership for reads. The response echoes it. */
+  /** The leader's heartbeat round number. The response echoes it, which confirms leadership for pending reads. */
   readonly round: number;
-  /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
+  /** The base election timeout that followers should adopt, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 
-/** Confirms that its sender follows the leader, and says how far its log is verified. */
+/** A follower's response to a heartbeat. It acknowledges the leader and reports the follower's match index. */
 export interface HeartbeatResponse extends Envelope {
   readonly kind: 'heartbeatResponse';
   readonly term: Term;
-  /** Echo of the request's round. */
+  /** The heartbeat round number, echoed from the request. */
   readonly round: number;
   /** The highest index up to which the follower's log is durable and verified to match the leader's. */
   readonly matchIndex: LogIndex;
-  /** The follower's priority when a leader chooses a successor; see transfer.ts. */
+  /** The follower's priority as a target for leadership transfer; see transfer.ts. */
   readonly priority: number;
 }
 
@@ -167,7 +167,7 @@ export interface CommitHint extends Envelope {
   readonly term: Term;
   /** The leader's commit index. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
-  /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
+  /** The base election timeout that followers should adopt, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 
@@ -175,13 +175,13 @@ export interface CommitHint extends Envelope {
 export interface SnapshotRequest extends Envelope, SnapshotChunk {
   readonly kind: 'snapshotRequest';
   readonly term: Term;
-  /** The leader's current round, used to confirm its leadership for reads. The response echoes it. */
+  /** The leader's heartbeat round number. The response echoes it, which confirms leadership for pending reads. */
   readonly round: number;
 }
 
 /** A follower's response to a snapshot chunk. */
 export type SnapshotResult =
-  /** The next chunk that the follower can use begins at this offset, in bytes. */
+  /** The follower expects the next snapshot chunk to start at `offset`. */
   | {
       readonly kind: 'expects';
       /** The byte offset of the expected chunk. */
@@ -194,7 +194,7 @@ export type SnapshotResult =
 export interface SnapshotResponse extends Envelope {
   readonly kind: 'snapshotResponse';
   readonly term: Term;
-  /** Echo of the request's round, snapshot and offset. */
+  /** The heartbeat round number, echoed from the request. */
   readonly round: number;
   /** The last entry that the snapshot covers. (Figure 13: the request's `lastIncludedIndex`) */
   readonly snapshotIndex: SnapshotMeta['index'];
@@ -215,7 +215,7 @@ export interface ReadIndexRequest extends Envelope {
 export interface ReadIndexResponse extends Envelope {
   readonly kind: 'readIndexResponse';
   readonly term: Term;
-  /** Echo of the request's sequence. */
+  /** The sequence number, echoed from the read index request. */
   readonly sequence: number;
   /** The read index, or null if the leader has too many pending reads. */
   readonly index: LogIndex | null;

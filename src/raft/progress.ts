@@ -22,7 +22,7 @@ const initialWindowBytes = 256 * 1024;
 
 /** An append that was sent but not yet acknowledged. */
 export interface InflightAppend {
-  /** The entry before those in the append. */
+  /** The index that precedes the append's first entry. */
   readonly prevIndex: LogIndex;
   /** The last entry in the append. */
   readonly lastIndex: LogIndex;
@@ -30,39 +30,39 @@ export interface InflightAppend {
   readonly bytes: number;
 }
 
-/** How a follower is sent entries: one append at a time, a window of them, or a snapshot first. */
+/** A follower's replication mode: one append at a time, pipelined appends, or a snapshot transfer. */
 export type ProgressMode = ProbeMode | ReplicateMode | SnapshotMode;
 
-/** Sends one append at a time, to find where the logs agree. (Paper 5.3) */
+/** The mode in which the leader sends one append at a time, to find where the follower's log matches. (Paper 5.3) */
 export interface ProbeMode {
   readonly kind: 'probe';
-  /** The round in which the unanswered append was sent, or null. */
+  /** The heartbeat round in which the outstanding probe was sent, or null if there is none. */
   sentRound: number | null;
   /** Whether the probe is empty: it carries no entries, because the follower may already have them. */
   readonly isBare: boolean;
 }
 
-/** Sends appends without waiting for responses, within a window. (Dissertation 10.2.2) */
+/** The mode in which the leader pipelines appends, up to the in-flight window. (Dissertation 10.2.2) */
 export interface ReplicateMode {
   readonly kind: 'replicate';
   /** The unacknowledged appends, in log order. */
   readonly inflight: InflightAppend[];
   inflightBytes: number;
-  /** How much the window has grown; see `initialWindowBytes`. */
+  /** The number of bytes by which the in-flight window has grown beyond `initialWindowBytes`. */
   grownBytes: number;
 }
 
-/** Sends one chunk at a time: reads it through the driver, sends it, waits for the response. */
+/** The mode in which the leader sends a snapshot, waiting for each chunk to be acknowledged before the next. */
 export interface SnapshotMode {
   readonly kind: 'snapshot';
   readonly snapshot: SnapshotMeta;
   /** Where the current chunk begins, in bytes. */
   offset: number;
-  /** The current chunk must be requested, is being read by the driver, or was sent. */
+  /** The state of the current chunk: not yet requested from the driver, being read, or sent to the follower. */
   phase: 'idle' | 'reading' | 'sent';
   /** Whether a large chunk at `offset` was sent, which may still be in flight. */
   isLargeSent: boolean;
-  /** Ticks since the phase began. */
+  /** Ticks since `phase` last changed. */
   ticks: number;
 }
 
@@ -76,15 +76,15 @@ export interface Progress {
   /** The highest index up to which the follower's log is durable and matches the leader's. (Figure 2) */
   matchIndex: LogIndex;
   mode: ProgressMode;
-  /** The round echoed by the response that last confirmed `matchIndex`. */
+  /** The heartbeat round of the latest response that confirmed `matchIndex`. */
   matchRound: number;
-  /** Rejections from before this round are ignored, because their entries were sent again. */
+  /** The heartbeat round of the last retransmission. Append rejections from earlier rounds are stale and ignored. */
   resentRound: number;
   /** The commit index last sent to the follower. */
   toldCommit: LogIndex;
 
   // Reads; see reads.ts.
-  /** The latest round that the follower has answered. */
+  /** The latest heartbeat round that the follower has acknowledged. */
   ackedRound: number;
 
   // Timing; see timing/heartbeats.ts and timing/round-trips.ts.
@@ -96,7 +96,10 @@ export interface Progress {
   ticksSinceSent: number;
   /** Ticks since the leader last sent a message that requires a response. */
   ticksSinceAsked: number;
-  /** Ticks since an append was accepted, the window was empty, or a snapshot chunk was sent. */
+  /**
+   * Ticks spent waiting for an acknowledgement. Reset when `matchIndex` advances, and when the leader sends a probe, a
+   * snapshot chunk, or an append while none is in flight.
+   */
   ticksSinceAccept: number;
   /** The election timeout last sent to the follower, in ticks. */
   toldElectionTicks: number;
@@ -106,9 +109,12 @@ export interface Progress {
   roundTrip: number | null;
 
   // Changes of membership and of leadership.
-  /** Whether the peer was removed from the cluster. It is tracked until it has been sent the commit of its removal. */
+  /**
+   * Whether the peer was removed from the cluster. The leader keeps replicating to it until it has sent the peer a
+   * commit index that covers the removal.
+   */
   isDeparting: boolean;
-  /** The follower's priority as a successor, or null until the follower reports it. */
+  /** The follower's priority as a leadership transfer target, or null until the follower reports it. */
   priority: number | null;
 }
 
@@ -159,7 +165,7 @@ export function canSendAppend(progress: Progress, settings: Settings): boolean {
   );
 }
 
-/** Records an append. Unlike in Figure 2, `nextIndex` advances at once, unless this is a probe. */
+/** Records a sent append. Unless it is a probe, `nextIndex` advances optimistically, before the acknowledgement. */
 export function recordSent(progress: Progress, sent: InflightAppend, round: number): void {
   const { mode } = progress;
   assert(sent.prevIndex === progress.nextIndex - 1, 'appends are sent in the order of the log');
@@ -239,9 +245,9 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta): void
 }
 
 /**
- * Retransmits from `matchIndex + 1`, in the next round. It is used when an append was rejected
- * because an earlier append was lost or overtaken. All appends after the lost one will be rejected
- * too. No probe is needed, because the leader knows where the logs agree.
+ * Resets `nextIndex` to `matchIndex + 1`, so that all unacknowledged entries are retransmitted. Used when a follower
+ * rejects an append because an earlier one was lost or reordered. No probe is needed, because the logs are known to
+ * match up to `matchIndex`.
  */
 export function rewindToMatch(progress: Progress, nextRound: number): void {
   const { mode } = progress;

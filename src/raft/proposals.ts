@@ -4,13 +4,12 @@
  * A leader accepts requests unless it is transferring leadership, and it only appends to its own log. (Paper
  * 5.3, leader append-only)
  *
- * A deposed leader cannot know whether its proposals will be committed, because the next leader may
- * have them in its log. So it keeps them. A proposal is decided when its *index* is committed. If
- * the committed entry has the proposal's term, it took effect. If it has another term, the proposal
- * never takes effect, because it had only this one index. (Log matching and leader completeness,
- * paper 5.3, 5.4) Terms never decrease along a log, so a committed entry also decides all proposals
- * of older terms at later indices: they never take effect. Otherwise they would stay open until the
- * log is that long again.
+ * A deposed leader keeps tracking its pending proposals, because the next leader may still commit them. A proposal's
+ * outcome is known once any entry is committed at its index: it succeeded if that entry has the proposal's term, and
+ * otherwise it can never take effect. (Log matching and leader completeness, paper 5.3, 5.4)
+ *
+ * Terms never decrease along a log, so a committed entry also rules out all proposals with an older term and a higher
+ * index. They are rejected immediately, instead of waiting for the log to grow to their index again.
  */
 
 import { assert } from './assert.ts';
@@ -37,7 +36,8 @@ export function trackProposal(state: RaftState<unknown>, requestId: RequestId): 
   const term = termAt(state.log, index);
   assert(term === state.currentTerm, 'a leader proposes in its own term');
   const run = state.proposals.at(-1);
-  // A membership entry that the leader appends without a request leaves a gap, which starts a new run.
+  // Extend the last group of proposals if this index directly follows it. There can be a gap, because the leader
+  // appends some membership entries without a request.
   if (run?.term === term && run.firstIndex + run.requestIds.length === index) {
     run.requestIds.push(requestId);
   } else {
@@ -46,9 +46,8 @@ export function trackProposal(state: RaftState<unknown>, requestId: RequestId): 
 }
 
 /**
- * Decides the proposals at the indices `from` to `to`, which have just been committed. Returns for
- * each index the proposal that became that entry, or null. A proposal whose index holds another
- * leader's entry is rejected.
+ * Resolves the pending proposals at the newly committed indices `from` to `to`. Returns the request ID for each index,
+ * or null if this node did not propose that entry. Proposals that another leader overwrote are rejected.
  */
 export function settleProposals(
   state: RaftState<unknown>,
@@ -75,7 +74,7 @@ export function settleProposals(
   return settled;
 }
 
-/** Whether one `ProposalRun` covers exactly these indices, which is the usual case under a stable leader. */
+/** Whether the pending proposals are exactly the entries `from` to `to`, the usual case under a stable leader. */
 function isOneRun({ proposals, log }: RaftState<unknown>, from: LogIndex, to: LogIndex): boolean {
   const run = proposals[0];
   if (run === undefined || proposals.length > 1) return false;
@@ -84,21 +83,24 @@ function isOneRun({ proposals, log }: RaftState<unknown>, from: LogIndex, to: Lo
   return isAll && termAt(log, to) === run.term;
 }
 
-/** An array of `count` nulls. A loop, because `fill` is slow for short arrays. */
+/** Returns an array of `count` nulls. It uses a loop, because `fill` is slow for short arrays. */
 function noRequests(count: number): (RequestId | null)[] {
   const list = new Array<RequestId | null>(count);
   for (let i = 0; i < count; i++) list[i] = null;
   return list;
 }
 
-/** Removes the proposals at the indices up to `to` from their run, and returns them. */
+/** Removes the proposals with indices up to `to` from `run`, and returns their request IDs. */
 function takeUpTo(run: ProposalRun, to: LogIndex): readonly RequestId[] {
   const count = Math.max(0, Math.min(run.requestIds.length, to - run.firstIndex + 1));
   run.firstIndex = asLogIndex(run.firstIndex + count);
   return run.requestIds.splice(0, count);
 }
 
-/** Rejects the proposals of terms before `committedTerm`. They cannot follow an entry of that term. */
+/**
+ * Rejects pending proposals from terms before `committedTerm`. They can no longer commit, because they would follow a
+ * committed entry with a higher term.
+ */
 function rejectOutdated(state: RaftState<unknown>, committedTerm: Term): void {
   for (const { term, requestIds } of state.proposals) {
     if (term >= committedTerm) continue;
@@ -130,7 +132,7 @@ export function abandonProposals(
   dropDecided(state);
 }
 
-/** Returns the leader's role if this node can accept the request. Otherwise rejects it. */
+/** Returns the leader state if this node leads and is not transferring leadership. Otherwise rejects the request. */
 export function admit(state: RaftState<unknown>, requestId: RequestId): Leader | null {
   const { role } = state;
   if (role.kind !== 'leader') {
@@ -155,7 +157,7 @@ export function appendOwn<Command>(
   leader.uncommittedBytes += entry.bytes;
 }
 
-/** Appends a membership. It takes effect at once, so the leader replicates to its members. */
+/** Appends a membership entry. It takes effect immediately, so the leader starts replicating to any new members. */
 export function appendMembership(
   state: RaftState<unknown>,
   leader: Leader,
@@ -171,7 +173,7 @@ export function appendMembership(
   appendOwn(state, leader, entry);
   adoptMemberships(state, [entry]);
   updateTrackedMembers(state, leader, membership);
-  // Waiting reads need a new round, because the quorum has changed.
+  // The quorum has changed, so pending reads need a new heartbeat round to confirm them.
   if (leader.reads.length > 0) leader.broadcastDue = true;
 }
 
@@ -185,7 +187,7 @@ function updateTrackedMembers(
   membership: Membership,
 ): void {
   const members = membersOf(membership);
-  // A removed id that is added again may belong to a node with another log, so its progress resets.
+  // Reset the progress of a removed node that is being added again, because it may now have a different log.
   const kept = leader.progress.filter(
     ({ peer, isDeparting }) => !(isDeparting && members.includes(peer)),
   );

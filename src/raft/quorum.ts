@@ -66,7 +66,10 @@ export function hasQuorum(membership: Membership, agrees: (voter: NodeId) => boo
   return hasMajority(voters, agrees) && (outgoing.length === 0 || hasMajority(outgoing, agrees));
 }
 
-/** The greatest value that a majority has reached. During a change, a majority of both groups. */
+/**
+ * Returns the highest value, such as a match index, that a majority of voters has reached. In a joint configuration,
+ * majorities of both the old and the new voters must have reached it.
+ */
 export function quorumValue(membership: Membership, reached: (voter: NodeId) => number): number {
   const { voters, outgoing } = membership;
   const value = majorityValue(voters, reached);
@@ -80,7 +83,7 @@ function hasMajority(voters: readonly NodeId[], agrees: (voter: NodeId) => boole
 }
 
 function majorityValue(voters: readonly NodeId[], reached: (voter: NodeId) => number): number {
-  // Descending insertion sort, because this runs for every acknowledgement.
+  // Sort in descending order. Insertion sort is used for speed, because this runs for every acknowledgement.
   const values = new Array<number>(voters.length);
   let count = 0;
   for (const voter of voters) {

@@ -87,9 +87,9 @@ export interface RaftOptions<Command> {
   readonly membership: Membership;
   /** Seed of this core's random generator. Use a different one for each node and for each start. */
   readonly seed: number;
-  /** Default: `defaultSettings`. */
+  /** The core's timeouts and limits. Default: `defaultSettings`. */
   readonly settings?: Settings;
-  /** The term and vote in the store of a restarted node. */
+  /** The term and vote recovered from storage, if the node is restarting. */
   readonly hardState?: HardState;
   /** The newest durable snapshot. The state machine must already be restored from it. */
   readonly snapshot?: SnapshotMeta | null;
@@ -125,7 +125,7 @@ export class Raft<Command> {
 
   /** Creates a core that continues exactly where `save` was called. It copies the saved state. */
   static load<Command>(saved: RaftState<Command>): Raft<Command> {
-    // Earlier versions lack these fields.
+    // Supply defaults for fields that are missing from states saved by earlier versions.
     const { campaigns = 0, unansweredPreVotes = 0, links = [] } = saved;
     const state = structuredClone({ ...saved, campaigns, unansweredPreVotes, links });
     for (const { mode } of state.role.kind === 'leader' ? state.role.progress : []) {
@@ -154,8 +154,8 @@ export class Raft<Command> {
   }
 
   /**
-   * Returns the effects since the last drain, in the order in which to execute them. They contain
-   * at most one write, and at most one append for each peer within its window.
+   * Returns the effects produced since the last drain, in execution order. They include at most one write and, if flow
+   * control allows, one append per peer.
    *
    * @throws InvariantViolation because of a bug in the core
    */
@@ -189,7 +189,7 @@ export class Raft<Command> {
    */
   get idleTicks(): number {
     const { role, settings } = this.#state;
-    // A leader without peers sends no heartbeats and cannot lose its quorum.
+    // A leader without peers needs few ticks, because it sends no heartbeats and cannot lose its quorum.
     if (role.kind === 'leader' && role.progress.length === 0)
       return settings.electionTimeoutTicks.min;
     return role.kind === 'follower' ? idleTicksOf(this.#state, role) : 1;
@@ -276,7 +276,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   return state;
 }
 
-/** Rebuilds the log from storage. Entries that lead up to the snapshot are kept for lagging followers. */
+/** Rebuilds the log from storage. Stored entries that the snapshot covers are kept, to serve lagging followers. */
 function createLogAfter<Command>(
   snapshot: SnapshotMeta | null,
   entries: readonly Entry<Command>[],
@@ -289,7 +289,8 @@ function createLogAfter<Command>(
   if (first === undefined || isCovered || first.index > snapshot.index) {
     return createLog(isCovered ? [] : entries, snapshot);
   }
-  // The term of the entry before the first one is unknown, so the first one becomes the base.
+  // The log must know the term that precedes its first entry. That term is not stored, so treat the first stored entry
+  // as compacted and use its index and term as the log's base.
   const log = createLog(rest, first);
   assert(termAt(log, snapshot.index) === snapshot.term, 'the log agrees with the snapshot');
   return log;
@@ -372,7 +373,7 @@ function tick(state: RaftState<unknown>, lateTicks: number): void {
 
 /** The number of ticks until a follower may campaign or ask for a read index again. */
 function idleTicksOf(state: RaftState<unknown>, follower: Follower): number {
-  // Without a leader, a single voter need not wait for its timeout.
+  // Do not skip ticks while no leader is known, because a sole voter starts its election on the next tick.
   if (follower.leader === null) return 1;
   const untilTimeout = state.electionTimeoutTicks - state.electionElapsedTicks;
   return Math.max(1, Math.min(untilTimeout, ticksToReadRequest(state, follower)));

@@ -42,7 +42,9 @@ import { ticksUntilRetry } from './timing/backoff.ts';
 import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
 
-/** A lease lasts this fraction of the time for which a voter withholds its vote, to allow for clock drift. */
+/**
+ * The lease duration as a fraction of the time for which voters refuse new elections. The margin covers clock drift.
+ */
 const leaseFraction = 7 / 8;
 
 /** Starts a read that this node's driver requested. */
@@ -57,7 +59,7 @@ export function startRead(
       return startOwnRead(state, role, requestId, consistency);
     case 'follower':
       if (role.leader === null) break;
-      // The limit includes reads that have an index, because they wait until it is applied here.
+      // Reads that already have a read index count towards the limit until this follower has applied that index.
       if (role.reads.length + state.outbox.readsReady.length >= settings.maxPendingReads) {
         return refuse(state, requestId, { kind: 'overloaded', definite: true });
       }
@@ -85,7 +87,7 @@ function startOwnRead(
   }
 }
 
-/** Queues a read. It waits for the next round, which begins at once if it is needed. */
+/** Queues a read for leadership confirmation, and schedules a heartbeat round if a quorum has yet to confirm it. */
 function enqueueRead(state: RaftState<unknown>, leader: Leader, origin: ReadOrigin): void {
   const read = {
     origin,
@@ -101,23 +103,26 @@ function requesterOf({ origin }: PendingRead): NodeId | null {
   return origin.kind === 'follower' ? origin.peer : null;
 }
 
-/** Whether no other leader can be elected yet, if all clocks run at about the same speed. */
+/**
+ * Whether the leader's lease is valid, meaning that no other leader can have been elected, given bounded clock drift.
+ */
 function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   const { leaseReads, electionTimeoutTicks } = state.settings;
   const isPossible = leaseReads && !leader.isLeaseVoid && leader.transfer === null;
   if (!isPossible || !hasCommittedInTerm(state, leader)) return false;
   const start = roundStart(leader, confirmedRound(state, leader, null));
   if (start === null) return false;
-  // Allow for tick granularity. Up to one more tick may have elapsed on this node. A voter may have counted two ticks
-  // that took almost no time: a delayed one, and the one during which it heard from the leader.
+  // Assume the worst case for tick rounding. The leader may be up to one tick further than it has counted. A voter's
+  // timeout may be up to two ticks short: one tick may have fired late, and the heartbeat may have arrived just before
+  // the end of another.
   const maxElapsedTicks = state.ticks - start + 1;
   const minPromisedTicks = electionTimeoutTicks.min - 2;
   return maxElapsedTicks <= leaseFraction * minPromisedTicks;
 }
 
 /**
- * The latest round that a quorum has answered. The leader itself, and the follower that sent the
- * read request, count as having answered even the next round.
+ * Returns the latest heartbeat round that a quorum has acknowledged. The leader and `requester`, the follower that
+ * asked for the read index, implicitly acknowledge every round up to and including the next one.
  */
 function confirmedRound(
   state: RaftState<unknown>,
@@ -141,7 +146,7 @@ export function confirmReads(state: RaftState<unknown>, leader: Leader): void {
   for (const read of reads) {
     const requester = requesterOf(read);
     const round = requester === null ? ownRound : confirmedRound(state, leader, requester);
-    // The read arrived before this leader had committed an entry of its own.
+    // A read that arrived before the leader's first commit in this term has no read index yet. Assign it now.
     read.index ??= knownIndex;
     if (read.index !== null && read.round <= round) completeRead(state, leader, read, read.index);
     else reads[waiting++] = read;
@@ -222,7 +227,7 @@ export function requestReadIndex(state: RaftState<unknown>, follower: Follower):
   sendReadIndexRequest(state, follower);
 }
 
-/** Sends the latest request. A follower has reads only while it knows its leader. */
+/** Sends or retransmits the follower's latest read index request to its leader. */
 function sendReadIndexRequest(state: RaftState<unknown>, follower: Follower): void {
   if (follower.leader === null) return;
   send(state, {
@@ -234,7 +239,7 @@ function sendReadIndexRequest(state: RaftState<unknown>, follower: Follower): vo
   });
 }
 
-/** Retransmits the latest read index request, in case it or its response was lost. It covers all earlier requests. */
+/** Retransmits the follower's latest read index request on a timeout. Its response also serves all earlier reads. */
 export function tickFollowerReads(state: RaftState<unknown>, follower: Follower): void {
   if (follower.reads.length === 0) return;
   if (ticksToReadRequest(state, follower) === 1) sendReadIndexRequest(state, follower);
@@ -260,10 +265,10 @@ export function handleReadIndexResponse(
   const answered = reads.filter(
     ({ sequence }) => sequence !== null && sequence <= message.sequence,
   );
-  // A sequence number not used yet comes from before a restart of this node.
+  // A sequence number above `readSequence` belongs to a request that this node sent before it restarted.
   const isStale = answered.length === 0 || message.sequence > state.readSequence;
   if (isStale) return drop(state, message, 'stale');
-  // Reads are in the order of their requests.
+  // Reads are ordered by sequence number, so the answered ones are a prefix of the list.
   reads.splice(0, answered.length);
   for (const { requestId } of answered) {
     if (message.index === null) refuse(state, requestId, { kind: 'overloaded', definite: true });

@@ -66,7 +66,7 @@ export function replicate<Command>(state: RaftState<Command>, leader: Leader): v
   confirmReads(state, leader);
 }
 
-/** The rules of Figure 2 for what a leader sends to one follower. */
+/** Sends one follower whichever is due: a snapshot chunk, entries or a heartbeat. (Figure 2, rules for leaders) */
 function replicateTo<Command>(
   state: RaftState<Command>,
   leader: Leader,
@@ -77,8 +77,8 @@ function replicateTo<Command>(
   if (progress.nextIndex <= state.log.baseIndex) sendSnapshot(state, progress);
   requestChunk(state, progress);
 
-  // If the log has an entry at `nextIndex`, send the entries from there on. A probe is sent even
-  // without entries. Otherwise send a heartbeat, or a commit hint, so that no election starts.
+  // Send the entries from `nextIndex` on, or a probe, which may be empty. Otherwise keep the follower from timing out
+  // with a heartbeat or a commit hint (a heartbeat that needs no response).
   const needsAppend = lastIndex(state.log) >= progress.nextIndex || progress.mode.kind === 'probe';
   if (needsAppend && canSendAppend(progress, state.settings)) {
     sendAppend(state, leader, progress);
@@ -180,8 +180,8 @@ function backtrack(
 // ---- Beyond Figure 2: flow control, rounds, snapshots, removed members ----
 
 /**
- * The entries of the next append. A probe may be rejected or repeated, so it carries only a few small
- * ones, and none if the follower may have them already.
+ * Selects the entries for the next append. A probe may be rejected or retransmitted, so it is limited to
+ * `smallPayloadBytes`, and is empty if the follower may already have the entries.
  */
 function nextEntries<Command>(
   { log, settings }: RaftState<Command>,
@@ -213,7 +213,7 @@ function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
 }
 
 /**
- * Begins a round. Requests carry its number, and responses echo it; see reads.ts.
+ * Starts a new heartbeat round. Requests carry the round number and responses echo it; see reads.ts.
  *
  * @param isBroadcast whether to contact every follower, because pending reads or retransmitted appends need a new round
  */
@@ -236,7 +236,7 @@ function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
   becomeSnapshot(progress, latest);
 }
 
-/** Stops tracking removed peers once they have been sent the commit of their removal, or are unreachable. */
+/** Stops replicating to removed peers that are unreachable, or were sent a commit index that covers their removal. */
 function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   if (!leader.progress.some((progress) => progress.isDeparting)) return;
   const { index } = latestMembership(state);
@@ -275,9 +275,9 @@ function recordContact(
 }
 
 /**
- * Switches from probing to replicating, now that the logs are known to match up to `matchIndex`. It does not switch if
- * the following entries are compacted, or if an empty probe for a higher index is pending: a response to an earlier
- * append does not reveal how many entries the follower has by now.
+ * Switches a follower to replicate mode, now that its log is known to match up to `matchIndex`. There are two
+ * exceptions: the entries that it needs next are compacted, or the leader is still probing a higher index to learn
+ * whether the follower already has more entries.
  */
 function maybeBecomeReplicate(
   state: RaftState<unknown>,
@@ -290,9 +290,9 @@ function maybeBecomeReplicate(
 }
 
 /**
- * Handles a heartbeat response, which carries the follower's match index. The leader uses it to confirm entries whose
- * append responses were lost, and to detect a lost probe. It also detects a restarted follower, which no longer knows
- * how much of its log is verified and must be probed again.
+ * Handles a heartbeat response, which carries the follower's match index. The leader uses it to recover from lost
+ * append responses and lost probes. A match index that has decreased means that the follower restarted and must be
+ * probed again.
  */
 export function handleHeartbeatResponse(
   state: RaftState<unknown>,

@@ -59,17 +59,17 @@ export function hasLiveLeader(state: RaftState<unknown>): boolean {
 }
 
 /**
- * Whether a live leader would be deposed if `requester` won a later term. A leader that asks for votes
- * itself has given up its term and needs no protection.
+ * Whether to deny `requester` a vote because this node has a live leader. A request from that leader itself is not
+ * denied, because it shows that the leader has stepped down.
  */
 export function protectsLeaderFrom(state: RaftState<unknown>, requester: NodeId): boolean {
   return hasLiveLeader(state) && knownLeader(state) !== requester;
 }
 
 /**
- * Whether a leader's lease may depend on this node: it heard from a leader within the minimum election
- * timeout, so it must not elect another one. This holds in any role and term. It also holds after a
- * restart, because the node may have forgotten the leader. (Dissertation 6.4.1)
+ * Whether this node must refuse to vote because a leader's lease may still be valid. That is the case, in any role and
+ * term, for the minimum election timeout after contact with a leader. It is also the case after a restart, because the
+ * time of the last contact is not persisted. (Dissertation 6.4.1)
  */
 export function isBoundByLease(state: RaftState<unknown>): boolean {
   const { leaseReads, electionTimeoutTicks } = state.settings;
@@ -92,7 +92,7 @@ export function becomeFollower(
   changeRole(state, createFollower(leader), reason);
 }
 
-/** A leader that steps down cannot confirm reads any more. Followers will ask the next leader. */
+/** Rejects the local pending reads of a leader that is stepping down. Followers retry theirs with the next leader. */
 function rejectPendingReads(state: RaftState<unknown>, leader: Leader): void {
   for (const { origin } of leader.reads) {
     if (origin.kind !== 'own') continue;
@@ -116,14 +116,14 @@ export function adoptTerm(state: RaftState<unknown>, term: Term): void {
   becomeFollower(state, null, 'higherTerm');
 }
 
-/** Enters a term, with this node's vote in it or null. The caller sets the role. */
+/** Sets the current term and vote, and resets all per-term state. The caller sets the role. */
 export function enterTerm(state: RaftState<unknown>, term: Term, votedFor: NodeId | null): void {
   state.currentTerm = term;
   state.votedFor = votedFor;
   state.termLeader = null;
   state.verifiedIndex = asLogIndex(0);
   state.leaderCommit = asLogIndex(0);
-  // Another leader's snapshot of the same entries may have different bytes. (Figure 13, step 2)
+  // Discard any partly received snapshot, because the new leader's may differ byte for byte. (Figure 13, step 2)
   state.snapshots.receiving = null;
 }
 

@@ -2,7 +2,7 @@
 
 import { assert } from './assert.ts';
 
-/** The settings of a core. Bad values make it slow, but never unsafe, except for `leaseReads`. */
+/** The Raft core's settings. Poor values affect only performance, except that `leaseReads` can affect safety. */
 export interface Settings {
   /**
    * The bounds of the adaptive election timeout, in ticks. The current base timeout, T, is at least `min` and at most
@@ -13,14 +13,14 @@ export interface Settings {
    */
   readonly electionTimeoutTicks: { readonly min: number; readonly max: number };
   /**
-   * The maximum interval between a busy leader's messages to a follower, in ticks, at the minimum election timeout. An
-   * idle leader may send up to three times less often, and the election timeout then grows by the added time.
+   * The maximum interval between a busy leader's messages to a follower, in ticks, while the election timeout is at its
+   * minimum. An idle leader may use up to three times this interval, and extends the election timeout to match.
    */
   readonly heartbeatTicks: number;
   /**
-   * How long a follower may be silent before the leader sends it a heartbeat, in ticks, at the minimum election
-   * timeout. Until then, the leader sends commit hints, which need no response. With 0, or with lease reads, it sends a
-   * heartbeat every `heartbeatTicks`.
+   * How long a follower may be silent before the leader polls it with a heartbeat, in ticks. The value scales with the
+   * adaptive election timeout. Until then, the leader sends only commit hints (heartbeats that need no response). With
+   * 0, or with lease reads, it sends a regular heartbeat every `heartbeatTicks`.
    */
   readonly quietTicks: number;
   /** The maximum number of entries in one append. */
@@ -51,8 +51,8 @@ export interface Settings {
   /** The maximum size of a snapshot chunk, in bytes. */
   readonly maxSnapshotChunkBytes: number;
   /**
-   * The number of rounds in which a new voter may catch up before it is rejected. (Dissertation
-   * 4.2.1)
+   * The maximum number of replication rounds that a new voter gets to catch up before the membership change is aborted.
+   * (Dissertation 4.2.1)
    */
   readonly maxCatchUpRounds: number;
   /** This node's leadership priority. A leader transfers leadership to a healthy voter with a higher priority. */

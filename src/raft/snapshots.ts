@@ -87,7 +87,7 @@ function isDue(
   );
 }
 
-/** Makes a snapshot due, as if enough bytes had been applied. */
+/** Forces a snapshot by raising the count of applied bytes to the snapshot threshold. */
 export function markSnapshotDue(
   { snapshots, settings }: RaftState<unknown>,
   isUrgent: boolean,
@@ -111,7 +111,8 @@ export function takeSnapshot(
   assert(term !== null, 'the applying index must be within the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  // If a snapshot triggered by `snapshotBytes` fails, its entries still count towards `snapshotEntries`.
+  // Restart the entry count only if it triggered this snapshot. If the byte count triggered it and the snapshot fails,
+  // the entry count can then still trigger another attempt.
   if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
     snapshots.askedIndex = applyingIndex;
   }
@@ -144,8 +145,8 @@ export function recordSnapshotFailed(state: RaftState<unknown>, index: LogIndex)
 }
 
 /**
- * Handles a snapshot chunk from the current term's leader. The numbers are the steps of Figure
- * 13. Step 6 comes early here, so that a follower need not receive a snapshot of entries that it has.
+ * Handles a snapshot chunk from the current leader. The numbered comments refer to the steps of Figure 13. Step 6 runs
+ * first, so that a follower skips the transfer if it already has the entries that the snapshot covers.
  */
 export function handleSnapshot(state: RaftState<unknown>, message: SnapshotRequest): void {
   const { snapshot, offset, data, isLast } = message;
@@ -170,7 +171,7 @@ export function handleSnapshot(state: RaftState<unknown>, message: SnapshotReque
     return sendWhenDurable(state, installed, snapshot.index);
   }
 
-  // A write holds only one chunk. If the next write has one already, the leader must send this again.
+  // Each write holds at most one chunk. If a chunk is already queued, drop this one; the leader will retransmit it.
   if (durability.snapshotChunk !== null) return drop(state, message, 'stale');
 
   // 2. A new snapshot begins at offset 0, and each later chunk must follow the one before.
@@ -252,7 +253,9 @@ export function takeRestore(
   return { kind: 'restore', snapshot };
 }
 
-/** Asks the driver to read the next chunk, if the last one was answered. */
+/**
+ * Asks the driver to read the next snapshot chunk for a follower, unless a chunk is already being read or in flight.
+ */
 export function requestChunk(state: RaftState<unknown>, progress: Progress): void {
   const { mode, peer } = progress;
   if (mode.kind !== 'snapshot' || mode.phase !== 'idle') return;
@@ -294,7 +297,7 @@ export function sendChunk(
   });
 }
 
-/** The driver has deleted the snapshot being sent. Sends the newest one, from its beginning. */
+/** Restarts a snapshot transfer with the newest snapshot, after the driver has deleted the one being sent. */
 export function restartSnapshot(
   state: RaftState<unknown>,
   leader: Leader,
@@ -308,7 +311,7 @@ export function restartSnapshot(
   if (latest !== null && latest.index > snapshotIndex) becomeSnapshot(progress, latest);
 }
 
-/** Sends a snapshot to a follower although the log still has the entries that it lacks. */
+/** Sends the latest snapshot to a follower, even though the follower could still catch up from the log. */
 export function preferSnapshot(state: RaftState<unknown>, leader: Leader, peer: NodeId): void {
   const { latest } = state.snapshots;
   const progress = progressOf(leader, peer);
@@ -316,7 +319,7 @@ export function preferSnapshot(state: RaftState<unknown>, leader: Leader, peer: 
   if (modeOf(progress, latest.index) === null) becomeSnapshot(progress, latest);
 }
 
-/** Records the offset that a follower expects. False if the response is stale. */
+/** Records the snapshot offset that a follower expects next. Returns false if the response is stale. */
 export function recordChunkResponse(progress: Progress, message: SnapshotResponse): boolean {
   const { mode } = progress;
   const isAwaited =
@@ -332,8 +335,9 @@ export function recordChunkResponse(progress: Progress, message: SnapshotRespons
 }
 
 /**
- * Retransmits a chunk that is not acknowledged in time; for a large chunk, only its first byte. The timeout is extended
- * while the follower has not responded to any later message, because the chunk may still be in transit.
+ * Schedules a retransmission if a snapshot chunk is not acknowledged in time. Only the first byte of a large chunk is
+ * resent. The timeout is extended while the follower is not responding to later messages either, because the chunk may
+ * still be in transit.
  */
 export function tickSnapshot(
   { ticksSinceAnswer }: Progress,

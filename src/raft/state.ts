@@ -25,7 +25,7 @@ import type {
   WriteToken,
 } from './types.ts';
 
-/** Follows the leader of the current term. */
+/** The role-specific state of a follower. */
 export interface Follower {
   readonly kind: 'follower';
   /** The leader of the current term, or null until a message from it arrives. */
@@ -36,16 +36,16 @@ export interface Follower {
   ticksSinceReadRequest: number;
 }
 
-/** A follower's read. The leader's response to request `sequence` or to a later one completes it. */
+/** A pending read on a follower. It gets its read index from the response to request `sequence`, or to a later one. */
 export interface FollowerRead {
   readonly requestId: RequestId;
   sequence: number | null;
 }
 
-/** Asks whether it could win an election, before it starts one. (Dissertation 9.6) */
+/** The state of a node in the pre-vote phase, which checks that it could win an election. (Dissertation 9.6) */
 export interface PreCandidate {
   readonly kind: 'preCandidate';
-  /** The first round of this pre-vote. Each repetition of the request is a new round. */
+  /** The round number of this pre-vote's first request. Each retransmission increments the round number. */
   readonly firstRound: number;
   /** The nodes that would vote for this one, itself included. */
   readonly granted: NodeId[];
@@ -54,7 +54,7 @@ export interface PreCandidate {
   ticksSinceRequest: number;
 }
 
-/** Asks for votes in the current term. (Paper 5.2) */
+/** The role-specific state of a candidate, which is requesting votes in the current term. (Paper 5.2) */
 export interface Candidate {
   readonly kind: 'candidate';
   /** Whether this election was started by a leadership transfer. */
@@ -63,47 +63,50 @@ export interface Candidate {
   readonly granted: NodeId[];
   /** The nodes that denied this candidate their vote. */
   readonly refused: NodeId[];
-  /** Each voter's *match hint*: the last index at which its log can agree with this one. */
+  /** For each voter that has responded, the highest index at which its log may match this candidate's. */
   readonly matchHints: { readonly peer: NodeId; readonly index: LogIndex }[];
   ticksSinceRequest: number;
 }
 
-/** The leader of the current term. */
+/** The role-specific state of a leader. */
 export interface Leader {
   readonly kind: 'leader';
 
   // Replication: the leader's state of Figure 2, and what this implementation adds to it.
   /** One record for each other member. (Figure 2: `nextIndex[]` and `matchIndex[]`) */
   readonly progress: Progress[];
-  /** Index of this term's no-op. Once it is committed, the leader knows what is committed. */
+  /** The index of this term's initial no-op entry. Once it commits, the leader's commit index is up to date. */
   readonly termStart: LogIndex;
   /** Size of the uncommitted entries, in bytes. */
   uncommittedBytes: number;
   /** Whether the election win has been reported to the driver, which then submits its queued requests. */
   isAnnounced: boolean;
-  /** Whether the next drain sends commit hints to followers that lack only the commit index. */
+  /** Whether the next drain must send the commit index to followers that already have all entries. */
   hintDue: boolean;
 
-  // Reads, and the rounds that confirm them; see reads.ts.
+  // Pending reads, and the heartbeat rounds that confirm leadership for them; see reads.ts.
   /** Reads that wait for confirmation, in order of arrival. */
   readonly reads: PendingRead[];
-  /** The round counter. A response to round r proves that its sender still followed this leader after r began. */
+  /**
+   * The heartbeat round counter. A response that echoes round r proves that its sender still accepted this leader after
+   * round r started.
+   */
   round: number;
-  /** Whether the next drain starts a round that contacts every follower. */
+  /** Whether the next drain starts a heartbeat round that contacts every follower. */
   broadcastDue: boolean;
-  /** When the latest rounds began, oldest first, to measure round trips and leases. */
+  /** The start times of recent heartbeat rounds, oldest first. Used to compute round-trip times and lease expiry. */
   readonly roundStarts: RoundStart[];
   /** Set once TimeoutNow has been sent in this term, after which lease reads are unsafe. */
   isLeaseVoid: boolean;
 
   // Timing; see timing/heartbeats.ts and timing/adaptive-timeout.ts.
-  /** Ticks since the last round that contacted every follower. */
+  /** Ticks since the last heartbeat round that contacted every follower. */
   ticksSinceBroadcast: number;
-  /** The commit hint interval: the longest time without a message to a follower, in ticks. */
+  /** The keep-alive interval: the longest time that the leader may send nothing to a follower, in ticks. */
   intervalTicks: number;
   /** Whether there was anything to send to the followers since the last tick. */
   hasTraffic: boolean;
-  /** The share of the latest ticks with traffic, smoothed; see timing/adaptive-timeout.ts. */
+  /** A moving average of the fraction of ticks with traffic to followers; see timing/adaptive-timeout.ts. */
   traffic: number;
   /** Ticks since the election timeout and `intervalTicks` were last chosen. */
   ticksSinceAdapted: number;
@@ -113,16 +116,16 @@ export interface Leader {
   change: MembershipChange | null;
   /** The leadership transfer in progress, or null; see transfer.ts. */
   transfer: Transfer | null;
-  /** When the last transfer ended, or leadership began, in ticks. */
+  /** The tick at which the last leadership transfer ended or, before any transfer, at which this node was elected. */
   transferEndTicks: number;
 }
 
-/** A read that waits for its index or its confirmation; see reads.ts. */
+/** A read on the leader that is waiting for a read index or for a quorum to confirm leadership; see reads.ts. */
 export interface PendingRead {
   readonly origin: ReadOrigin;
-  /** The read index, or null until the leader knows what is committed. */
+  /** The read index, or null until the leader has committed an entry in its term. */
   index: LogIndex | null;
-  /** The first round that began after the read arrived. */
+  /** The heartbeat round that a quorum must acknowledge: the first one started after the read arrived. */
   readonly round: number;
 }
 
@@ -131,9 +134,9 @@ export type ReadOrigin =
   | { readonly kind: 'own'; readonly requestId: RequestId }
   | { readonly kind: 'follower'; readonly peer: NodeId; readonly sequence: number };
 
-/** When a round began, in the core's own ticks. */
+/** The start time of a round of heartbeats or pre-vote requests. */
 export interface RoundStart {
-  /** The round's number. */
+  /** The round number that the requests carried. */
   readonly round: number;
   /** The value of `RaftState.ticks` when the round began. */
   readonly ticks: number;
@@ -153,20 +156,20 @@ export interface MembershipChange {
  */
 export interface CatchUp {
   readonly peer: NodeId;
-  /** The number of the round, from 1. */
+  /** The number of the current catch-up round, starting at 1. */
   round: number;
-  /** The last index of the log when the round began. */
+  /** The index that the new voter must reach to finish this catch-up round: the last index when the round began. */
   roundEnd: LogIndex;
-  /** Ticks since the round began. */
+  /** Ticks since the current catch-up round began. */
   roundTicks: number;
-  /** How much the voter has received, and the ticks since that amount last grew. */
+  /** The new voter's match index plus its snapshot offset. `idleTicks` counts the ticks since this sum changed. */
   reached: number;
   idleTicks: number;
 }
 
 /** A leadership transfer in progress. */
 export interface Transfer {
-  /** Null if the leader started the transfer on its own initiative. */
+  /** The ID of the transfer request, or null if the leader started the transfer automatically. */
   readonly requestId: RequestId | null;
   readonly target: NodeId;
   /** Ticks since the transfer began. */
@@ -181,7 +184,7 @@ export type Role = Follower | PreCandidate | Candidate | Leader;
 /** Pending proposals from one term, at consecutive indices; see proposals.ts. */
 export interface ProposalRun {
   readonly term: Term;
-  /** The index of the first of `requestIds`. */
+  /** The log index of the first proposal in `requestIds`. */
   firstIndex: LogIndex;
   readonly requestIds: RequestId[];
 }
@@ -194,7 +197,7 @@ export interface Write {
   lastIndex: LogIndex;
   /** The size of the write's entries, in bytes. */
   readonly bytes: number;
-  /** The snapshot, received from the leader, that this write completes, or null. */
+  /** The received snapshot whose last chunk is in this write, or null. */
   readonly installs: SnapshotMeta | null;
 }
 
@@ -218,15 +221,15 @@ export interface Durability {
   snapshotChunk: SnapshotChunk | null;
 }
 
-/** This node's own snapshots, and one that it receives; see snapshots.ts. */
+/** The state of local snapshots, and of any snapshot being received from the leader; see snapshots.ts. */
 export interface Snapshots {
   /** The newest durable snapshot, or null. */
   latest: SnapshotMeta | null;
   /** The snapshot that the driver was asked to take, or null. */
   taking: SnapshotMeta | null;
   /**
-   * The index from which `snapshotEntries` is counted: the end of the last snapshot that was taken, received, or
-   * requested because of `snapshotEntries`.
+   * The baseline for the `snapshotEntries` threshold. It moves to a snapshot's last index when that snapshot is taken
+   * or received, or when this threshold triggers it.
    */
   askedIndex: LogIndex;
   /** Size of the entries applied since the last snapshot was requested or received, in bytes. */
@@ -241,12 +244,12 @@ export interface Snapshots {
   installing: { readonly snapshot: SnapshotMeta; isDurable: boolean } | null;
 }
 
-/** Effects that wait for the next drain. A drain derives further effects from the state. */
+/** The effects queued for the next `drain`, which adds further effects derived from the core's state. */
 export interface Outbox<Command> {
   effects: Effect<Command>[];
   /** Messages that wait until all writes so far are durable. */
   gated: Message<Command>[];
-  /** Reads with a known index, which wait until that index is passed to the driver to apply. */
+  /** Confirmed reads, held until the entries up to their read index have been passed to the driver to apply. */
   readonly readsReady: { readonly requestId: RequestId; readonly index: LogIndex }[];
 }
 
@@ -273,8 +276,8 @@ export interface RaftState<Command> {
   /** The highest entry known to be committed. */
   commitIndex: LogIndex;
   /**
-   * The highest entry passed to the driver to apply. (Figure 2: `lastApplied`, which is two fields here,
-   * because the driver may apply entries later)
+   * The highest index passed to the driver to apply. The driver applies entries asynchronously, so Figure 2's
+   * `lastApplied` is split into this field and `appliedIndex`.
    */
   applyingIndex: LogIndex;
   /** The highest entry that the driver has reported as applied. (Figure 2: `lastApplied`) */
@@ -284,34 +287,33 @@ export interface RaftState<Command> {
   /** The leader of the current term, even if contact with it has been lost. */
   termLeader: NodeId | null;
   /**
-   * The highest index known to match the current leader's log. Entries beyond it may be left
-   * over from an older term, so the leader's commit index says nothing about them. (Figure 2:
-   * "index of last new entry", here the greatest one of the term)
+   * The highest index known to match the current leader's log. A follower must not commit beyond it, because later
+   * entries may be left over from an older term. (The highest "index of last new entry" of Figure 2 in this term)
    */
   verifiedIndex: LogIndex;
   /** The greatest commit index that the current term's leader has announced. */
   leaderCommit: LogIndex;
 
-  /** The paper's "server state". (Paper 5.1, Figure 4) */
+  /** The node's role and role-specific state, which the paper calls the "server state". (Paper 5.1, Figure 4) */
   role: Role;
 
-  // Time; see timing/.
+  // Timers and timing estimates; see the timing/ folder.
   /** Ticks since this node heard from a leader, granted a vote, or started an election. */
   electionElapsedTicks: number;
   /** The randomized timeout, chosen anew at each timer reset so that split votes are rare. (Paper 5.2) */
   electionTimeoutTicks: number;
   /**
-   * The number of pre-votes that this node has started, or yielded to another node, since it last knew a leader; see
-   * timing/backoff.ts.
+   * The number of election attempts since this node last had a leader, used for backoff. Deferring to another node's
+   * pre-vote counts as an attempt. See timing/backoff.ts.
    */
   campaigns: number;
   /** The number of pre-vote requests sent since the last timely response; see timing/pre-vote-probing.ts. */
   unansweredPreVotes: number;
-  /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
+  /** The base election timeout (T), before randomization. It adapts to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;
   /** Per-peer response timeouts reported by the driver; see timing/links.ts. */
   links: { readonly peer: NodeId; readonly ticks: number }[];
-  /** The longest recent stall of this process. It decays; see timing/adaptive-timeout.ts. */
+  /** A decaying estimate of how long this process stalls, in ticks; see timing/adaptive-timeout.ts. */
   stallTicks: number;
   /** A decaying lower bound on `electionTicks`, raised by spurious timeouts; see timing/adaptive-timeout.ts. */
   alarmTicks: number;

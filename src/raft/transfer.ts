@@ -42,7 +42,7 @@ function startTransfer(leader: Leader, requestId: RequestId | null, target: Node
   leader.transfer = { requestId, target, ticks: 0, ticksSinceTold: null };
 }
 
-/** The reachable voters: the highest priority first, then the most complete log. */
+/** The possible leadership transfer targets: reachable voters, sorted by priority and then by match index. */
 function successors(state: RaftState<unknown>, leader: Leader): readonly Progress[] {
   const { voters } = membershipInEffect(state);
   return leader.progress
@@ -50,13 +50,13 @@ function successors(state: RaftState<unknown>, leader: Leader): readonly Progres
     .sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0) || b.matchIndex - a.matchIndex);
 }
 
-/** The best voter that could win at once, because it has the complete log. */
+/** Returns the highest-priority reachable voter whose log is fully caught up, or null. */
 export function readySuccessor(state: RaftState<unknown>, leader: Leader): NodeId | null {
   const last = lastIndex(state.log);
   return successors(state, leader).find(({ matchIndex }) => matchIndex === last)?.peer ?? null;
 }
 
-/** The voter that could take over soonest. */
+/** Chooses a leadership transfer target: a fully caught-up voter or, failing that, the one that lags least. */
 function bestSuccessor(state: RaftState<unknown>, leader: Leader): NodeId | null {
   const lag = ({ matchIndex }: Progress): number => lastIndex(state.log) - matchIndex;
   const [closest] = successors(state, leader).toSorted((a, b) => lag(a) - lag(b));
@@ -73,7 +73,7 @@ export function advanceTransfer(state: RaftState<unknown>, leader: Leader): void
 
 function sendTimeoutNow(state: RaftState<unknown>, leader: Leader, transfer: Transfer): void {
   transfer.ticksSinceTold = 0;
-  // The message may arrive at any time, and its receiver ignores leases when it campaigns. (6.4.1)
+  // Give up the lease: TimeoutNow may arrive arbitrarily late, and the election that it starts ignores leases. (6.4.1)
   leader.isLeaseVoid = true;
   send(state, {
     kind: 'timeoutNow',
@@ -89,7 +89,7 @@ export function tickTransfer(state: RaftState<unknown>, leader: Leader): void {
   if (transfer === null) return preferSuccessor(state, leader);
   transfer.ticks++;
   const isGone = !membershipInEffect(state).voters.includes(transfer.target);
-  // The target needs a round trip for the last entries, and another one to take over.
+  // Allow two round trips: one for the target to catch up, and one for it to win the election.
   const limit = Math.max(state.electionTicks, 2 * linkTicks(state, transfer.target));
   if (isGone || transfer.ticks >= limit) {
     endTransfer(state, leader);
@@ -109,7 +109,9 @@ function endTransfer(state: RaftState<unknown>, leader: Leader): void {
   refuse(state, requestId, { kind: 'transferTimedOut', definite: false });
 }
 
-/** Answers the transfer's request when the leader steps down: a later term means success. */
+/**
+ * Completes a pending transfer request when the leader steps down. It succeeds if a higher term caused the step-down.
+ */
 export function settleTransfer(
   state: RaftState<unknown>,
   leader: Leader,
@@ -122,9 +124,9 @@ export function settleTransfer(
 }
 
 /**
- * Transfers leadership to a healthy voter of higher priority, or to any healthy one if this node's disk
- * delays the clients. The voter must be reachable and have all committed entries, and the leader
- * tries this rarely, so that a preference never costs availability.
+ * Automatically transfers leadership to a voter with a higher priority, or to any voter if the leader's disk is the
+ * bottleneck. To protect availability, attempts are rate-limited, and the target must be reachable and have all
+ * committed entries.
  */
 function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
   const pauseTicks = timeoutsBetweenTransfers * state.electionTicks;

@@ -102,7 +102,7 @@ export interface Membership {
   readonly learners: readonly NodeId[];
 }
 
-/** A membership and the index of the entry that set it: 0 for the first one of a cluster. */
+/** A membership and the index of its log entry. The index is 0 for the bootstrap membership. */
 export interface MembershipAt {
   readonly index: LogIndex;
   readonly membership: Membership;
@@ -113,7 +113,7 @@ export interface MembershipAt {
  * 7, Figure 12)
  */
 export interface SnapshotMeta {
-  /** Covers all entries up to and including this one. (Figure 13: `lastIncludedIndex`) */
+  /** The index of the last entry that the snapshot covers. (Figure 13: `lastIncludedIndex`) */
   readonly index: LogIndex;
   /** The term of the entry at `index`. (Figure 13: `lastIncludedTerm`) */
   readonly term: Term;

@@ -14,7 +14,7 @@ import type { Observer } from './observer.ts';
 import { ApplyMeter } from './overload/apply-meter.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';
 
-/** The limits of one `prepare` batch. The data needed by a long run of entries might not fit in memory. */
+/** Limits on the entries passed to one `prepare` call, so that the data preloaded for them fits in memory. */
 const maxBatchEntries = 50;
 const maxBatchBytes = 256 * 1024;
 
@@ -37,7 +37,7 @@ type OnResult<Command, Result> = (
 /** A snapshot in progress, produced chunk by chunk. */
 interface SnapshotTask {
   readonly parts: Iterator<Uint8Array>;
-  /** All parts taken so far, for a store that needs the whole snapshot at once. */
+  /** The chunks produced so far. They are buffered only if the log store cannot save a snapshot incrementally. */
   readonly taken: Uint8Array[];
   readonly meta: SnapshotMeta;
   readonly startMs: number;
@@ -73,7 +73,7 @@ export class Applier<Command, Query, Result> {
     this.#meter = new ApplyMeter(clock);
   }
 
-  /** How long entries and queries currently take, including their wait. */
+  /** The current latency of applying an entry or running a query, including the time spent queued. */
   get delayMs(): number {
     return this.#meter.delayMs;
   }
@@ -94,7 +94,7 @@ export class Applier<Command, Query, Result> {
     });
   }
 
-  /** Like `#run`, but first yields to the event loop if the machine has blocked it for long. */
+  /** Like `#run`, but first yields to the event loop if the state machine has used up its time slice. */
   #runInSlice(action: () => void): void {
     this.#run(() => {
       if (!this.#meter.mustYield) return action();
@@ -233,7 +233,10 @@ export class Applier<Command, Query, Result> {
     }
   }
 
-  /** Produces a chunk before the store has started saving. On an error, fails the snapshot and returns null. */
+  /**
+   * Returns the next snapshot chunk. If the state machine throws, fails the snapshot and returns null. Only for use
+   * before the log store has started saving.
+   */
   #nextPartOrFail(task: SnapshotTask): IteratorResult<Uint8Array> | null {
     try {
       return this.#nextPart(task);
@@ -276,7 +279,7 @@ export class Applier<Command, Query, Result> {
 
   /** Restores a snapshot from the store. `done` gets false when the store cannot read it. */
   restore({ index }: SnapshotMeta, done: (isRestored: boolean) => void): void {
-    // Open it now, because the store may replace it by a newer one while this waits.
+    // Open the snapshot now, because the store may replace it with a newer one while the restore is queued.
     const opening = openSnapshot(this.#store, this.#machine, index);
     if (opening === null) return this.#restoreWhole(index, done);
     // Avoid an unhandled rejection. The failure is handled when the queued restore runs.
@@ -291,7 +294,7 @@ export class Applier<Command, Query, Result> {
     });
   }
 
-  /** Queues all later effects. The returned function resumes them, running its argument first. */
+  /** Pauses the applier, so that later work is queued. The returned function runs `first` and then the queued work. */
   #pause(): (first: () => void) => void {
     this.#waiting = [];
     return (first) => {
@@ -321,7 +324,7 @@ export class Applier<Command, Query, Result> {
     });
   }
 
-  /** Stops all work on the machine, even if the store still delivers data. */
+  /** Stops using the state machine. Store reads that complete after this call are ignored. */
   stop(): void {
     this.#isStopped = true;
     this.#snapshotTask = null;
@@ -345,7 +348,7 @@ export class Applier<Command, Query, Result> {
   }
 }
 
-/** Calls the machine lazily, so that all of its errors are thrown by `next`. */
+/** Yields the state machine's snapshot chunks. As a generator, it throws the machine's errors only from `next()`. */
 function* snapshotPartsOf(
   machine: SteppingMachine<never, never, unknown, Uint8Array>,
 ): Iterator<Uint8Array> {
@@ -367,7 +370,7 @@ export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Co
   return parts;
 }
 
-/** The reason why a replica stops, with a stack trace if there is one. */
+/** Formats an error as the replica's halt reason, including the stack trace if there is one. */
 export function reasonOf(error: unknown): string {
   return stackOf(error);
 }

@@ -1,4 +1,4 @@
-/** The clock of a replica. A simulation passes its own; `realClock` is the real one. */
+/** The clock abstraction for replicas. Production uses `realClock`, and simulations supply a virtual clock. */
 
 import { fakeTimers } from '../common/fake-timers.ts';
 import { suspendedMs } from '../common/suspend.ts';
@@ -20,7 +20,7 @@ export interface Clock {
    * unless it is late by a whole interval. Missed calls are not made up for.
    */
   every(ms: number, action: () => void): Cancel;
-  /** Calls `action` soon, after the current work, so that several events can share one call. */
+  /** Calls `action` after the current synchronous work, so that the caller can batch the handling of several events. */
   defer(action: () => void): void;
 }
 
@@ -28,8 +28,8 @@ export interface Clock {
 export const realClock: Clock = createClock(monotonicMs, after);
 
 /**
- * Returns the clock for a new node. If fake timers are installed, it stays bound to them, so a node that a test never
- * stops neither keeps the process alive nor sets timers on the fake clock of a later test.
+ * Returns the default clock for a new node. If fake timers are installed, the clock stays bound to that installation. A
+ * node that a test forgets to stop then cannot keep the process alive or set timers in a later test.
  */
 export function defaultClock(): Clock {
   const fake = fakeTimers();
@@ -44,8 +44,8 @@ function createClock(now: Clock['now'], after: Clock['after']): Clock {
     suspendedMs,
     after,
     every(ms, action) {
-      // `setInterval` starts each interval when the last call ran, so delays of half a millisecond on
-      // average would add up.
+      // Schedule against absolute due times. `setInterval` measures from the previous call, so it drifts by about half
+      // a millisecond per call.
       let dueMs = now() + ms;
       let cancel: Cancel;
       const run = (): void => {

@@ -7,7 +7,7 @@ import { asRequestId, type Refusal, type RequestId } from '../raft/index.ts';
 
 /** The outcome of a membership change or leadership transfer. */
 export type ControlOutcome =
-  /** The membership change is committed, or the leader has stepped down for a later term. */
+  /** The membership change was committed, or the leadership transfer made this node step down. */
   | { readonly kind: 'done' }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   /** The replica has stopped. The request may have taken effect, or still may. */
@@ -15,10 +15,10 @@ export type ControlOutcome =
 
 export class Controls {
   readonly #open = new Map<RequestId, (outcome: ControlOutcome) => void>();
-  /** Counts down, because client operations count up from 1. */
+  /** The next admin request ID. These IDs are negative, so that they never collide with client request IDs. */
   #nextId = -1;
 
-  /** Makes a request to the core, with a new id. The promise settles when the core has answered. */
+  /** Allocates a request ID and calls `ask` to submit the request. Resolves when the core reports the outcome. */
   open(ask: (requestId: RequestId) => void): Promise<ControlOutcome> {
     const requestId = asRequestId(this.#nextId--);
     return new Promise((resolve) => {
@@ -27,7 +27,7 @@ export class Controls {
     });
   }
 
-  /** Settles the control request with this ID. Other IDs are ignored. */
+  /** Resolves the pending membership change or leadership transfer with this ID. Unknown IDs are ignored. */
   settle(requestId: RequestId | null, outcome: ControlOutcome): void {
     if (requestId === null) return;
     this.#open.get(requestId)?.(outcome);

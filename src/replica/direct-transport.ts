@@ -18,7 +18,7 @@ export class DirectTransport<Message extends Addressed, Payload> {
     this.#wiring = wiring;
   }
 
-  /** This transport does not monitor its links, and assumes that all work. */
+  /** Always reports the node as reachable, because this transport does not monitor its links. */
   reaches(_node: NodeId): boolean {
     return true;
   }

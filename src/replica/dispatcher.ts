@@ -36,7 +36,7 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly incarnation: number;
   /** How long a leader has to answer a command before a retry, in milliseconds. */
   readonly retryTimeoutMs: () => number;
-  /** See `Replica.slowUntilMs`. */
+  /** Returns the time until which request deadlines are extended because large messages are transferring slowly. */
   readonly slowUntilMs: () => number;
   /** False if the leader is unreachable or cannot reach a quorum. No requests are sent to it then. */
   readonly canServe: (leader: NodeId) => boolean;
@@ -50,16 +50,19 @@ export interface DispatcherOptions<Command, Query, Result> {
   /** Asks the local core to answer a query. */
   readonly read: (query: Query, answer: OutcomeCallback<Result>) => void;
   readonly onForwarded: (outcome: Outcome<SessionResult<Result>>) => void;
-  /** See `ReplicaOptions`. */
+  /** See `ReplicaOptions.isLargeResult`. */
   readonly isLargeResult?: ((result: Result) => boolean) | undefined;
-  /** See `ReplicaOptions`. */
+  /** See `ReplicaOptions.beforeSend`. */
   readonly beforeSend?: ((command: Command) => Command | null) | undefined;
 }
 
 /** The retry timeout backs off to at most this multiple of its initial value. */
 const maxBackoffFactor = 4;
 
-/** The backoff step after a rejection. A former leader rejects every attempt immediately until a new one is elected. */
+/**
+ * The backoff increment after a command is rejected. Without backoff, retries would spin, because a former leader
+ * rejects each one immediately until a new leader is elected.
+ */
 const rejectionBackoffStepMs = 20;
 
 export class Dispatcher<Command, Query, Result> {
@@ -70,11 +73,11 @@ export class Dispatcher<Command, Query, Result> {
   #opening: Request<Command, Query, Result> | null = null;
   #leader: NodeId | null = null;
   #nextAttempt: number;
-  /** No request is to be retried before this time. */
+  /** A lower bound on the next retry time of all pending requests. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
-  /** The last time that a slow transfer was reported on the link to the leader. */
+  /** The last time that a large message was reported to be in transit to or from the leader. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether `beforeSend` has held a command since the last retries. */
+  /** Whether the `beforeSend` hook has deferred a command since `tick` last retried the pending requests. */
   #hasHeldCommands = false;
   /** The log index at which this incarnation first opened a session; infinite until then. */
   firstSessionIndex: number = Number.POSITIVE_INFINITY;
@@ -94,7 +97,7 @@ export class Dispatcher<Command, Query, Result> {
     return this.#requests.size;
   }
 
-  /** `tick` has nothing to do before this time. */
+  /** The earliest time at which `tick` may have to retry or expire a request. */
   get dueMs(): number {
     const { dueMs } = this.#requests;
     return this.#leader === null ? dueMs : Math.min(dueMs, this.#earliestRetryMs);
@@ -106,12 +109,12 @@ export class Dispatcher<Command, Query, Result> {
 
   submit(request: NewRequest<Command, Query, Result>): void {
     const opened = this.#requests.open(request);
-    // The next tick sends all commands in order, so that this one does not overtake those that are held.
+    // If `beforeSend` has deferred earlier commands, defer this one to the next tick too, to preserve their order.
     if (this.#hasHeldCommands && opened.operation?.kind === 'command') this.#retryAt(opened, 0);
     else this.#dispatch(opened);
   }
 
-  /** Records that a slow transfer to or from `node` is in progress. */
+  /** Records that a large message is still in transit to or from `node`. */
   recordSlowTransfer(node: NodeId): void {
     if (node === this.#leader) this.#slowAtMs = this.#options.clock.now();
   }
@@ -129,7 +132,7 @@ export class Dispatcher<Command, Query, Result> {
     }
   }
 
-  /** Retries all pending requests if `node`, which is reachable but may have lost messages, is the leader. */
+  /** Handles possible message loss on the link to `node`: if it is the leader, retries all pending requests. */
   retry(node: NodeId): void {
     if (node === this.#leader) this.setLeader(node);
   }
@@ -161,7 +164,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#retryAt(request, request.retryAtMs);
   }
 
-  /** Sends a command to the leader if it can serve, or a query to the local core. */
+  /** Sends a command to the leader, or a query to the local core. Does nothing while no usable leader is known. */
   #attempt(request: Request<Command, Query, Result>): void {
     const leader = this.#leader;
     const { id, canServe, read, propose } = this.#options;
@@ -178,7 +181,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#submitToCore(request, (answer) => propose(command, bytes, answer));
   }
 
-  /** Submits a request to the local core unless it is already pending there. The core never loses a request. */
+  /** Submits a request to the local core, unless it is already pending there. Local requests need no retry timer. */
   #submitToCore(
     request: Request<Command, Query, Result>,
     callCore: (answer: OutcomeCallback<Result>) => void,
@@ -202,7 +205,8 @@ export class Dispatcher<Command, Query, Result> {
     const isOverdue = lastAttempt !== undefined && request.retryDelayMs > 0;
     request.retryDelayMs = this.#nextDelay(request);
     request.retryAtMs = nowMs + request.retryDelayMs;
-    // Skip this retry during a slow transfer: the command or its result may be that transfer, or be queued behind it.
+    // Do not retry while a large message is in transit on the leader's link. The command or its result may be that
+    // message, or be queued behind it.
     if (isOverdue && nowMs - this.#slowAtMs < patienceMs()) return;
     // A request without a deadline will be retried soon, so a short timeout at the leader is enough.
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
@@ -231,7 +235,7 @@ export class Dispatcher<Command, Query, Result> {
     });
   }
 
-  /** How long the leader has to answer the next attempt. */
+  /** Returns the timeout for the request's next attempt, with exponential backoff. */
   #nextDelay({ retryDelayMs }: Request<Command, Query, Result>): number {
     const patienceMs = this.#options.retryTimeoutMs();
     if (retryDelayMs === 0) return patienceMs;
@@ -239,8 +243,8 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /**
-   * The command to send to the leader; null while there is no session. A command keeps its sequence number
-   * as long as an earlier attempt may have taken effect.
+   * Wraps the request's command with a session ID and sequence number, or returns null if no session is open. Retries
+   * reuse both as long as an earlier attempt may have taken effect.
    */
   #toSessionCommand(request: Request<Command, Query, Result>): SessionCommand<Command> | null {
     const { operation, command } = request;
@@ -251,7 +255,7 @@ export class Dispatcher<Command, Query, Result> {
     return request.command;
   }
 
-  /** Applies `beforeSend` to a command that was not sent yet. False if the command is held. */
+  /** Runs the `beforeSend` hook on a command before it is first sent. Returns false if the hook defers the command. */
   #finalize(request: Request<Command, Query, Result>): boolean {
     const { beforeSend } = this.#options;
     const { operation } = request;
@@ -292,9 +296,9 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /**
-   * Whether to take the result from the local state machine instead of from the leader. The leader may report a retried
-   * command as `forgotten`, because large results are evicted first. The local machine then produces the result when it
-   * applies the first attempt.
+   * Whether to ignore the leader's response and take the command's result from the local state machine. This applies to
+   * large results. It also applies when the leader reports a retried command as `forgotten`, because large results are
+   * evicted from the session cache first, but this node still computes the result when it applies the original entry.
    */
   #usesLocalResult(
     { attempts, hasUnknownAttempt: isDoubtful }: Request<Command, Query, Result>,
@@ -326,7 +330,7 @@ export class Dispatcher<Command, Query, Result> {
       this.#handleResult(request, result, index);
   }
 
-  /** Handles the outcome of an attempt. Returns false if the attempt is not pending. */
+  /** Handles the outcome of one attempt to execute a request. Returns false if that attempt is no longer pending. */
   #handleOutcome(
     request: Request<Command, Query, Result>,
     attempt: Attempt,
@@ -342,7 +346,7 @@ export class Dispatcher<Command, Query, Result> {
         this.#handleRejection(request, attempt, outcome);
         break;
       case 'unknown':
-        // A retry may still obtain the result from the session.
+        // Retry: if the command was applied, the retry returns its cached result from the session.
         request.hasUnknownAttempt = true;
         this.#retrySoon(request);
         break;
@@ -350,7 +354,7 @@ export class Dispatcher<Command, Query, Result> {
     return true;
   }
 
-  /** Handles a rejected attempt, which definitely had no effect. */
+  /** Retries or fails a request after one of its attempts was rejected without taking effect. */
   #handleRejection(
     request: Request<Command, Query, Result>,
     { to }: Attempt,
@@ -368,7 +372,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#retryAt(request, clock.now() + patienceMs());
   }
 
-  /** Retries with backoff, unless an attempt is already pending at the current leader. */
+  /** Schedules a retry of the request with backoff, unless it is already pending at the current leader. */
   #retrySoon(request: Request<Command, Query, Result>): void {
     if (request.attempts.some(({ to }) => to === this.#leader)) return;
     const { clock, retryTimeoutMs: patienceMs } = this.#options;
@@ -380,7 +384,7 @@ export class Dispatcher<Command, Query, Result> {
     );
   }
 
-  /** Handles the result of an attempt that was applied. */
+  /** Handles the state machine's result for a request: completes the request, or reacts to a session change. */
   #handleResult(
     request: Request<Command, Query, Result>,
     result: SessionResult<Result>,
@@ -394,7 +398,7 @@ export class Dispatcher<Command, Query, Result> {
       case 'opened':
         if (request === this.#opening)
           return this.#handleSessionOpened(request, result.session, index);
-        // No correct leader returns this.
+        // A correct leader returns `opened` only for `openSession`, so treat this request's outcome as unknown.
         request.hasUnknownAttempt = true;
         return;
       case 'sessionExpired':
@@ -424,7 +428,10 @@ export class Dispatcher<Command, Query, Result> {
     this.#openSession();
   }
 
-  /** This attempt had no effect. If an earlier one may have had one, the outcome is unknown. */
+  /**
+   * Handles a command that was not applied because its session or cached result was evicted. It is retried with a new
+   * sequence number, unless an earlier attempt may have taken effect, in which case its outcome is unknown.
+   */
   #handleNoEffect(request: Request<Command, Query, Result>): void {
     if (!definitelyHadNoEffect(request)) {
       return this.#requests.settle(request, { kind: 'unknown', reason: 'forgotten' });

@@ -22,7 +22,7 @@ import type { MachineLoad } from './observer.ts';
 import { ApplySpeed } from './overload/apply-speed.ts';
 import { type ReplicaMessage, type ReplicaOptions, sessionBytes } from './replica-options.ts';
 
-/** The part of the replica that the effects use. */
+/** The callbacks through which `Effects` accesses its replica. */
 interface Owner<Command, Result> {
   step(input: Input<SessionCommand<Command>>): void;
   halt(reason: string, cause?: unknown): void;
@@ -31,7 +31,7 @@ interface Owner<Command, Result> {
   isOwn(command: SessionCommand<Command>): boolean;
   onLeader(leader: NodeId | null): void;
   onApplying(entries: readonly Entry<SessionCommand<Command>>[]): void;
-  /** Receives the results of commands that were not proposed to this core. */
+  /** Receives the results of applied commands for which no local proposal is waiting. */
   onResult(entry: CommandEntry<SessionCommand<Command>>, result: SessionResult<Result>): void;
 }
 
@@ -42,7 +42,7 @@ export class Effects<Command, Query, Result> {
   readonly #coreRequests = new CoreRequests<Query, Result>();
   readonly #controls = new Controls();
   readonly #ownSpeed = new ApplySpeed();
-  /** The first write error, kept because the core receives only its message. */
+  /** The first storage write error. It is kept as the halt's cause, because the core receives only its message. */
   #storeFailure: Error | undefined;
   /** The size of the entries that were passed to the applier and are not applied yet. */
   applyingBytes = 0;
@@ -164,7 +164,8 @@ export class Effects<Command, Query, Result> {
     const request = this.#coreRequests.take(requestId);
     if (request === null || !('query' in request)) return;
     this.#applier.query(request.query, (result, tookMs) => {
-      // Queries share the in-flight limit with commands only when load shedding is enabled.
+      // Include queries in the throughput estimate only with load shedding, where they count towards the in-flight
+      // limit.
       if (this.#options.shedsLoad) this.#ownSpeed.note(0, tookMs);
       request.answer({ kind: 'done', result, index });
     });

@@ -1,4 +1,4 @@
-/** The event loop, as used by long tasks that yield to other work. A simulation passes its own. */
+/** An event loop abstraction that lets long tasks yield to other work. Simulations supply a virtual one. */
 
 import { grouping } from '../common/end-of-turn.ts';
 import { inNextTurn } from '../common/timers.ts';
@@ -8,7 +8,7 @@ import { type Clock, realClock } from './clock.ts';
 export interface EventLoop extends Pick<Clock, 'now' | 'after'> {
   /** Calls `action` after the pending events are handled. */
   nextTurn(action: () => void): void;
-  /** Calls `action` after all requests of this event loop turn have been read, and before the replica drains. */
+  /** Calls `action` after this event loop iteration's requests have been read, but before their Raft effects run. */
   afterRequests(action: () => void): void;
 }
 

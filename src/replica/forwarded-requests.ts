@@ -23,7 +23,7 @@ export interface ForwardedRequestsOptions<Command, Result> {
   readonly responseTimeoutMs: (node: NodeId) => number;
   /** The size of a client's command, in bytes. */
   readonly sizeOf: (command: Command) => number;
-  /** See `ReplicaOptions`. */
+  /** See `ReplicaOptions.isLargeResult`. */
   readonly isLargeResult?: ((result: Result) => boolean) | undefined;
   /** Proposes a command of this size to the local core. */
   readonly propose: (
@@ -35,11 +35,11 @@ export interface ForwardedRequestsOptions<Command, Result> {
 
 interface ForwardedRequest {
   readonly from: NodeId;
-  /** The same for all attempts of a command. */
+  /** The deduplication key, which is identical for all retries of a command. */
   readonly key: string;
-  /** Whether the sender asks for the request's state instead of resending it. */
+  /** Whether the command is so large that its sender polls for its status instead of retransmitting it. */
   readonly isLarge: boolean;
-  /** The attempts to respond to. The oldest are dropped beyond `maxAttempts`. */
+  /** The IDs of the original request and its retries, each of which gets a response. Keeps the last `maxAttempts`. */
   readonly attempts: Pick<ForwardRequest<never>, 'id' | 'attempt'>[];
   deadlineMs: number;
 }
@@ -49,16 +49,19 @@ const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
 
-/** A response may be large or delayed by packet loss. It is assumed to arrive within this many response timeouts. */
+/**
+ * A response is assumed to arrive within this multiple of the response timeout, even if it is large or packets are
+ * lost.
+ */
 const responseTransitFactor = 2;
 
 export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
   readonly #open = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
-  /** Recently completed large commands, oldest first, with the time until which each response may be in transit. */
+  /** For each recently answered large command, oldest first, the time until which its response may be in transit. */
   readonly #answered = new Map<string, number>();
-  /** A lower bound of all deadlines. */
+  /** A lower bound on the deadlines of all pending forwarded requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(options: ForwardedRequestsOptions<Command, Result>) {
@@ -69,14 +72,16 @@ export class ForwardedRequests<Command, Result> {
     return this.#open.size;
   }
 
-  /** No deadline passes before this time. */
+  /** The earliest time at which a forwarded request may expire. */
   get dueMs(): number {
     return this.#earliestDeadlineMs;
   }
 
   /**
-   * @param isLeading whether this node is the leader; only then is a retry merged with a pending attempt, because only
-   * a leader is sure to complete it
+   * Proposes a forwarded command to the local core, or merges it with a pending copy of the same command.
+   *
+   * @param isLeading whether this node is the leader; copies are merged only on a leader, because only a leader is sure
+   * to complete the pending one
    * @param isFull whether too many requests are pending; if so, new ones are rejected
    */
   receive(
@@ -126,13 +131,14 @@ export class ForwardedRequests<Command, Result> {
       known.deadlineMs = Math.max(known.deadlineMs, deadlineOf(message, nowMs));
       return;
     }
-    // The real response may still be in transit. An `unknown` could overtake it and cause a needless retransmission.
+    // Ignore the poll while the command's response may still be in transit. Replying `unknown` could overtake that
+    // response and cause a needless retransmission.
     if (nowMs < (this.#answered.get(sequenceKeyOf(message)) ?? 0)) return;
     const outcome = { kind: 'unknown', reason: 'compacted' } as const;
     this.#options.send({ kind: 'forwardResponse', from: to, to: from, id, attempt, outcome });
   }
 
-  /** Ends the requests whose sender no longer waits. */
+  /** Times out the forwarded requests whose deadline has passed. */
   expire(nowMs: number): void {
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
@@ -184,7 +190,7 @@ function deadlineOf({ timeoutMs }: { readonly timeoutMs: number }, nowMs: number
   return nowMs + Math.min(timeoutMs, maxForwardMs);
 }
 
-/** A key for a command, the same in every attempt. */
+/** Returns a command's deduplication key, which is identical for all of its retries. */
 function keyOf(command: SessionCommand<unknown>): string {
   if (command.kind === 'command') return sequenceKeyOf(command);
   return `${command.owner.life} of ${command.owner.node}`;

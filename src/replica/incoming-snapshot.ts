@@ -15,7 +15,7 @@ export interface KnownBytes {
 }
 
 export class IncomingSnapshot {
-  /** The range after the latest chunk that holds files this node already has, or null. */
+  /** The upcoming byte range that the leader can skip because this node already has those files, or null. */
   known: KnownBytes | null = null;
   readonly #files: MachineFiles;
   /** The size of the state, manifest and trailer, or null if the incoming snapshot has no files. */
@@ -29,7 +29,7 @@ export class IncomingSnapshot {
   #received = 0;
   /** The end offset of the latest chunk. */
   #offset = 0;
-  /** The names of the missing files. The others remain from an earlier transfer. */
+  /** The names of the snapshot's files that this node lacks. It has the other files from an earlier transfer. */
   #needed: ReadonlySet<string> = new Set();
   /** The log index of the most recent incoming snapshot. */
   #index = 0;
@@ -40,8 +40,9 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Consumes a chunk, and returns the chunk to write to the store. If the snapshot has files, that is null until the
-   * last chunk, and then all data other than the files.
+   * Processes a snapshot chunk from the leader, and returns the chunk to write to the log store. Chunks of a snapshot
+   * without files are returned unchanged. Otherwise the result is null until the last chunk, for which it contains all
+   * of the snapshot's non-file data.
    */
   async receiveChunk(chunk: SnapshotChunk): Promise<SnapshotChunk | null> {
     this.known = null;
@@ -69,7 +70,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Finds the range that the leader can skip. The last file is always sent, because its last chunk ends the snapshot.
+   * Returns the upcoming byte range of files that this node already has, or null. The last file is never skipped,
+   * because its final chunk marks the end of the snapshot.
    */
   #skippableRange(index: LogIndex): KnownBytes | null {
     let to = this.#offset - this.#received;
@@ -124,7 +126,7 @@ export class IncomingSnapshot {
     return part.subarray(data.length);
   }
 
-  /** Discards an unfinished snapshot if this node's own snapshot, up to `index`, covers it. */
+  /** Discards a partly received snapshot if a local snapshot at `index` has made it obsolete. */
   discardUpTo(index: LogIndex): void {
     const receiving = this.#receiving;
     if (receiving === null || this.#index > index) return;

@@ -24,7 +24,7 @@ const hooks: { readonly [H in Hook]-?: true } = {
   onHalted: true,
 };
 
-/** Calls every observer for each event, in order. A hook that no observer has is absent. */
+/** Returns an observer that forwards each event to all `observers` in order. It omits hooks that none implements. */
 export function joinObservers(...observers: readonly Observer[]): Observer {
   const joined: { [H in Hook]?: AnyHook } = {};
   for (const hook of Object.keys(hooks) as Hook[]) {

@@ -32,7 +32,7 @@ interface CurrentSnapshot {
 
 /** A stored snapshot, which may refer to state machine files. */
 export interface RestorableSnapshot extends OpenSnapshot {
-  /** Lets the machine open the files. Call it before the machine restores the rest. */
+  /** Makes the state machine open the snapshot's files. Call it before restoring the snapshot's non-file state. */
   openFiles?(): Promise<void>;
 }
 
@@ -41,7 +41,10 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   readonly #files: MachineFiles;
   readonly #incoming: IncomingSnapshot;
   #current: CurrentSnapshot | null = null;
-  /** The files of fully written snapshots whose save failed. After a failed fsync, a restart may still load one. */
+  /**
+   * The files of snapshots that were fully written but failed to save. They must be retained, because such a snapshot
+   * may have reached the disk despite a failed fsync, and be loaded after a restart.
+   */
   readonly #possiblySaved: StateFiles[] = [];
   /** Writes queued until the preceding snapshot chunk has been passed to the state machine. */
   #waiting: (() => void)[] | null = null;
@@ -53,7 +56,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     this.#incoming = new IncomingSnapshot(files);
   }
 
-  /** See `IncomingSnapshot.known`. */
+  /** The byte range of the incoming snapshot that this node already has, or null. */
   get known(): KnownBytes | null {
     return this.#incoming.known;
   }
@@ -157,7 +160,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     done: (part: SnapshotPart | null) => void,
   ): void {
     const current = this.#current;
-    // A received snapshot can be sent on only after the state machine has opened its files.
+    // A snapshot received from a leader can be served to other nodes only once the state machine has opened its files.
     if (current?.index !== index) return done(null);
     const { dataBytes, files } = current;
     if (files === null) return this.#store.readSnapshot(index, offset, maxBytes, done);

@@ -1,9 +1,9 @@
-/** Turns messages between replicas into the fields that JSON and CBOR carry. */
+/** Converts peer messages to plain objects for serialization as JSON or CBOR. */
 
 import type { Fields } from '../raft/parsing/fields.ts';
 import type { PeerMessage } from './transport.ts';
 
-/** The fields of a message that is about to be sent. Its sender may still change them. */
+/** The fields of an outgoing message. They are mutable, so that the caller can adjust them before encoding. */
 interface OutgoingFields {
   readonly type: string;
   [name: string]: unknown;
@@ -65,7 +65,7 @@ export function jsonFieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFi
   return fields;
 }
 
-/** A message's fields without its kind and envelope, as JSON carries them. */
+/** Returns a message's JSON-serializable fields, without `kind`, `from` and `to`. */
 export function peerMessageFields(message: PeerMessage<unknown, unknown>): Fields {
   const { type: _type, ...fields } = jsonFieldsOf(message);
   return fields;

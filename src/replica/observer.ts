@@ -29,7 +29,7 @@ export interface Observer {
   onStep?(input: Input<unknown>, core: RaftView): void;
   /** The core has returned effects, which are executed next. */
   onDrain?(effects: readonly Effect<unknown>[], core: RaftView): void;
-  /** The core was drained and returned no effects. Its state may have changed all the same. */
+  /** Called when `drain` returned no effects. The core's state may still have changed. */
   onIdle?(): void;
   /** The node's role, term or leader has changed. */
   onRoleChange?(change: RoleChange): void;
@@ -39,13 +39,13 @@ export interface Observer {
   onReceived?(message: PeerMessage<unknown, unknown>): void;
   /** The core has ignored a message. */
   onDropped?(kind: MessageKind, from: NodeId, reason: DropReason): void;
-  /** An operation of this node's clients has ended after `durationMs`. */
+  /** Called when an operation submitted to this node completes, with its outcome and latency. */
   onAnswered?(
     kind: Operation<unknown, unknown>['kind'],
     outcome: Outcome<unknown>,
     durationMs: number,
   ): void;
-  /** The timer has fired `lateMs` late. It is set only for ticks that may have an effect. */
+  /** Called when the tick timer fires, with its delay. The timer skips ticks that cannot have an effect. */
   onTimer?(lateMs: number): void;
   /** A snapshot of this size was found in the store at startup. `onLoaded` follows. */
   onSnapshotLoaded?(bytes: number): void;
@@ -66,6 +66,6 @@ export interface Observer {
 export interface MachineLoad {
   /** How long it takes to apply an entry after its commit, including the wait for earlier ones. */
   readonly delayMs: number;
-  /** The apply throughput for requests from this node's clients; 0 before the first request. */
+  /** The state machine's throughput for requests submitted to this node, or 0 before the first request. */
   readonly ownBytesPerMs: number;
 }

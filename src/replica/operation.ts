@@ -41,8 +41,9 @@ export type UnknownReason =
   /** The replica stopped before the command was answered. */
   | 'stopped'
   /**
-   * A snapshot has replaced the log entry that would reveal the outcome, or the polled node does not have the command.
-   * Used between nodes only: a client's command is retried, and its session supplies the outcome.
+   * The node cannot determine a forwarded command's outcome, because a snapshot replaced its log entry or the node has
+   * no record of the command. Clients never see this reason: the forwarding node retries, and the session deduplicates
+   * the command.
    */
   | 'compacted'
   /** The command's session or cached result was evicted, because a session limit was exceeded. */

@@ -9,7 +9,9 @@ import type { SessionCommand } from '../machine/session-command.ts';
 
 export class OwnSession {
   #id: number | null = null;
-  /** Not reset when a new session opens, so that sequence numbers are unique within an incarnation. */
+  /**
+   * The next command's sequence number. It continues across sessions, so numbers are unique until the node restarts.
+   */
   #nextSequence = 1;
   #firstOpen = 1;
   /** The sequence numbers of commands whose clients are still waiting. */
@@ -24,7 +26,7 @@ export class OwnSession {
     this.#id = id;
   }
 
-  /** The cluster no longer has this session. */
+  /** Forgets the session with this ID, because the cluster has evicted it. */
   expired(id: number): void {
     if (this.#id === id) this.#id = null;
   }

@@ -16,9 +16,9 @@ import type { ForwardQuestion, ForwardRequest, ForwardResponse, PeerMessage } fr
 
 /** Parses the state machine's values from the wire. Throws when a value is not valid. */
 export interface WireFormat<Command, Result> {
-  /** Parses a command of the log. For a replica, a session command (`parseSessionCommand`). */
+  /** Parses a log entry's command. Replicas use session commands: see `parseSessionCommand`. */
   parseCommand(value: unknown): Command;
-  /** Parses a result from another node. For a replica, a session result (`parseSessionResult`). */
+  /** Parses a forwarded command's result. Replicas use session results: see `parseSessionResult`. */
   parseResult(value: unknown): Result;
 }
 
@@ -33,7 +33,7 @@ function parseSnapshotData(value: unknown): Uint8Array {
 /** The kind of a message between replicas: a Raft message or a forwarding message. */
 export type PeerMessageKind = PeerMessage<unknown, unknown>['kind'];
 
-/** Every kind. The compiler checks that none is missing. */
+/** All peer message kinds, listed as an object so that the compiler checks that none is missing. */
 const kinds: { readonly [K in PeerMessageKind]: true } = {
   preVoteRequest: true,
   preVoteResponse: true,

@@ -14,7 +14,7 @@ import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
 import type { PeerMessage, Transport } from './transport.ts';
 
-/** The messages between replicas. The log holds session commands. */
+/** A message between replicas, whose commands and results are wrapped with client session information. */
 export type ReplicaMessage<Command, Result> = PeerMessage<
   SessionCommand<Command>,
   SessionResult<Result>
@@ -31,7 +31,7 @@ export interface ReplicaOptions<Command, Query, Result> {
   readonly membership: Membership;
   /** Seed of the random generator. Use a different one for each node and for each start. */
   readonly seed: number;
-  /** Default: `defaultSettings`. */
+  /** The Raft core's timeouts and limits. Default: `defaultSettings`. */
   readonly settings?: Settings;
   /** The length of a tick, in milliseconds. Default: 10. */
   readonly tickMs?: number;
@@ -55,8 +55,8 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly gather?: (command: Command, propose: () => void) => void;
   /**
-   * Called before a command of this node's clients is first sent to a leader. Returns the command to send, or null to
-   * hold it until the next tick. Default: the command is sent unchanged.
+   * Called before a locally submitted command is first sent to a leader. Returns the command to send, or null to defer
+   * it until the next tick. Default: the command is sent unchanged.
    */
   readonly beforeSend?: (command: Command) => Command | null;
   /**
@@ -97,9 +97,9 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly shedsLoad?: boolean;
   /**
-   * Whether a command is the node's own rather than a client's. Such commands, and the sessions that they need, are
-   * exempt from `maxOpenRequests` and `shedsLoad`, because held commands of clients may be waiting for them.
-   * Default: none.
+   * Whether a command was issued by the node itself rather than by a client. Internal commands and `openSession`
+   * commands bypass `maxOpenRequests` and load shedding, because deferred client commands may be waiting for them.
+   * Default: no command is internal.
    */
   readonly isInternal?: (command: Command) => boolean;
   /**
@@ -154,5 +154,5 @@ export const defaultTickMs = 10;
 
 export const defaultMaxOpenRequests = 10_000;
 
-/** About how many bytes a session adds to a command. */
+/** The approximate overhead of a command's session fields, in bytes. */
 export const sessionBytes = 60;

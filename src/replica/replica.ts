@@ -33,13 +33,16 @@ import { headStartTicks, Ticks } from './ticks.ts';
 import type { LinkMeasures } from './transport.ts';
 import { trimAppend } from './trim-append.ts';
 
-/** How long deadlines stay extended after a slow transfer, because other nodes may still be receiving the same data. */
+/**
+ * How long request deadlines stay extended after a large message was last seen in transit. Other nodes may still be
+ * receiving the same data during this time.
+ */
 const slowGraceMs = 5000;
 
-/** A large entry counts as a slow transfer until it is committed. */
+/** Whether an entry is large enough that request deadlines are extended while it is being replicated. */
 const isLargeEntry = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
 
-/** How often a request that waits for a large entry checks again, in milliseconds. */
+/** How far request deadlines are extended at a time while a large entry is uncommitted, in milliseconds. */
 const largeEntryPollMs = 1000;
 
 /**
@@ -53,14 +56,14 @@ export class Replica<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
   readonly #core: Raft<SessionCommand<Command>>;
   readonly #effects: Effects<Command, Query, Result>;
-  /** Requests of this node's clients. */
+  /** Routes and retries the requests submitted to this node. */
   readonly #dispatcher: Dispatcher<Command, Query, Result>;
   /** Client requests queued for load shedding before they reach the dispatcher. */
   readonly #shedder: LoadShedder<Command, Query, Result> | null;
   /** Requests forwarded by other nodes. */
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
-  /** The last time that a slow transfer was in progress on any link. */
+  /** The last time that a large message was known to be in transit on any link. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
   #isStopped = false;
@@ -82,7 +85,7 @@ export class Replica<Command, Query, Result> {
         if (leader !== this.leader) this.#dispatcher.setLeader(leader);
       },
       onApplying: (entries) => {
-        // Keep deadlines extended: entries queued behind a large one still need their own round trips.
+        // Keep request deadlines extended after a large entry commits, as the entries behind it still need replicating.
         if (entries.some(isLargeEntry)) this.#slowAtMs = clock.now();
       },
       onResult: (entry, result) => this.#dispatcher.handleApplied(entry, result),
@@ -146,9 +149,9 @@ export class Replica<Command, Query, Result> {
   }
 
   /**
-   * Whether the machine has applied everything that was committed before this replica started. A replica opens a session
-   * after each start, and that entry follows all earlier commits. The commit index alone cannot show this: it is not
-   * persisted, so a new leader's may be too low, and a deposed leader's is stale.
+   * Whether the state machine has applied everything that was committed before this replica started. This holds once it
+   * has applied the `openSession` entry that the replica proposes at startup, which follows all earlier commits.
+   * Comparing with the leader's commit index would not suffice, because a new or deposed leader's may be too low.
    */
   get hasCaughtUp(): boolean {
     return this.#core.view.appliedIndex >= this.#dispatcher.firstSessionIndex;
@@ -185,7 +188,8 @@ export class Replica<Command, Query, Result> {
   /** Until this time, requests may exceed their timeout, because large messages are being transferred slowly. */
   get slowUntilMs(): number {
     const { log, commitIndex } = this.#core.view;
-    // An uncommitted large entry suggests slow links at the leader, which would step down if it had lost its quorum.
+    // Extend deadlines while a large entry is uncommitted. The leader is probably still sending it over slow links,
+    // since a leader that had lost its quorum would have stepped down.
     const waiting = this.leader === null ? [] : log.entries.slice(commitIndex - log.baseIndex);
     const byLeaderMs = waiting.some(isLargeEntry)
       ? this.#options.clock.now() + largeEntryPollMs
@@ -198,7 +202,7 @@ export class Replica<Command, Query, Result> {
     return statusWithHalt(this.#stopReason, this.#core.status());
   }
 
-  /** Explains what this node waits for, and why. With an index, why that entry is not committed. */
+  /** Describes what this node is waiting for. Given an index, it explains why that entry is not committed yet. */
   explain(index?: LogIndex): string {
     if (this.#stopReason !== null) return `${this.#options.id} has stopped: ${this.#stopReason}`;
     return this.#core.explain(index, this.#options.tickMs ?? defaultTickMs);
@@ -209,7 +213,7 @@ export class Replica<Command, Query, Result> {
    * It settles at the deadline at the latest.
    *
    * @param bytes the size of the command, if the caller knows it; default: the result of `sizeOf`
-   * @param limitMs the limit to which the timeout is extended during slow transfers; default: no extension
+   * @param limitMs the maximum extended timeout while large messages are transferring slowly; default: no extension
    */
   submit(
     operation: Operation<Command, Query>,
@@ -221,7 +225,7 @@ export class Replica<Command, Query, Result> {
     const startMs = clock.now();
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<Result>): void => {
-        resolve(outcome); // first, in case the observer throws
+        resolve(outcome); // resolve first, in case the observer throws
         observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
       };
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
@@ -266,7 +270,7 @@ export class Replica<Command, Query, Result> {
     this.#step({ kind: 'snapshotWanted', isUrgent });
   }
 
-  /** Makes a leader send its latest snapshot to a follower, in place of the entries that it covers. */
+  /** On a leader, makes a follower catch up from the latest snapshot instead of from log entries. */
   preferSnapshot(peer: NodeId): void {
     this.#step({ kind: 'snapshotPreferred', peer });
   }
@@ -278,7 +282,7 @@ export class Replica<Command, Query, Result> {
     return waiting.reduce((sum, { bytes }) => sum + bytes, this.#effects.applyingBytes);
   }
 
-  /** The current load of the machine, for callers that apply backpressure. */
+  /** The state machine's current apply delay and throughput, for callers that apply backpressure. */
   get machineLoad(): MachineLoad {
     return this.#effects.machineLoad;
   }
@@ -289,7 +293,7 @@ export class Replica<Command, Query, Result> {
     this.stop();
   }
 
-  /** Whether this node reaches the leader or, as the leader, enough voters to commit an entry. */
+  /** Whether requests can make progress: a follower must be able to reach the leader, and a leader a quorum. */
   #canServe(leader: NodeId): boolean {
     const { id, transport } = this.#options;
     const reaches = (node: NodeId): boolean => node === id || (transport.reaches?.(node) ?? true);
@@ -335,7 +339,7 @@ export class Replica<Command, Query, Result> {
     if (!this.#isStopped) this.#dispatcher.retry(peer);
   }
 
-  /** Called by the transport while a slow transfer to or from a peer is making progress. */
+  /** Called by the transport while a large message to or from a peer is in transit and making progress. */
   notePeerAlive(peer: NodeId): void {
     this.notePeerMeasured(peer);
     this.#step({ kind: 'peerAlive', peer });

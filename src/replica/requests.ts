@@ -19,31 +19,31 @@ import type { Operation, Outcome } from './operation.ts';
 export interface Attempt {
   /** The node that the attempt was sent to, which is this node for the local core. */
   readonly to: NodeId;
-  /** Unique among all attempts to the same node, including those from before a restart. */
+  /** The attempt's ID. It is unique among all attempts sent to the same node, even across restarts of this node. */
   readonly number: number;
 }
 
 export interface Request<Command, Query, Result> {
   readonly id: number;
-  /** The client's operation. Null when this node opens its session. */
+  /** The client's operation, or null for this node's internal `openSession` request. */
   operation: Operation<Command, Query> | null;
-  /** The size of its command; 0 when it has none. */
+  /** The size of the client's command in bytes, or 0 if the request has no such command. */
   readonly bytes: number;
   /** The deadline, on the replica's clock. */
   readonly deadlineMs: number;
-  /** The limit to which the deadline is extended during slow transfers. */
+  /** The latest time to which the deadline may be extended while large messages are transferring slowly. */
   readonly latestMs: number;
   readonly settle: (outcome: Outcome<Result>) => void;
-  /** The command for the leader. A client's command gets its sequence number at the first attempt. */
+  /** The command with its session ID and sequence number. Null until a client's command is first sent. */
   command: SessionCommand<Command> | null;
-  /** The pending attempts, oldest first. */
+  /** The submissions of this request to a leader that are still unanswered, oldest first. */
   readonly attempts: Attempt[];
-  /** Whether there was an attempt whose outcome can no longer be known. */
+  /** Whether an earlier submission of this request may have taken effect without this node ever learning so. */
   hasUnknownAttempt: boolean;
-  /** When the next attempt is due, and the delay before the one after that. */
+  /** When the request is next retried. `retryDelayMs` is its current retry timeout. */
   retryAtMs: number;
   retryDelayMs: number;
-  /** The wait before the next attempt if this one is rejected. It doubles with each rejection. */
+  /** The backoff before retrying the request after a rejection. It doubles with each rejection. */
   refusalDelayMs: number;
 }
 
@@ -52,14 +52,14 @@ export type NewRequest<Command, Query, Result> = Pick<
   'operation' | 'command' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
 >;
 
-/** The maximum number of tracked attempts. Beyond it, the oldest are dropped and their outcome remains unknown. */
+/** The maximum number of unanswered attempts tracked per request. Older ones are treated as possibly applied. */
 const maxAttempts = 8;
 
 export class Requests<Command, Query, Result> {
   readonly #open = new TransientMap<number, Request<Command, Query, Result>>();
   readonly #onEnded: (request: Request<Command, Query, Result>) => void;
   #nextId = 1;
-  /** A lower bound of all deadlines. */
+  /** A lower bound on the deadlines of all pending requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
   /** @param onEnded called whenever a request ends, because no client waits for it any more */
@@ -71,7 +71,7 @@ export class Requests<Command, Query, Result> {
     return this.#open.size;
   }
 
-  /** No deadline passes before this time. */
+  /** The earliest time at which a pending request may time out. */
   get dueMs(): number {
     return this.#earliestDeadlineMs;
   }
@@ -112,7 +112,7 @@ export class Requests<Command, Query, Result> {
     if (this.end(request)) request.settle(outcome);
   }
 
-  /** Ends a request without settling it. False when it was already over. */
+  /** Removes a request without reporting an outcome to its client. Returns false if it was not pending. */
   end(request: Request<Command, Query, Result>): boolean {
     if (!this.#open.delete(request.id)) return false;
     this.#onEnded(request);
@@ -124,7 +124,7 @@ export class Requests<Command, Query, Result> {
     return [...this.#open.values()];
   }
 
-  /** Settles the requests whose deadline has passed. @param slowUntilMs see `Replica` */
+  /** Times out the requests whose deadline has passed. Deadlines may be extended up to `slowUntilMs()`. */
   expire(nowMs: number, slowUntilMs: () => number): void {
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
@@ -151,7 +151,7 @@ export class Requests<Command, Query, Result> {
 
 type AnyRequest = Request<unknown, unknown, never>;
 
-/** The time at which a request times out. @param slowUntilMs see `Replica` */
+/** The time at which a request times out: its deadline, extended to `slowUntilMs` but never beyond `latestMs`. */
 export function effectiveDeadline(
   { deadlineMs, latestMs }: Pick<AnyRequest, 'deadlineMs' | 'latestMs'>,
   slowUntilMs: number,
@@ -167,7 +167,7 @@ export function definitelyHadNoEffect({
   return operation?.kind === 'query' || (attempts.length === 0 && !isDoubtful);
 }
 
-/** Records a new attempt. */
+/** Records that the request was submitted to a leader, and drops the oldest attempt beyond `maxAttempts`. */
 export function beginAttempt(request: AnyRequest, attempt: Attempt): void {
   request.attempts.push(attempt);
   if (request.attempts.length <= maxAttempts) return;
@@ -175,7 +175,7 @@ export function beginAttempt(request: AnyRequest, attempt: Attempt): void {
   request.hasUnknownAttempt = true;
 }
 
-/** Forgets an attempt, because its outcome is known. False when it is not one of the request's. */
+/** Removes an answered attempt from the request's pending attempts. Returns false if it was not pending. */
 export function endAttempt({ attempts }: AnyRequest, { to, number }: Attempt): boolean {
   const at = attempts.findIndex((attempt) => attempt.to === to && attempt.number === number);
   if (at !== -1) attempts.splice(at, 1);

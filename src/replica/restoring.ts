@@ -29,7 +29,7 @@ export function withFiles<Command, Options extends LoadOptions<Command>>(
   return files === undefined ? options : { ...options, store: new StoreWithFiles(store, files) };
 }
 
-/** Loads the store. Restores the machine from the snapshot's data, and returns the rest. */
+/** Loads the log store, restores the state machine from its snapshot, and returns the persisted Raft state. */
 export async function load<Command>({
   store,
   machine,
@@ -52,7 +52,7 @@ export async function load<Command>({
   return log;
 }
 
-/** Opens a snapshot to read it in parts. Null if it must be read as a whole. */
+/** Opens a snapshot for chunked reading. Returns null if the store or the state machine does not support that. */
 export function openSnapshot(
   store: Pick<LogStore<never>, 'openSnapshot'>,
   machine: Machine,

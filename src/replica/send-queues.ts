@@ -24,8 +24,8 @@ export class SendQueues<Item extends Sized> {
   readonly #queues = queueLimits.map(() => new Queue<Item>());
 
   /**
-   * Whether the item may be sent now. If so, it counts as in flight until `end`. Otherwise it joins its queue and may
-   * ask again.
+   * Whether the item may be sent now. If so, it counts as in flight until `end` is called. Otherwise it keeps a place
+   * in the queue, and the caller must try again later.
    */
   tryAcquire(item: Item): boolean {
     return item.bytes <= smallCommandBytes || this.#queueOf(item).tryAcquire(item);
@@ -44,7 +44,7 @@ export class SendQueues<Item extends Sized> {
 class Queue<Item extends Sized> {
   readonly #inFlight = new Set<Item>();
   #inFlightBytes = 0;
-  /** In the order of arrival. */
+  /** The items waiting to be sent, in order of arrival. */
   readonly #waiting = new Set<Item>();
 
   tryAcquire(item: Item): boolean {

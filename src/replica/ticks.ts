@@ -6,10 +6,10 @@
  * ticks that have passed before any other input. A leader with peers wakes for each tick, because
  * it measures how long its process stalls.
  *
- * A timer that fires late, because the process stalled, has missed some ticks. A follower skips them: it was not
- * reading messages during the stall either, so it should first handle those that have arrived. For leases, it must also
- * withhold its vote for a full timeout from when it handles a message. A leader that uses leases does replay missed
- * ticks, at the latest before each read, because its lease depends on real elapsed time. (Dissertation 6.4.1)
+ * When the process stalls, the timer fires late and ticks are missed. A follower skips the missed ticks, so that it
+ * handles the messages queued during the stall before it can time out. Lease safety also requires a follower to refuse
+ * votes for a full election timeout after it handles a leader's message. A leader that uses leases replays missed
+ * ticks, at the latest before each read, because its lease expires in real time. (Dissertation 6.4.1)
  */
 
 import type { HardState, Input, RaftView, Settings } from '../raft/index.ts';
@@ -30,7 +30,7 @@ export class Ticks {
   #suspendedMs: number;
   #cancelTimer: Cancel = () => {};
 
-  /** @param isHeld whether the core gets no ticks at the moment */
+  /** @param isHeld while it returns true, ticks are discarded instead of being delivered to the core */
   constructor(clock: Clock, tickMs: number, onTimer: () => void, isHeld = (_: RaftView) => false) {
     this.#clock = clock;
     this.#tickMs = tickMs;
@@ -73,7 +73,7 @@ export class Ticks {
     return this.#isHeld(core) ? [] : ticks(count, core, lateTicks);
   }
 
-  /** The elapsed ticks to deliver before any other input. */
+  /** Returns the ticks that elapsed while the timer was waiting. The core must receive them before any other input. */
   beforeInput(core: RaftView): readonly TickInput[] {
     if (core.settings.leaseReads) this.#countSuspend(core);
     const isLeased = holdsLease(core);
@@ -85,7 +85,7 @@ export class Ticks {
     return this.#isHeld(core) ? none : ticks(count, core, 0);
   }
 
-  /** A leader's lease keeps expiring while its host is suspended, so those ticks must be delivered too. */
+  /** Adds the ticks missed while the host was suspended, because a leader's lease expires in real time. */
   #countSuspend(core: RaftView): void {
     const totalMs = this.#clock.suspendedMs?.() ?? 0;
     if (holdsLease(core)) this.#passed -= Math.ceil((totalMs - this.#suspendedMs) / this.#tickMs);
@@ -104,7 +104,7 @@ export class Ticks {
 
 const none: readonly TickInput[] = [];
 
-/** More ticks than the longest timeout make no difference: a leader has then stepped down. */
+/** Builds `count` tick inputs, capped at the maximum election timeout, by which a leader would have stepped down. */
 function ticks(count: number, { settings }: RaftView, lateTicks: number): TickInput[] {
   const inputs: TickInput[] = [];
   for (let left = Math.min(count, settings.electionTimeoutTicks.max); left > 0; left--) {
@@ -119,9 +119,8 @@ function holdsLease({ settings, role }: RaftView): boolean {
 }
 
 /**
- * The number of ticks that a core gets at its start. A node that has never seen a term belongs to a
- * new cluster. It must wait for a leader like any other node, but can skip a part of the wait,
- * because there is no leader to disrupt yet.
+ * The number of ticks by which to shorten a node's first election timeout. It is nonzero only in term 0, where the node
+ * is part of a new cluster and there is no leader to disrupt.
  */
 export function headStartTicks({ currentTerm }: HardState, settings: Settings): number {
   return currentTerm === 0 ? Math.floor((2 * settings.electionTimeoutTicks.min) / 3) : 0;

@@ -12,8 +12,8 @@ export interface ForwardRequest<Command> {
   readonly from: NodeId;
   readonly to: NodeId;
   /**
-   * `id` identifies the request among the open ones of `from`. `attempt` is unique among all
-   * attempts of `from`, including those from before a restart. The response echoes both.
+   * `id` identifies the request among the sender's pending requests. `attempt` identifies this transmission, and is
+   * unique even across restarts of the sender. The response echoes both.
    */
   readonly id: number;
   readonly attempt: number;
@@ -33,13 +33,13 @@ export interface ForwardQuestion {
   readonly kind: 'forwardQuestion';
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The id of the request and the number of the attempt. The response echoes both. */
+  /** The `id` and `attempt` of the `ForwardRequest` being polled. The response echoes both. */
   readonly id: number;
   readonly attempt: number;
   /** The command's session ID and sequence number. */
   readonly session: number;
   readonly sequence: number;
-  /** See ForwardRequest. */
+  /** How much longer the sender will wait for the command's outcome, in milliseconds. */
   readonly timeoutMs: number;
 }
 
@@ -48,9 +48,9 @@ export interface ForwardResponse<Result> {
   readonly kind: 'forwardResponse';
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The request's id. */
+  /** The `id` of the `ForwardRequest` that this message responds to. */
   readonly id: number;
-  /** The request's attempt. */
+  /** The `attempt` number of the `ForwardRequest` that this message responds to. */
   readonly attempt: number;
   readonly outcome: Outcome<Result>;
 }
@@ -73,17 +73,16 @@ export interface LinkMeasures {
   readonly patienceMs: number;
   /** The entries, snapshots and commands that were sent and are not known to have arrived, in bytes. */
   readonly waitingBytes: number;
-  /** How long the oldest of the `waitingBytes` have waited beyond a round trip, in milliseconds. */
+  /** The link's queueing delay: the age of the oldest unacknowledged data minus one round trip, in milliseconds. */
   readonly backlogMs: number;
   /** The throughput of the link when it was saturated. Null if it never was. */
   readonly bytesPerSecond: number | null;
 }
 
 /**
- * Carries messages between replicas. It may reorder, delay, lose and duplicate them, but it must
- * never deliver a `forwardRequest` twice. The session would prevent a second effect. But one copy
- * might be rejected while the other is in a log, and the client would wrongly learn that its command
- * will never take effect.
+ * Carries messages between replicas. It may reorder, delay, lose and duplicate them, except that it must never deliver
+ * a `forwardRequest` twice. Although sessions deduplicate the command, one copy could be rejected while the other is
+ * appended to a log. The client would then be told, wrongly, that its command will never take effect.
  */
 export interface Transport<Command, Result> {
   /** Sends a message to `message.to` on a best-effort basis. It must not throw. */

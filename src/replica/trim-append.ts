@@ -2,7 +2,10 @@
 
 import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
-/** Trims an append to the entries that fit. Applying them may free space for the rest, which the leader retransmits. */
+/**
+ * Trims an append to a prefix of entries that `fits` accepts. The leader retransmits the dropped entries, and applying
+ * the prefix may free disk space for them.
+ */
 export function trimAppend<Command>(
   append: AppendRequest<Command>,
   fits: (part: AppendRequest<Command>) => boolean,
@@ -14,14 +17,17 @@ export function trimAppend<Command>(
   return trimAppend({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits, core);
 }
 
-/** Strips all entries but keeps the commit index. A commit hint has no response, so it triggers no further appends. */
+/**
+ * Reduces an append to its commit index. The result is normally a `commitHint` message, which gets no response and
+ * therefore does not prompt the leader to send more entries.
+ */
 function withoutEntries<Command>(
   append: AppendRequest<Command>,
   { log, verifiedIndex }: RaftView,
 ): AppendRequest<Command> | CommitHint {
   const { from, to, term, prevIndex, commitIndex, electionTicks } = append;
-  // After a restart or an election, only an append can verify which local entries match the leader's and may be
-  // applied.
+  // Keep an empty append if its consistency check can extend the log prefix known to match the leader's. After a
+  // restart or an election, the follower needs that check before it can apply the entries that it already has.
   const verifiesMore = prevIndex > verifiedIndex && prevIndex <= log.baseIndex + log.entries.length;
   if (verifiesMore) return { ...append, entries: [] };
   return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };

@@ -18,7 +18,7 @@ import { asLogIndex, type LogIndex, type Membership, maxIndex, type NodeId } fro
 /** Formats a duration given in ticks. */
 type FormatTicks = (ticks: number) => string;
 
-/** Returns lines of text: see `Raft.explain`. */
+/** Describes what the node is waiting for, as multi-line text. Implements `Raft.explain`. */
 export function explain(state: RaftState<unknown>, index?: LogIndex, tickMs?: number): string {
   const time: FormatTicks = (ticks) =>
     tickMs === undefined ? pluralize(ticks, 'tick') : `${Math.round(ticks * tickMs)} ms`;
@@ -161,7 +161,7 @@ function explainLeader(state: RaftState<unknown>, leader: Leader, time: FormatTi
   return lines;
 }
 
-/** The state of one follower, and what delays it. */
+/** Describes one follower's replication progress, and what is holding it up. */
 function explainPeer(state: RaftState<unknown>, progress: Progress, time: FormatTicks): string {
   const { peer, mode, matchIndex, nextIndex, ticksSinceContact } = progress;
   const silent =

@@ -10,7 +10,7 @@ import { asLogIndex, type LogIndex, type Membership, type NodeId, type Term } fr
 /** One follower, as the leader sees it. */
 export interface PeerStatus {
   readonly peer: NodeId;
-  /** How the leader sends entries: one append at a time, a window of them, or a snapshot first. */
+  /** The replication mode: one append at a time (`probe`), pipelined appends (`replicate`), or a snapshot transfer. */
   readonly mode: 'probe' | 'replicate' | 'snapshot';
   /** The highest index up to which the follower's log is known to be durable and to match the leader's. (Figure 2) */
   readonly matchIndex: LogIndex;
@@ -92,8 +92,8 @@ export function statusWithHalt(haltReason: string | null, status: RaftStatus): R
 }
 
 /**
- * The leader to report. A node that may not campaign remains a follower when its leader is silent,
- * so it reports the leader only if it has heard from it recently.
+ * Returns the leader to show in the node's status. A non-voter never starts an election, so it would otherwise report a
+ * dead leader forever. It therefore reports only a leader that it has heard from recently.
  */
 function reportedLeader(state: RaftState<unknown>): NodeId | null {
   return mayCampaign(state) || hasLiveLeader(state) ? knownLeader(state) : null;

@@ -251,7 +251,7 @@ function lastEntry(fields: Fields, requestTerm: Term): LogEnd {
   return end;
 }
 
-/** The sender of a response may already have entries of the current term. */
+/** Parses `lastLogIndex` and `lastLogTerm`. In a vote response, `lastLogTerm` may equal the message's term. */
 function logEnd(fields: Fields, currentTerm: Term): LogEnd {
   const lastLogIndex = indexIn(fields, 'lastLogIndex');
   const lastLogTerm = termIn(fields, 'lastLogTerm');
@@ -324,7 +324,7 @@ function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<C
   }
 }
 
-/** Parses an opaque value with the driver's function. */
+/** Runs the driver's parser for a command or snapshot data, and rethrows any error as a `FieldFault`. */
 function opaque<T>(name: string, parseValue: () => T): T {
   try {
     return parseValue();

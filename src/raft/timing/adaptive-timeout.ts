@@ -40,30 +40,32 @@ import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
 /** The election timeout T is at least this many round trips. */
 const roundTripsPerTimeout = 2.75;
 
-/** On a slow network, the election timeout is this many commit hint intervals: all but one may be lost or late. */
+/**
+ * On a slow network, the leader sends this many keep-alives per election timeout, so all but one may be lost or late.
+ */
 const intervalsPerTimeout = 5;
 
-/** An idle leader's commit hint interval is this many times that of a busy leader. */
+/** An idle leader's keep-alive interval is this multiple of a busy leader's. */
 const idleFactor = 3.25;
 
-/** A leader is busy if at least this many ticks of an interval have traffic. */
+/** A leader counts as busy if it sends traffic in at least this many ticks per keep-alive interval. */
 const busyMessages = 2.5;
 
 /** The number of ticks over which a leader's traffic is averaged. */
 const trafficTicks = 100;
 
-/** The maximum growth factor of the election timeout per interval, so that followers learn the new value in time. */
+/** The election timeout grows by at most this factor per adjustment, so that followers learn the new value in time. */
 const growthPerRound = 1.25;
 
-/** While no leader is known, T may grow to at most this multiple of the current randomized timeout. */
+/** While no leader is known, the base election timeout is raised to at most this multiple of the randomized timeout. */
 const growthPerCampaign = 1.5;
 
-/** The election timeout tolerates a process stall of this multiple of the recent stalls. */
+/** The safety factor by which the estimated process stall is multiplied when the election timeout is computed. */
 const stallMargin = 2;
 
 /**
- * A stall moves the estimate towards its duration by this fraction of the difference. A single stall may be due to
- * process startup, but repeated stalls bring the estimate close to their duration.
+ * The smoothing gain for a process stall that exceeds the current estimate. A single stall, which may just be process
+ * startup, moves the estimate only part of the way, while repeated stalls make it converge.
  */
 const stallGain = 1 / 2;
 
@@ -71,23 +73,27 @@ const stallGain = 1 / 2;
 const stallDecay = 1 / 2000;
 
 /**
- * A stall sample is capped at this multiple of the minimum election timeout, because a longer one may be a one-off
- * pause. Configuring a minimum above the default does not raise the cap, because it already allows for stalls.
+ * Each measured process stall is capped at this multiple of the minimum election timeout, because a longer stall may be
+ * a one-off pause. If the configured minimum is above the default, the default is used, since a long timeout already
+ * tolerates stalls.
  */
 const stallLimit = 2;
 
 /** A false alarm (a follower timing out on a live leader) multiplies the election timeout by this factor. */
 const growthPerAlarm = 1.5;
 
-/** The machine is busy while this process repeatedly stalls for at least this many ticks. */
+/** The host counts as busy while the estimated process stall is at least this many ticks. */
 const busyStallTicks = 4;
 
-/** `alarmTicks` decays by this fraction per tick: a half-life of 1.4 s on a quiet machine, 5 min on a busy one. */
+/**
+ * The per-tick decay of the timeout increase after a spurious election timeout (`alarmTicks`). The half-life is 1.4 s
+ * on a quiet host and 5 min on a busy one.
+ */
 const alarmDecay = { quiet: 1 / 200, busy: 1 / 43_000 };
 
 /**
- * Once per heartbeat interval, adapts the election timeout and the commit hint interval to the quorum round-trip time
- * and the leader's traffic.
+ * Adapts the election timeout and the leader's keep-alive interval to the quorum round-trip time and the current
+ * traffic. It recomputes them once per heartbeat interval.
  */
 export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void {
   leader.traffic += ((leader.hasTraffic ? 1 : 0) - leader.traffic) / trafficTicks;
@@ -97,7 +103,7 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   leader.ticksSinceAdapted = 0;
   const roundTrip = quorumRoundTrip(state, leader);
   if (roundTrip === null) return;
-  // With more followers, it is more likely that a message to one of them is very late.
+  // Scale with the cluster size, because more followers make it likelier that one of them gets a message very late.
   const byNetwork = roundTripsPerTimeout * roundTrip * Math.sqrt(clusterScaleOf(state));
   leader.intervalTicks = intervalFor(state, leader, roundTrip);
   const forStalls = Math.max(delayMargin(state), stallMargin * state.stallTicks);
@@ -120,9 +126,10 @@ export function estimateRoundTrip(electionTicks: number, settings: Settings, siz
 }
 
 /**
- * The commit hint interval, in ticks. It is longer for an idle leader, which needs a longer T. That
- * extension shrinks as round trips grow, because they already take up more of T. On a slow network
- * a busy leader has a long interval too, because its traffic may be retransmissions that congest the network.
+ * Computes the leader's keep-alive interval, in ticks. An idle leader sends less often, at the cost of a longer
+ * election timeout. The idle interval shrinks as the round-trip time grows, because latency uses up more of that
+ * timeout. On a slow network, even a busy leader uses a long interval, because its traffic may consist of
+ * retransmissions that are congesting the network.
  */
 function intervalFor(
   { settings }: RaftState<unknown>,
@@ -149,9 +156,9 @@ export function recordStall(state: RaftState<unknown>, lateTicks: number): void 
 }
 
 /**
- * Resets the backoff of a newly elected leader. Its election timeout allows for stalls from the start, instead of
- * growing gradually. If the election raised the timeout, the network may still be congested, so the commit hint
- * interval starts long too.
+ * Initializes a new leader's timing. It resets the election backoff, and immediately raises the election timeout to
+ * cover recent process stalls. If the timeout grew during the election, the network may still be congested, so the
+ * keep-alive interval starts out longer too.
  */
 export function startLeaderTiming(state: RaftState<unknown>, leader: Leader): void {
   state.campaigns = 0;
@@ -163,8 +170,9 @@ export function startLeaderTiming(state: RaftState<unknown>, leader: Leader): vo
 }
 
 /**
- * Handles a pre-vote request to the leader. It is a false alarm if the follower is in the leader's
- * term and was heard recently. Otherwise the follower missed the election, or was cut off.
+ * Raises the election timeout when a follower requests a pre-vote although this leader is alive, which shows that the
+ * timeout is too short. The request is ignored if the follower is in an older term or has been unreachable, because it
+ * then missed the election or was partitioned.
  */
 export function recordFalseAlarm(
   state: RaftState<unknown>,
@@ -173,7 +181,7 @@ export function recordFalseAlarm(
 ): void {
   const ticksSinceContact = progressOf(leader, from)?.ticksSinceContact;
   if (ticksSinceContact === undefined || ticksSinceContact >= silenceLimit(state, from)) return;
-  // The request names the term that the follower would begin.
+  // A pre-vote request carries its sender's term + 1, so this condition means that the sender is in an older term.
   if (term <= state.currentTerm) return;
   state.alarmTicks = Math.max(state.alarmTicks, growthPerAlarm * state.electionTicks);
 }
@@ -213,13 +221,16 @@ export function retryInterval({ settings, electionTicks }: RaftState<unknown>): 
   return Math.max(settings.heartbeatTicks, Math.ceil(electionTicks / roundTripsPerTimeout));
 }
 
-/** `heartbeatTicks`, or a fifth of the election timeout if a slow network has made that longer. */
+/**
+ * The initial interval for keep-alives and vote request retries: `heartbeatTicks`, or up to a fifth of the election
+ * timeout if that is longer.
+ */
 export function shortInterval(state: RaftState<unknown>): number {
   const share = Math.floor(state.electionTicks / intervalsPerTimeout);
   return Math.max(state.settings.heartbeatTicks, Math.min(share, heartbeatInterval(state)));
 }
 
-/** Limits T to the configured range. 2T must not exceed the longest timeout. */
+/** Clamps the base election timeout between the configured minimum and half of the configured maximum. */
 function clampElectionTicks(state: RaftState<unknown>, ticks: number): number {
   const { min, max } = state.settings.electionTimeoutTicks;
   return Math.max(min, Math.min(Math.ceil(ticks), Math.floor(max / 2)));

@@ -10,7 +10,7 @@ import type { RaftState } from '../state.ts';
 /** The retry interval grows to at most this multiple of the initial interval. */
 const maxRetryBackoff = 4;
 
-/** `clusterScale` of the current voters: 1 for up to seven voters, and more for a larger cluster. */
+/** The factor by which timeouts scale with the current number of voters. It is 1 for up to seven voters. */
 export function clusterScaleOf(state: RaftState<unknown>): number {
   return clusterScale(membershipInEffect(state).voters.length);
 }
@@ -18,9 +18,9 @@ export function clusterScaleOf(state: RaftState<unknown>): number {
 /**
  * The factor that widens the range of election timeouts, and the interval between vote requests.
  *
- * It grows with the number of voters, so that a larger cluster does not have more candidates at
- * once. It also doubles with each failed campaign, up to the number of other voters. With more
- * voters each may wait longer, and one of them still campaigns soon after a quorum is reachable.
+ * The factor grows with the number of voters, so that a larger cluster does not have more simultaneous candidates. It
+ * also doubles after each failed election, up to the number of other voters. That cap can be higher in a larger
+ * cluster, because the first of many randomized timers still expires soon after a quorum becomes reachable.
  */
 export function backoffFactor(state: RaftState<unknown>): number {
   const voters = membershipInEffect(state).voters.length;

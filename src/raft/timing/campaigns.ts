@@ -10,7 +10,10 @@ import { retryInterval, shortInterval } from './adaptive-timeout.ts';
 import { backoffFactor, clusterScaleOf } from './backoff.ts';
 import { resetElectionTimer } from './election-timer.ts';
 
-/** Pre-vote probes are at least this many heartbeats apart, even with two voters, where `backoffFactor` is 1. */
+/**
+ * The minimum interval between pre-vote requests while a node asks one voter at a time, in heartbeat intervals. It
+ * matters with two voters, where `backoffFactor` never grows.
+ */
 const minProbingFactor = 4;
 
 /** Advances the retry timer for vote requests, and returns whether to retransmit them now. */
@@ -25,8 +28,9 @@ export function tickVoteRequests(
 }
 
 /**
- * The interval at which a pre-candidate or candidate retransmits its requests. It is shorter than a round trip only in
- * the first campaign of a small cluster. Pre-vote probes (pre-vote-probing.ts) are half as frequent.
+ * Returns the retransmission interval for vote and pre-vote requests. It is at least one round trip, except during the
+ * first election attempt in a small cluster. It is doubled while the node asks only one voter at a time
+ * (pre-vote-probing.ts).
  */
 function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;
@@ -39,8 +43,8 @@ function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Can
 }
 
 /**
- * In a large cluster, a node that grants a pre-vote restarts its election timer, so that the sender
- * campaigns first. It does so only once, because the sender may be unable to win.
+ * In a large cluster, restarts this node's election timer after it grants a pre-vote, so that it does not compete with
+ * the requester. A node defers only once, because the requester may be unable to win.
  */
 export function yieldFirstCampaign(state: RaftState<unknown>): void {
   if (state.campaigns > 0 || clusterScaleOf(state) === 1) return;
@@ -64,9 +68,9 @@ export function detectLeaderStepDown(state: RaftState<unknown>, message: PreVote
 }
 
 /**
- * When two nodes ask for pre-votes at the same time, only one should continue, because they could
- * split the votes. The node with the greater random round number has priority. It uses this for
- * about one round trip only, so that it does not block the other node if it cannot win itself.
+ * Breaks the tie between two simultaneous pre-candidates with equal logs, to avoid a split vote. The node with the
+ * higher round number, which starts at a random value, denies the other's pre-vote. It does so for only about one round
+ * trip, so that a node that cannot win does not block the other.
  */
 export function hasPreVotePriority(state: RaftState<unknown>, message: PreVoteRequest): boolean {
   const { role, preVoteRound, electionElapsedTicks } = state;

@@ -13,12 +13,15 @@ import type { Leader, RaftState } from '../state.ts';
 import { minIndex, type NodeId } from '../types.ts';
 import { responseTimeoutFor } from './links.ts';
 
-/** A follower that sends requests but no responses gets a heartbeat after this multiple of `quietTime`. */
+/**
+ * A follower that keeps sending requests is still polled with a heartbeat if its last response is older than this
+ * multiple of `quietTime`.
+ */
 const quietTimesUnanswered = 4;
 
 /**
- * Whether a follower needs a commit hint now: it was sent nothing for an interval, or it should
- * learn the commit index at once.
+ * Whether to send a follower a commit hint (a heartbeat that needs no response). One is due when the keep-alive
+ * interval has elapsed, or when the follower must learn a new commit index immediately.
  */
 export function isCommitHintDue(
   state: RaftState<unknown>,
@@ -41,8 +44,8 @@ function lacksOnlyCommit(state: RaftState<unknown>, progress: Progress): boolean
 }
 
 /**
- * Whether a message is needed now to keep the follower from timing out. One is due after the leader's interval, and at
- * the latest `delayMargin` before the election timeout last sent to the follower expires.
+ * Whether the follower needs a keep-alive message now. That is the case after `intervalTicks` without a message, or
+ * earlier if the follower's election timeout could expire within `delayMargin`.
  */
 function isIntervalOver(
   state: RaftState<unknown>,
@@ -57,10 +60,10 @@ function isIntervalOver(
 /**
  * Whether to send a heartbeat, because the leader needs a response. It needs one if the follower:
  *
- * - has been silent for the quiet time;
- * - has answered nothing for several quiet times, because it may have restarted;
- * - has not answered an append for half of T; or
- * - has not reported its priority yet.
+ * - has been silent for `quietTime`;
+ * - has sent only requests for several times that long, so it may have restarted unnoticed;
+ * - has not acknowledged an append within half of the election timeout; or
+ * - has not reported its leadership priority yet.
  *
  * An unreachable follower gets heartbeats only in place of commit hints, so it costs no more
  * messages than a reachable one.
@@ -91,7 +94,7 @@ export function isAnyHeartbeatDue(state: RaftState<unknown>, leader: Leader): bo
   return false;
 }
 
-/** If `quietTime` is 0, schedules a heartbeat to all followers once per heartbeat interval. */
+/** Schedules a periodic heartbeat to all followers, as in standard Raft. Applies only when `quietTime` is 0. */
 export function tickBroadcast(state: RaftState<unknown>, leader: Leader): void {
   leader.ticksSinceBroadcast++;
   const alwaysBroadcasts = quietTime(state) === 0;
@@ -100,7 +103,7 @@ export function tickBroadcast(state: RaftState<unknown>, leader: Leader): void {
   }
 }
 
-/** Records that the follower was sent an append. Appends count as the leader's traffic. */
+/** Records that an append was sent to the follower, and marks the leader as busy in this tick. */
 export function recordAppendSent(
   state: RaftState<unknown>,
   leader: Leader,
@@ -128,14 +131,14 @@ export function heartbeatInterval(state: RaftState<unknown>): number {
   return scaled(state, state.settings.heartbeatTicks);
 }
 
-/** The *quiet time*: how long a follower may be silent before it gets a heartbeat. 0: no wait. */
+/** How long a follower may be silent before the leader polls it with a heartbeat. 0 means that it always polls. */
 export function quietTime(state: RaftState<unknown>): number {
   return state.settings.leaseReads ? 0 : scaled(state, state.settings.quietTicks);
 }
 
 /**
- * How long a follower may be silent before the leader treats it as unreachable. By then the leader
- * has asked it several times. The limit is generous, because one slow response delays all later ones.
+ * How long a follower may be silent before the leader considers it unreachable, in ticks. The limit allows for several
+ * heartbeats and is generous, because one slow response delays all responses behind it.
  */
 export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
   const timeoutTicks = responseTimeoutFor(state, peer);
@@ -143,8 +146,8 @@ export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
 }
 
 /**
- * Caps the recorded silence of followers that were not sent a request, after `quietTime` has shrunk. Otherwise they
- * could reach the new `silenceLimit` before they have a chance to respond.
+ * Caps `ticksSinceContact` for followers that the leader has not polled since their last message. Called when the
+ * timeouts shrink, because such followers could otherwise be considered unreachable before they were asked to respond.
  */
 export function capUnpolledSilence(state: RaftState<unknown>, leader: Leader): void {
   for (const progress of leader.progress) {

@@ -46,6 +46,6 @@ export function recordPeerAlive(state: RaftState<unknown>, peer: NodeId): void {
   const progress = role.kind === 'leader' ? progressOf(role, peer) : null;
   if (progress === null) return;
   progress.ticksSinceContact = 0;
-  // The round trip of the timed append would now measure the size of the messages, not the latency.
+  // Discard the round-trip measurement in progress, which would reflect the large transfer rather than latency.
   progress.timedAppend = null;
 }

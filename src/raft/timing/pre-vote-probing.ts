@@ -18,16 +18,17 @@ import { resetElectionTimer } from './election-timer.ts';
 import { preVoteStart } from './round-trips.ts';
 
 /**
- * After this many unanswered requests, each round asks only one voter. A three-node cluster reaches this in six rounds.
+ * After this many unanswered pre-vote requests, a node asks only one voter at a time. In a three-node cluster, that
+ * happens after six rounds of requests.
  */
 const maxUnanswered = 12;
 
-/** The count of unanswered requests is reset after this many maximum election timeouts without a pre-vote. */
+/** `unansweredPreVotes` is reset if no pre-vote was sent for this multiple of the maximum election timeout. */
 const resetAfterTimeouts = 2;
 
 /**
- * Decides whether a new pre-vote starts in probing mode. A message from the former leader does not end probing
- * immediately, because it may be an old message that was delayed by congestion.
+ * Whether a new pre-vote starts by asking one voter at a time, because too many earlier requests went unanswered.
+ * Hearing from the previous leader does not reset that count, because congestion may have delayed its message.
  */
 export function startsWithProbing(state: RaftState<unknown>): boolean {
   const ticksSinceAsked = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
@@ -36,12 +37,15 @@ export function startsWithProbing(state: RaftState<unknown>): boolean {
   return state.unansweredPreVotes >= maxUnanswered;
 }
 
-/** Chooses the recipients of a round: all voters that have not granted a pre-vote or, while probing, one of them. */
+/**
+ * Chooses whom to ask for a pre-vote: all voters that have not granted one or, after too many unanswered requests, just
+ * one of them.
+ */
 export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): readonly NodeId[] {
   const voters = allVoters(membershipInEffect(state));
   const missing = voters.filter((voter) => !role.granted.includes(voter));
   if (state.unansweredPreVotes >= maxUnanswered) {
-    // Adding this node's position spreads the requests of different nodes over the voters.
+    // Offset the rotation by this node's position in the voter list, so that different nodes ask different voters.
     const turn = (state.preVoteRound + voters.indexOf(state.id)) % missing.length;
     return missing.slice(turn, turn + 1);
   }
@@ -50,8 +54,8 @@ export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): rea
 }
 
 /**
- * Records a response to the current pre-vote, and returns whether it ends probing. If so, the node has a full election
- * timeout in which to ask all voters.
+ * Records a response to the current pre-vote. Returns true if the node should switch from asking one voter at a time to
+ * asking all voters. In that case its election timer is restarted.
  */
 export function recordTimelyResponse(
   state: RaftState<unknown>,
@@ -67,9 +71,9 @@ export function recordTimelyResponse(
 }
 
 /**
- * When congestion clears, all nodes receive responses to their probes at the same time, and their campaigns would
- * congest the network again. A slow response therefore ends probing only with some probability: the fraction of the
- * voters that could campaign one after another within the maximum election timeout.
+ * Randomly decides whether a response lets this node ask all voters for pre-votes again. When congestion clears, all
+ * nodes get responses at the same time, and would congest the network again if they all resumed. The probability is
+ * (maximum election timeout) / (round-trip time × voters), so a fast response always suffices.
  */
 function shouldEndProbing(state: RaftState<unknown>, round: number): boolean {
   const roundTrip = state.ticks - (preVoteStart(state, round) ?? state.ticks);

@@ -11,28 +11,28 @@ import type { Leader, RaftState, RoundStart } from '../state.ts';
 import type { LogIndex, NodeId } from '../types.ts';
 import { silenceLimit } from './heartbeats.ts';
 
-/** The number of round starts to remember: at most one for each tick. */
+/** The maximum number of start times kept for heartbeat or pre-vote rounds. At most one is stored per tick. */
 const maxRoundStarts = 512;
 
-/** Remembers when a round began. */
+/** Records the start time of the leader's current heartbeat round. */
 export function recordRoundStart(state: RaftState<unknown>, leader: Leader): void {
   rememberStart(leader.roundStarts, { round: leader.round, ticks: state.ticks });
 }
 
-/** When a round began, or null if that was too long ago to be remembered. */
+/** Returns the tick at which a heartbeat round started, or null if its record has been evicted. */
 export function roundStart(leader: Leader, round: number): number | null {
   return startOf(leader.roundStarts, round);
 }
 
-/** Starts a new round for each pre-vote request sent, so that its responses can be told apart. */
+/** Assigns a new round number to each batch of pre-vote requests, so that responses can be matched to a send time. */
 export function startPreVoteRound(state: RaftState<unknown>): void {
   state.preVoteRound++;
   rememberStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
 }
 
 /**
- * When a round of pre-votes began, or null for an unknown round. A forgotten round counts as the
- * oldest one that is remembered, so that the longest delays are measured too.
+ * Returns the tick at which a pre-vote round started, or null if it is unknown. If its record has been evicted, the
+ * oldest recorded start is returned, so that very late responses still yield a latency sample.
  */
 export function preVoteStart(state: RaftState<unknown>, round: number): number | null {
   const starts = state.preVoteStarts;
@@ -46,12 +46,12 @@ function rememberStart(starts: RoundStart[], start: RoundStart): void {
   if (starts.length > maxRoundStarts) starts.shift();
 }
 
-/** When a round began. Of several rounds that begin in one tick, only the first is stored. */
+/** Looks up the tick at which `round` started. Rounds that started in the same tick share one record. */
 function startOf(starts: readonly RoundStart[], round: number): number | null {
   return starts.findLast((start) => start.round <= round)?.ticks ?? null;
 }
 
-/** Records a round-trip sample from a follower's first response in a round. */
+/** Records a round-trip sample from a follower's first response to a heartbeat round. */
 export function recordRoundTrip(
   state: RaftState<unknown>,
   leader: Leader,
@@ -62,7 +62,7 @@ export function recordRoundTrip(
   if (start !== null) addSample(progress, state.ticks - start);
 }
 
-/** Starts to measure the round trip of an append, unless that of another one is being measured. */
+/** Starts timing an append's round trip, unless another append to this follower is already being timed. */
 export function timeAppend(
   state: RaftState<unknown>,
   progress: Progress,
@@ -84,7 +84,7 @@ export function recordAppendRoundTrip(
   addSample(progress, state.ticks - timedAppend.ticks);
 }
 
-/** The mean is smoothed as TCP smooths it (RFC 6298, section 2). */
+/** Adds a sample to the follower's smoothed round-trip time, as TCP does (RFC 6298, section 2). */
 function addSample(progress: Progress, sample: number): void {
   const { roundTrip } = progress;
   progress.roundTrip = roundTrip === null ? sample : roundTrip + (sample - roundTrip) / 8;

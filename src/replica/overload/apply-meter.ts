@@ -11,7 +11,7 @@ export class ApplyMeter {
   /** When each unfinished task was queued. Tasks finish in this order. */
   readonly #queuedMs = new Fifo<number>();
   #lastDelayMs = 0;
-  /** The time in the machine since it last yielded, less the time outside of it. */
+  /** The time spent in the state machine since it last yielded to the event loop, minus the time spent elsewhere. */
   #busyMs = 0;
   #markMs = 0;
   #lastResultMs = Number.NEGATIVE_INFINITY;
@@ -20,7 +20,7 @@ export class ApplyMeter {
     this.#clock = clock;
   }
 
-  /** The delay of the last task, or of the current one if that is longer already. */
+  /** The latency of the last completed task, or the age of the oldest unfinished task if that is greater. */
   get delayMs(): number {
     const { first } = this.#queuedMs;
     return Math.max(this.#lastDelayMs, first === undefined ? 0 : this.#clock.now() - first);
@@ -38,17 +38,17 @@ export class ApplyMeter {
     this.#lastDelayMs = this.#clock.now() - (this.#queuedMs.shift() as number);
   }
 
-  /** The time since the last call was spent outside the machine. */
+  /** Counts the time since the last `noteIdle` or `noteWork` call as spent outside the state machine. */
   noteIdle(): void {
     this.#busyMs = Math.max(0, this.#busyMs - this.#lap());
   }
 
-  /** The time since the last call was spent in the machine. */
+  /** Counts the time since the last `noteIdle` or `noteWork` call as spent in the state machine. */
   noteWork(): void {
     this.#busyMs += this.#lap();
   }
 
-  /** Returns the service time of the result just produced, excluding the time spent queued behind earlier ones. */
+  /** Returns how long the command or query that just finished took, excluding time queued behind earlier ones. */
   noteResult(): number {
     const startMs = Math.max(this.#lastResultMs, this.#queuedMs.first as number);
     this.#lastResultMs = this.#markMs;

@@ -1,8 +1,11 @@
-/** Measures the apply throughput for this node's own requests. Other nodes' requests may be much slower or faster. */
+/**
+ * Measures the state machine's throughput for requests submitted to this node. Requests from other nodes are excluded,
+ * because they may be much slower or faster to apply.
+ */
 
 import { requestOverheadBytes } from './in-flight-limit.ts';
 
-/** The speed is averaged over about this much work, so that rare slow commands count. */
+/** The window of the moving average, in request bytes. It is wide enough to reflect occasional slow commands. */
 const averagingBytes = 64 * 1024;
 
 export class ApplySpeed {

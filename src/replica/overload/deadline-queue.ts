@@ -17,34 +17,37 @@ import type { Cancel, Clock } from '../clock.ts';
 export interface Queued {
   /** Any value that identifies the client. Null for the node's own requests, which go first and are never shed. */
   readonly client: unknown;
-  /** The amount of work, in the unit of `noteServed`. */
+  /** The request's amount of work, in the same unit as the `cost` passed to `noteServed`. */
   readonly cost: number;
   /** When the client began to wait. */
   readonly startMs: number;
   readonly deadlineMs: number;
-  /** The extended deadline that applies during slow transfers: see `Replica.submit`. */
+  /** The extended deadline that applies while large messages are transferring slowly; see `Replica.submit`. */
   readonly latestMs: number;
   /** Whether the client has cancelled the request. */
   readonly call?: { readonly isOver?: boolean };
 }
 
-/** `timedOut`: the client has cancelled, or its deadline passed while nothing was served, as during an election. */
+/**
+ * Why a queued request was dropped. `timedOut` means that the client cancelled it, or that its deadline passed while
+ * the queue was stalled, for example during an election.
+ */
 export type DropReason = 'overloaded' | 'timedOut';
 
 export interface DeadlineQueueOptions<Item> {
   readonly clock: Pick<Clock, 'now' | 'after'>;
-  /** Called for each item that `take` will not return. */
+  /** Called for each item that is rejected or expires instead of being served. */
   readonly onDrop: (item: Item, reason: DropReason) => void;
-  /** In its turn, a client is served the items that it has queued by then, up to this cost. Default: one item. */
+  /** The round-robin quantum: the total cost of already queued items served per client turn. Default: one item. */
   readonly turnCost?: number;
-  /** See `Replica.slowUntilMs`. */
+  /** Returns the time until which deadlines are extended because large messages are transferring slowly. */
   readonly slowUntilMs?: () => number;
 }
 
-/** During overload, the predicted wait may be this fraction of a request's timeout. */
+/** During overload, a request is rejected if its predicted wait exceeds this fraction of its timeout. */
 const overloadWaitFraction = 1 / 8;
 
-/** An overload has ended after this time without a rejection. */
+/** The queue stops counting as overloaded after this long without rejecting a request. */
 const overloadEndMs = 1000;
 
 /** The throughput estimate is trusted after a backlog has lasted for this fraction of a request's timeout. */
@@ -53,13 +56,13 @@ const warmUpFraction = 1 / 4;
 /** The throughput is averaged over about this time. */
 const averagingMs = 4000;
 
-/** Service times and the timeouts of similar clients vary by about this factor. */
+/** The safety factor for variation in service times, and the ratio up to which two timeouts count as similar. */
 const tolerance = 1.5;
 
-/** The minimum interval of checks that scan the queue or the log. */
+/** The minimum interval between expensive checks: scans for expired items, and `slowUntilMs`, which scans the log. */
 const pollMs = 10;
 
-/** A long queue is scanned less often: on average, this many items per millisecond. */
+/** The average number of items that expiry scans may visit per millisecond, so a long queue is scanned less often. */
 const scannedPerMs = 200;
 
 /** The requests of one client. */
@@ -69,10 +72,10 @@ interface Flow<Item> {
   cost: number;
 }
 
-/** A period in which requests are served while others wait. */
+/** Throughput measurements for a period during which requests have been waiting in the queue. */
 interface Backlog {
   readonly startMs: number;
-  /** `servedCost` was served since this time. */
+  /** The start of the measurement window that `servedCost` covers. */
   measuredFromMs: number;
   servedCost: number;
   /** How long the last request took after it had left the queue. */
@@ -85,10 +88,13 @@ export class DeadlineQueue<Item extends Queued> {
   readonly #flows = new Map<unknown, Flow<Item>>();
   /** The values of `#flows`, in the order in which they are served. */
   readonly #turns = new Fifo<Flow<Item>>();
-  /** The remaining cost budget of the current client's turn; null before the turn begins. */
+  /** The cost that the current client may still dequeue in its round-robin turn, or null before the turn begins. */
   #turnLeft: number | null = null;
   #backlog: Backlog | null = null;
-  /** The last rejection, ignoring those of requests with much shorter timeouts. */
+  /**
+   * When a request was last rejected as overloaded, and the longest timeout among recently rejected requests.
+   * Rejections of requests with much shorter timeouts do not update it.
+   */
   #lastRejection = { atMs: Number.NEGATIVE_INFINITY, timeoutMs: 0 };
   #slowness = { checkedMs: Number.NEGATIVE_INFINITY, isSlow: false };
   #timer: { readonly dueMs: number; readonly cancel: Cancel } | null = null;
@@ -108,7 +114,7 @@ export class DeadlineQueue<Item extends Queued> {
     return this.#cost;
   }
 
-  /** Appends an item, or drops it at once. */
+  /** Enqueues an item, or rejects it immediately if its predicted wait is too long. */
   add(item: Item): void {
     const nowMs = this.#options.clock.now();
     if (this.#size === 0 && !this.#isOverloaded(nowMs)) this.#backlog = null;
@@ -119,10 +125,10 @@ export class DeadlineQueue<Item extends Queued> {
   }
 
   /**
-   * Removes and returns the next item that can still finish, or null.
+   * Dequeues the next item that can still meet its deadline, or returns null.
    *
-   * @param isEligible if it returns false, the item's client loses its turn
-   * @param maxCost if the next item costs more, it keeps its turn, and the result is null
+   * @param isEligible if it returns false for an item, that item's client is skipped in the round-robin
+   * @param maxCost if the next item costs more than this, it stays at the front and null is returned
    */
   take(
     maxCost: number = Number.POSITIVE_INFINITY,
@@ -148,7 +154,7 @@ export class DeadlineQueue<Item extends Queued> {
     return null;
   }
 
-  /** Records that work has finished, `serviceMs` after it had left the queue. */
+  /** Updates the throughput estimate with a request that finished `serviceMs` after it was dequeued. */
   noteServed(cost: number, serviceMs: number): void {
     const nowMs = this.#options.clock.now();
     const backlog = this.#backlog;
@@ -179,7 +185,10 @@ export class DeadlineQueue<Item extends Queued> {
     return nowMs - this.#lastRejection.atMs < overloadEndMs;
   }
 
-  /** The backlog, if this item may be rejected because of it. */
+  /**
+   * Returns the throughput measurements used to decide whether to shed this item. Returns null if they are not reliable
+   * yet, or if the item is an internal request, which is never shed.
+   */
   #backlogFor({ client, startMs, deadlineMs }: Item, nowMs: number): Backlog | null {
     const backlog = this.#backlog;
     if (backlog === null || backlog.servedCost === 0 || client === null) return null;
@@ -189,12 +198,13 @@ export class DeadlineQueue<Item extends Queued> {
   #wouldWaitTooLong(item: Item, nowMs: number): boolean {
     const backlog = this.#backlogFor(item, nowMs);
     if (backlog === null) return false;
-    // In round-robin, each other client gets about as much as this one before the item is served.
+    // Estimate the work ahead of this item: under round-robin, every client is served about as much as this item's
+    // client has queued.
     const ownCost = (this.#flows.get(item.client)?.cost ?? 0) + item.cost;
     const costAhead = Math.min(this.#cost, ownCost * this.#flows.size);
     const waitMs = (costAhead * (nowMs - backlog.measuredFromMs)) / backlog.servedCost;
     const timeoutMs = this.timeoutOf(item, nowMs);
-    // The rejection of a request with a shorter timeout says nothing about this one.
+    // Apply the stricter overload limit only if a request with a similar or longer timeout was rejected recently.
     const isOverloaded =
       this.#isOverloaded(nowMs) && timeoutMs <= tolerance * this.#lastRejection.timeoutMs;
     if (isOverloaded && waitMs > overloadWaitFraction * timeoutMs) return true;
@@ -230,7 +240,7 @@ export class DeadlineQueue<Item extends Queued> {
     return flow;
   }
 
-  /** @param taken null if the client loses its turn */
+  /** Charges `taken` to the client's round-robin turn. Ends the turn if it is used up, or if `taken` is null. */
   #useTurn(flow: Flow<Item>, taken: Item | null): void {
     if (taken !== null && flow.items.size > 0) {
       this.#turnLeft ??= Math.min(this.#options.turnCost ?? 0, flow.cost + taken.cost);
@@ -274,7 +284,7 @@ export class DeadlineQueue<Item extends Queued> {
     this.#timer = null;
   }
 
-  /** Drops the items that can no longer finish. */
+  /** Drops the queued items that can no longer meet their deadline. */
   #expire(): void {
     const nowMs = this.#options.clock.now();
     const dropped: [Item, DropReason][] = [];
@@ -302,5 +312,5 @@ export class DeadlineQueue<Item extends Queued> {
   }
 }
 
-/** An admitted item may always wait until half of its timeout has passed. */
+/** The time at which half of an item's timeout has elapsed. A queued item is never shed before then. */
 const halfwayOf = ({ startMs, deadlineMs }: Queued): number => (startMs + deadlineMs) / 2;

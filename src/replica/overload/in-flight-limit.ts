@@ -9,27 +9,34 @@
 
 import type { MachineLoad } from '../observer.ts';
 
-/** A request costs its size in bytes plus this, for the work of applying it. */
+/** The fixed cost added to each request's size in bytes, to account for the work of applying it. */
 export const requestOverheadBytes = 256;
 
 /** The target delay between commit and apply. Linearizable reads incur the same delay. */
 const defaultApplyDelayMs = 100;
 
-/** Queues in the network, the disks and the leader may take this fraction of a request's timeout. */
+/** The fraction of a request's timeout that it may spend queued in the network, at the disks and at the leader. */
 const latencyFraction = 1 / 3;
 
-/** Latency alone never lowers the limit below this, because an election or a distant peer may be its cause. */
+/**
+ * High latency alone never reduces the in-flight limit below this size, because the cause may be an election or a
+ * distant peer rather than overload.
+ */
 const minBytes = 32 * 1024;
 
 /**
- * Each node may always use this fraction of the target delay. A lower limit would not fix delay caused by other nodes.
+ * Each node may always have enough work in flight to occupy the state machine for this fraction of the target apply
+ * delay. Throttling it further would not remove delay caused by other nodes' requests.
  */
 const guaranteedFraction = 1 / 4;
 
-/** Beyond the measured apply throughput, the limit grows by at most this factor per round trip. */
+/** The maximum growth factor of the in-flight limit per round trip, unless the measured throughput justifies more. */
 const maxGrowth = 4;
 
-/** At this latency or above, gradual growth would make a burst miss its deadline, so the limit starts high. */
+/**
+ * If the minimum request latency is at least `latencyMs`, the in-flight limit starts at `initialBytes`. Ramping up over
+ * several slow round trips would make a burst of requests miss its deadline.
+ */
 const highLatency = { latencyMs: 50, initialBytes: 4 * 1024 * 1024 };
 
 /** The measurements of a completed request. */
@@ -59,12 +66,14 @@ export class InFlightLimit {
       : this.#limit;
   }
 
-  /** Whether another request of any cost may begin. */
+  /** Whether the work in flight is below the limit. If so, one more request may start, whatever its cost. */
   get hasCapacity(): boolean {
     return this.#inFlight < this.limit;
   }
 
-  /** Returns the function that ends the request. Its sample is null if the request was rejected. */
+  /**
+   * Counts a request as in flight. Call the returned function with its measurements, or with null if it is rejected.
+   */
   begin(cost: number): (sample: Sample | null) => void {
     this.#inFlight += cost;
     const inFlight = this.#inFlight;
@@ -84,12 +93,12 @@ export class InFlightLimit {
     const byDelay = (inFlight * this.#targetDelayMs) / load.delayMs;
     const sustainable = Math.min(Math.max(guaranteed, byDelay), Math.max(minBytes, byLatency));
     if (sustainable < inFlight) {
-      // The added constant lets the nodes converge to equal shares.
+      // Add a constant to the reduced limit, so that competing nodes converge to equal shares of the throughput.
       this.#limit = sustainable + requestOverheadBytes;
       this.#hasShrunk = true;
       return;
     }
-    // An unused limit stays small, because the next burst may have slower commands.
+    // Grow the limit only as far as it is being used, because the next burst may contain slower commands.
     const wanted = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
     this.#limit = Math.max(this.#limit, Math.min(sustainable, wanted));
   }

@@ -10,11 +10,14 @@ import { InFlightLimit } from './in-flight-limit.ts';
 
 const kibibyte = 1024;
 
-/** The round-robin quantum. With one request per turn, a client with slow requests would throttle the others. */
+/**
+ * The bytes served per client in one round-robin turn. If each turn served a single request, a client with slow
+ * requests would throttle the others.
+ */
 const turnBytes = 16 * kibibyte;
 
 export interface LaneOptions<Item> extends DeadlineQueueOptions<Item> {
-  /** See `Replica`. */
+  /** Returns the state machine's current apply delay and throughput. */
   readonly machineLoad: () => MachineLoad;
   readonly targetDelayMs?: number;
 }
@@ -30,7 +33,10 @@ export class Lane<Item extends Queued> {
     this.inFlight = new InFlightLimit(initialBytes, options.targetDelayMs);
   }
 
-  /** Counts `cost` as in flight, with the timeout of `item`, until the returned function gets the outcome. */
+  /**
+   * Counts a request's `cost` as in flight. Call the returned function with the outcome to release it and to adjust the
+   * in-flight limit, based on the request's latency and `item`'s timeout.
+   */
   begin(item: Item, cost: number): (outcome: Outcome<unknown>) => void {
     const { clock, machineLoad } = this.#options;
     const sentMs = clock.now();
@@ -50,7 +56,7 @@ export class Lanes<Item extends Queued> {
   readonly all: readonly [small: Lane<Item>, medium: Lane<Item>, large: Lane<Item>];
 
   constructor(options: LaneOptions<Item>) {
-    // The cost of applying is not known yet, so the first limits allow about a hundred requests at most.
+    // The state machine's speed is not known yet, so the initial in-flight limits allow at most about 100 requests.
     this.all = [
       new Lane(options, 32 * kibibyte),
       new Lane(options, 2048 * kibibyte),
@@ -58,7 +64,7 @@ export class Lanes<Item extends Queued> {
     ];
   }
 
-  /** @param sizeClass see `sizeClassOf` */
+  /** Returns the queue and in-flight limit for a request size class, as computed by `sizeClassOf`. */
   at(sizeClass: number): Lane<Item> {
     return this.all[sizeClass] as Lane<Item>;
   }

@@ -45,7 +45,8 @@ export class LoadShedder<Command, Query, Result> {
   }
 
   /**
-   * A request first passes through the queues of all smaller size classes, so that it never overtakes a smaller one.
+   * Adds a request to the queue for `sizeClass`. Each request passes through the queues of all smaller size classes
+   * before its own, so that it never overtakes a smaller request submitted earlier.
    */
   #enter(sizeClass: number, request: NewRequest<Command, Query, Result>, startMs: number): void {
     const { bytes, deadlineMs, latestMs } = request;
@@ -85,7 +86,7 @@ export class LoadShedder<Command, Query, Result> {
     });
   }
 
-  /** Deferred, because requests end in the middle of the dispatcher's own work. */
+  /** Dispatches queued requests up to the in-flight limit. This is deferred to avoid re-entering the dispatcher. */
   #flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;

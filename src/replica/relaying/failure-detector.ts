@@ -16,7 +16,7 @@ type MessageRole =
 const messageRoles: { readonly [K in PeerMessageKind]: MessageRole } = {
   preVoteRequest: 'request',
   preVoteResponse: 'response',
-  // A node with a live leader ignores vote requests.
+  // No response is expected to a vote request, because a node with a live leader ignores it.
   voteRequest: 'notification',
   voteResponse: 'response',
   newerTerm: 'response',
@@ -31,7 +31,7 @@ const messageRoles: { readonly [K in PeerMessageKind]: MessageRole } = {
   readIndexResponse: 'response',
   timeoutNow: 'notification',
   forwardRequest: 'request',
-  // If the command is pending, the response is sent only once it has been applied.
+  // A status poll for a pending command gets no prompt response, because the leader replies only after applying it.
   forwardQuestion: 'notification',
   forwardResponse: 'response',
 };
@@ -43,7 +43,7 @@ const maxTimeoutMs = 2000;
 
 const maxTimeoutFactor = 8;
 
-/** The timeout increase after a false suspicion decays over about this many responses. */
+/** Wrongly suspecting a healthy peer raises its timeout. That increase decays over about this many responses. */
 const timeoutFactorDecayResponses = 5000;
 
 /** The timeout used until the first round trip has been measured. */
@@ -61,7 +61,7 @@ export class FailureDetector {
   /** The mean round-trip time, smoothed as in TCP (RFC 6298, section 2). */
   #meanMs: number | null = null;
   #deviationMs = 0;
-  /** Multiplies the timeout. It grows after each false suspicion. */
+  /** The multiplier for the response timeout. It doubles whenever a suspected peer turns out to be healthy. */
   #timeoutFactor = 1;
   /** Until this time, large messages may still be in transit to the peer and delay other messages. */
   #congestedUntilMs = 0;
@@ -88,7 +88,7 @@ export class FailureDetector {
     this.#congestedUntilMs = Math.min(untilMs, nowMs + maxTimeoutMs);
   }
 
-  /** Records that a large message has made progress. */
+  /** Records progress of a large transfer on this link, which postpones suspecting the peer. */
   recordProgress(nowMs: number): void {
     this.#congestedUntilMs = Math.max(this.#congestedUntilMs, nowMs + this.#linkTimeoutMs());
   }
@@ -115,7 +115,7 @@ export class FailureDetector {
     return true;
   }
 
-  /** Records a message from the peer, on any path. True when it is a response. */
+  /** Records a direct or relayed message from the peer. Returns true if the message is a response. */
   recordReceived(kind: PeerMessageKind, nowMs: number): boolean {
     if (messageRoles[kind] !== 'response') return false;
     const askedAtMs = this.#askedAtMs;
@@ -153,10 +153,10 @@ const maxRecentNumbers = 4096;
 
 /** Detects recently seen sequence numbers, in bounded memory. */
 export class RecentNumbers {
-  /** In the order of arrival. */
+  /** The recently seen sequence numbers, in order of arrival. */
   readonly #numbers = new Set<number>();
 
-  /** Adds a number. True when it is new. */
+  /** Records a sequence number. Returns false if it is a duplicate. */
   add(number: number): boolean {
     if (this.#numbers.has(number)) return false;
     this.#numbers.add(number);

@@ -35,9 +35,12 @@ export class LinkProbe {
   #number = 0;
   /** For each node, the senders it has heard from. The lists are immutable, because outgoing messages share them. */
   readonly #heard = new Map<NodeId, readonly NodeId[]>();
-  /** The number of facts in `#heard`: one per participant and one per working link. */
+  /** The number of participants plus working links known to this node. It only grows during a probe. */
   #facts = 0;
-  /** The highest fact count in any message from each node. All of those facts are in `#heard`. */
+  /**
+   * For each peer, the largest number of participants plus links that it has reported. Every report is merged into
+   * `#heard`, so a peer whose count equals `#facts` knows everything that this node knows.
+   */
   readonly #factsFrom = new Map<NodeId, number>();
   /** The cached outgoing message, or null if it must be rebuilt. */
   #message: SurveyWord | null = null;
@@ -79,7 +82,7 @@ export class LinkProbe {
     for (const receiver of this.#nodes) {
       // Own properties only, because a node may be called "constructor".
       if (!Object.hasOwn(heard, receiver)) continue;
-      // A node that takes part but has heard no other node yet is recorded too.
+      // Record the receiver as a probe participant even if it has not heard from any node yet.
       facts += 1 + this.#recordLinks(receiver, heard[receiver] ?? []);
     }
     this.#factsFrom.set(from, Math.max(facts, this.#factsFrom.get(from) ?? 0));
@@ -87,7 +90,7 @@ export class LinkProbe {
     return this.#facts > factsBefore ? 'more' : 'nothing';
   }
 
-  /** Whether `node` has heard from this node and already knows every fact that this node knows. */
+  /** Whether `node` has heard from this node, and already knows all participants and links that this node knows. */
   isPeerUpToDate(node: NodeId): boolean {
     return this.isLinkUp(this.#id, node) && this.#factsFrom.get(node) === this.#facts;
   }

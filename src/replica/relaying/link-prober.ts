@@ -20,20 +20,23 @@ export interface LinkProberOptions {
   readonly onUpdate: () => void;
   /** Called just before the next link probe replaces the current one. */
   readonly onEnd: () => void;
-  /** Whether any peer is suspected. */
+  /** Whether any peer is suspected of being unreachable. */
   readonly hasSuspects: () => boolean;
 }
 
 /**
- * A node batches updates for a fraction of the probe's age. The fraction doubles with each batch, because on a
- * congested network updates arrive one by one, and broadcasting each would prolong the congestion.
+ * How long a node batches newly discovered links before broadcasting them, as a fraction of the time since the probe
+ * started. The fraction doubles with each batch, because on a congested network updates arrive one by one, and
+ * broadcasting each would prolong the congestion.
  */
 const linger = { initialFraction: 1 / 8, maxFraction: 2, minMs: 4, maxMs: 1000 };
 
 /** While links are down, the probe interval doubles within this range as long as the result does not change. */
 const intervalMs = { first: 1000, max: 16_000 };
 
-/** The time allowed for a probe to converge: its minimum, and its value before any round trip is measured. */
+/**
+ * The minimum time allowed for a link probe to converge. `initialSettlingMs` applies until a round trip is measured.
+ */
 const minSettlingMs = 100;
 const initialSettlingMs = 500;
 
@@ -41,11 +44,12 @@ const initialSettlingMs = 500;
 const pauseAfterHealthyMs = 500;
 
 /**
- * Packets on a link believed to be down trigger a probe at most this often, because a backlog delivers many at once.
+ * A packet that arrives on a link believed to be down triggers a new probe, at most once per this interval. The limit
+ * is needed because many delayed packets may arrive together.
  */
 const recheckEveryMs = 500;
 
-/** Caps `#overlaps`, which is the exponent of the congestion backoff. */
+/** The maximum value of `#overlaps`, which bounds the exponential backoff between probes under congestion. */
 const maxOverlaps = 6;
 
 /** Caps the backoff, so that suspected peers are probed again promptly once an overload ends. */
@@ -68,12 +72,13 @@ export class LinkProber {
   /** The links that the previous link probe has found. */
   #previousLinks = '';
   /**
-   * A congestion estimate: incremented by each probe that receives messages of earlier probes, otherwise decremented.
+   * An estimate of network congestion. It is incremented after each probe during which messages from earlier probes
+   * were still arriving, and decremented after any other probe.
    */
   #overlaps = 0;
-  /** The nodes from which a message of an earlier link probe has arrived during this one. */
+  /** The nodes whose messages from an earlier link probe arrived during the current probe. */
   readonly #laggingNodes = new Set<NodeId>();
-  /** See `recheckEveryMs`. */
+  /** The earliest time at which a packet on a supposedly broken link may trigger another probe. */
   #nextRecheckMs = Number.NEGATIVE_INFINITY;
   /** The rate limit allows no further messages until this time. */
   #spentUntilMs = Number.NEGATIVE_INFINITY;
@@ -132,7 +137,7 @@ export class LinkProber {
   #handleLaggingNode(node: NodeId): void {
     if (this.#laggingNodes.has(node)) return;
     this.#laggingNodes.add(node);
-    // Under congestion all nodes lag, and the current probe's messages are already in transit to them.
+    // Do not reply under congestion: every node is behind, and the current probe's messages are already on their way.
     if (this.#backoff > 1) return;
     if (this.#cancelSending === null && this.#spentUntilMs <= this.#now) this.#sendTo(node);
     // The node may have restarted, and the reply may not reach it, so schedule the next probe early.
@@ -150,7 +155,10 @@ export class LinkProber {
     return this.#options.clock.now();
   }
 
-  /** The congestion backoff factor. A single overlap is ignored, because every node restart causes one. */
+  /**
+   * The factor by which probing slows down under congestion. One overlap between consecutive probes is tolerated,
+   * because every node restart causes one.
+   */
   get #backoff(): number {
     return 2 ** Math.max(0, this.#overlaps - 1);
   }
@@ -174,7 +182,8 @@ export class LinkProber {
   }
 
   /**
-   * Ends a probe. Backs off the pause if it overlapped an earlier probe, and the interval if its result is unchanged.
+   * Finishes the current link probe and adjusts the backoff. The minimum pause between probes grows if messages from an
+   * earlier probe were still arriving. The periodic interval grows if the same links are still broken.
    */
   #adapt(): void {
     this.#options.onEnd();
@@ -238,7 +247,8 @@ export class LinkProber {
   #measureRoundTrip(): void {
     const { id, nodes } = this.#options;
     const roundTrip = this.#roundTrip;
-    // In a ring of one-way links, the confirmation that this node's message arrived comes through other nodes.
+    // The round trip ends when any node is known to have heard this node. With one-way links, that confirmation may
+    // arrive indirectly.
     if (roundTrip.isMeasured || !nodes.some((receiver) => this.probe.isLinkUp(id, receiver)))
       return;
     roundTrip.isMeasured = true;

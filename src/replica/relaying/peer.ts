@@ -15,15 +15,17 @@ export interface Peer {
   isSuspected: boolean;
   /** The sequence numbers of recent relayed messages from this peer, for deduplication. */
   readonly seen: RecentNumbers;
-  /** When the peer was last heard over the reverse of `path`. Only large clusters use it. */
+  /**
+   * When a packet from the peer last arrived over the current route. Used only in clusters of more than seven nodes.
+   */
   heardAtMs: number;
-  /** The number of paths that were tried, which selects the next one. */
+  /** The number of routes tried for this peer, used to rotate through the relay nodes. */
   tries: number;
-  /** When the direct link is tried next, and the wait before that. Null while it works. */
+  /** When to next test the broken direct link, and the current backoff interval. Null while the direct link works. */
   check: { readonly atMs: number; readonly waitMs: number } | null;
 }
 
-/** @param linkTimeoutMs see `RelayingTransportOptions` */
+/** Creates a peer's initial state. `linkTimeoutMs` returns the measured response timeout of its direct link. */
 export function createPeer(id: NodeId, linkTimeoutMs: () => number): Peer {
   return {
     id,

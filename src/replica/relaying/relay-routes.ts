@@ -10,10 +10,10 @@
 import type { NodeId } from '../../raft/index.ts';
 import { isDirect, type Peer } from './peer.ts';
 
-/** The time between checks of a direct link doubles within this range, in milliseconds. */
+/** The range of the exponential backoff between tests of a broken direct link, in milliseconds. */
 const checkWaitMs = { first: 250, max: 4000 };
 
-/** A node that cannot reach most peers directly uses a relay in only one of this many attempts. */
+/** A node that cannot reach most peers directly tries a relay only on every nth route change, where n is this value. */
 const relayPeriodWhenIsolated = 4;
 
 /**
@@ -31,9 +31,9 @@ export function tryNextRoute(peer: Peer, peers: readonly Peer[]): void {
 }
 
 /**
- * Adopts the reverse of the path on which a peer's packet has arrived. The direct link is always
- * adopted. A relay route is adopted only if the current path has been silent, because a packet on a
- * relay route may have left before the peer returned to the direct link.
+ * Routes future messages to a peer back along the path on which its packet arrived. A direct packet always switches the
+ * route. A relayed packet does so only if nothing has arrived on the current route recently, because it may have been
+ * sent before the peer switched back to the direct link.
  *
  * @param from the packet's last hop: a relay, or the peer itself
  */
@@ -47,8 +47,8 @@ export function adoptReversePath(peer: Peer, from: NodeId, nowMs: number): void 
 }
 
 /**
- * Whether to send a copy of a message over the direct link, while the message takes a relay route. If
- * the copy arrives, the peer knows that the link works again.
+ * Whether it is time to test a broken direct link by sending a copy of a relayed message over it. Also schedules the
+ * next test. If the copy arrives, the peer learns that the link has recovered.
  */
 export function claimDirectLinkCheck(peer: Peer, nowMs: number): boolean {
   const { check } = peer;

@@ -33,7 +33,7 @@ export interface Addressed {
 export interface RelayingTransportOptions<Message extends Addressed, Payload> {
   /** This node's id. */
   readonly id: NodeId;
-  /** All nodes of the cluster, including this one. `add` adds others. */
+  /** The initial nodes of the cluster, including this one. Use `RelayingTransport.add` for nodes that join later. */
   readonly nodes: readonly NodeId[];
   readonly clock: Clock;
   /** The node's incarnation number: below 2 ** 29, and different after each restart. */
@@ -108,7 +108,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const peers = [...this.#peers.values()];
     // Reset the routes that pass through the removed node.
     for (const peer of peers) if (peer.path.includes(node)) peer.path = [peer.id];
-    // If the cluster is now small enough for link probes, only a probe can clear suspicions and relay routes.
+    // If the cluster has shrunk enough to use link probes, start one. Small clusters have no other way to recheck
+    // suspected peers and relay routes.
     const needsProbe = peers.some((peer) => peer.isSuspected || !isDirect(peer));
     if (wasLarge && needsProbe && !this.#isStopped) this.#prober.begin();
   }
@@ -119,8 +120,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Sends a message. An unknown receiver must be a new member, so it is added: other nodes may
-   * already have links to it.
+   * Sends a message. An unknown recipient is assumed to be a new cluster member and is added as a peer, because other
+   * nodes may already have links to it.
    */
   send(message: Message): void {
     const { to, kind } = message;
@@ -133,9 +134,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const { clock, encode } = this.#options;
     const nowMs = clock.now();
     if (peer.detector.recordSent(kind, nowMs)) this.#watch();
-    // Two kinds are never duplicated. A forwarded command must not arrive twice, and a receiver that restarts between
-    // two copies would accept both. A copy of a small snapshot chunk could overtake a large chunk, which would then be
-    // retransmitted.
+    // A broken direct link is tested with copies of relayed messages, but two kinds must not be copied. A forwarded
+    // command must not arrive twice, and a receiver that restarts between the copies would accept both. A copy of a
+    // small snapshot chunk could overtake a large chunk and cause its retransmission.
     const mayCopy = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
     const isChecking = !isDirect(peer) && mayCopy && claimDirectLinkCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
@@ -177,7 +178,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (packet.kind === 'survey') return this.#prober.receive(from, packet.word);
     this.#prober.recordDirectPacket(from);
     if (packet.kind === 'relayed') return this.#receiveRelayed(from, packet);
-    // Both directions use the direct link again, so reset the backoff of direct link checks.
+    // Traffic to and from this peer uses the direct link again, so reset the backoff for testing that link.
     if (isDirect(peer)) peer.check = null;
     this.#recordArrival(peer, from);
     this.#deliver(peer, packet.payload);
@@ -199,7 +200,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     }
   }
 
-  /** In a large cluster, any packet from a peer clears the suspicion and provides a return path. */
+  /** In clusters too large for link probes, marks a packet's sender as reachable and updates the route back to it. */
   #recordArrival(peer: Peer, from: NodeId): void {
     if (this.#prober.initiatesProbes) return;
     const { isSuspected: isDoubted } = peer;
@@ -207,7 +208,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     adoptReversePath(peer, from, this.#options.clock.now());
     peer.isSuspected = false;
     if (isDirect(peer)) {
-      // The peer was only slow. Retransmitting would slow it down further.
+      // The direct link works, so a suspected peer was merely slow. Report no loss, as retransmissions would add load.
       if (isDoubted) peer.detector.recordFalseSuspicion();
     } else if (isDoubted || wasDirect) this.#reportLoss(peer);
   }
@@ -218,7 +219,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (message === null) return;
     const isResponse = peer.detector.recordReceived(message.kind, clock.now());
     deliver(message);
-    // The peer was only busy. Do not wait for the next link probe, which may be half a second away.
+    // A suspected peer that responds was merely busy. Mark it reachable now, instead of waiting up to half a second for
+    // the next link probe.
     if (!isResponse || !peer.isSuspected || !this.#isReachable(peer)) return;
     this.#clearSuspicion(peer);
     this.#reportLoss(peer);
@@ -232,7 +234,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#prober.stop();
   }
 
-  /** Starts a timer for the first response that will be overdue. */
+  /** Sets a timer for the earliest response deadline of any peer. */
   #watch(): void {
     if (this.#cancelWatch !== null || this.#isStopped) return;
     let earliestMs = Number.POSITIVE_INFINITY;
@@ -270,8 +272,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Updates each peer's path from the link probe. A path is kept until a new one is found. No relay is chosen while
-   * large messages may be delaying the probe message that confirms the direct link.
+   * Updates the route to each peer from the link probe's results, keeping the old route if no new one is known. A peer
+   * is not switched to a relay while large messages congest its direct link, because they may merely be delaying that
+   * link's probe message.
    */
   #updateRoutes(): void {
     const nowMs = this.#options.clock.now();
@@ -288,8 +291,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Proposes a path, and returns whether the peer's path changed immediately. A direct link is abandoned only after its
-   * response timeout, because on a high-latency or lossy link the probe may discover a relay route first.
+   * Switches a peer to a newly found route, and returns whether the route changed immediately. A switch from the direct
+   * link to a relay is delayed by the link's response timeout, because a slow or lossy direct link may still be
+   * confirmed after the relay route was found.
    */
   #offerPath(peer: Peer, path: readonly NodeId[]): boolean {
     const { clock, patienceMs } = this.#options;
@@ -309,7 +313,10 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     return false;
   }
 
-  /** Drops routes through silent relays. A distant node may not find a replacement before the next probe starts. */
+  /**
+   * Reverts to the direct link for peers whose relay did not take part in the last probe. A high-latency node might
+   * otherwise keep the dead route, because the next probe can start before it has found a replacement.
+   */
   #dropDeadRoutes(): void {
     const { probe: survey } = this.#prober;
     for (const peer of this.#peers.values()) {
@@ -318,7 +325,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     }
   }
 
-  /** A suspected peer can be reached again. */
+  /** Marks a suspected peer as reachable. If its direct link works in both directions, also raises its timeout. */
   #clearSuspicion(peer: Peer): void {
     const { id } = this.#options;
     const { probe: survey } = this.#prober;

@@ -130,6 +130,6 @@ test('canonicalJson takes linear time for a long number with many zeros', async 
   const zeros = '0'.repeat(1_000_000);
   const canonical = (last: number): string => canonicalJson(parseJson(`1${zeros}${last}`));
   const works = await relativeCpuCost(() => assert.notEqual(canonical(1), canonical(2)));
-  // Quadratic time would take minutes, thousands of times the reference workload.
+  // A quadratic algorithm would take minutes, thousands of times longer than the baseline used for comparison.
   assert.ok(works < 100, `${works} works`);
 });

@@ -49,7 +49,7 @@ for (const drawn of machineFixtures) {
     const copy = kit.create();
     for (const [position, operation] of operations.entries()) {
       if (position % 50 === 0) {
-        // The copy has earlier state, which the restore must replace completely.
+        // Give the second machine some state of its own, which the restore must replace completely.
         for (const other of operations.slice(0, position + 20)) {
           if (other.kind === 'command') copy.apply(other.command);
         }
@@ -140,7 +140,7 @@ test('a snapshot with many items is encoded in small chunks', () => {
 test('a large snapshot is decoded in pieces that end at line boundaries', () => {
   const kit = machineFixtures.find((each) => each.name === 'set')?.kit;
   assert.ok(kit !== undefined);
-  // A piece ends with the line that crosses or ends at the one-megabyte boundary.
+  // The snapshot is decoded one megabyte at a time, so test lines that end near or beyond that boundary.
   for (const lengths of [[700_000, 700_000, 1], [2 ** 20 - 2, 5], [2 ** 20 - 3, 5], [2 ** 21]]) {
     const elements = lengths.map((length, position) => `${position}${'ü'.repeat(length / 2)}`);
     const bytes = kit.snapshots.encode(elements);

@@ -34,7 +34,7 @@ test('LogsMachine assigns consecutive offsets per key, starting at 0', () => {
   assert.deepEqual(send(machine, 'a', 11), { kind: 'sent', offset: 1 });
 });
 
-test('a poll returns messages from the requested offset and omits keys without messages', () => {
+test('a LogsMachine poll returns messages from the requested offset and omits keys without messages', () => {
   const machine = new LogsMachine();
   for (const message of [10, 11, 12]) send(machine, 'a', message);
   send(machine, '__proto__', null);
@@ -56,7 +56,7 @@ test('committed offsets are tracked per key and never decrease', () => {
   ]);
 });
 
-test('a poll shares its message limit among the requested keys', () => {
+test('a LogsMachine poll divides its message limit among the requested keys', () => {
   const machine = new LogsMachine();
   for (let count = 0; count < 2 * maxPolledMessages; count++) send(machine, 'long', count);
   for (const message of [1, 2, 3]) send(machine, 'short', message);
@@ -66,7 +66,7 @@ test('a poll shares its message limit among the requested keys', () => {
   assert.deepEqual(long?.messages.slice(0, 3), [0, 1, 2]);
 });
 
-test('a poll is limited in size, but returns at least one message', () => {
+test('a LogsMachine poll is limited in size, but returns at least one message', () => {
   const machine = new LogsMachine();
   const third = 'x'.repeat(maxPolledLength / 3);
   for (let count = 0; count < 4; count++) send(machine, 'a', third);
@@ -77,7 +77,7 @@ test('a poll is limited in size, but returns at least one message', () => {
   assert.equal(poll(machine, ['b', 1])[0]?.messages.length, 1);
 });
 
-test('the cost of a poll grows with the sum of keys and messages, not their product', async () => {
+test('a LogsMachine poll takes time proportional to keys plus messages, not keys times messages', async () => {
   const machine = new LogsMachine();
   for (let count = 0; count < maxPolledMessages; count++) send(machine, 'a', count);
   const ended = Array.from({ length: 200_000 }, (_, count): KeyOffset => [`ended ${count}`, 0]);

@@ -1,4 +1,4 @@
-/** Random operations for each state machine, drawn from numbers in [0, 1). */
+/** Generators of random commands and queries for each built-in state machine. */
 
 import { counterKit } from '../../src/machine/counter.ts';
 import { echoKit } from '../../src/machine/echo.ts';
@@ -35,7 +35,7 @@ function fixture<C, Q, R, S, M extends StateMachine<C, Q, R, S>>(
 
 const randomInteger = (random: Random, below: number): number => Math.floor(random() * below);
 
-/** Unusual JSON values. Inexact numbers are excluded, because the simulator's copies cannot hold them. */
+/** Edge-case JSON values. Numbers beyond double precision are excluded, because the simulator cannot clone them. */
 const oddValues = ['null', '"é\\n\\u2028"', '[]', '{"__proto__":1}', '1.5', '-7', '"1"'];
 
 function value(random: Random): Json {

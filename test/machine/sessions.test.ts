@@ -17,7 +17,7 @@ class CountingSum extends Sum {
   }
 }
 
-/** Every other command takes several steps. */
+/** A state machine that applies every second command asynchronously. */
 class SteppingSum extends CountingSum {
   applyInSteps(command: number): number | Promise<number> {
     const result = this.apply(command);
@@ -90,7 +90,7 @@ test('a cached result is dropped only when the session owner no longer waits for
   assert.equal(machine.sum.applied, 4);
 });
 
-test('a skipped sequence number is rejected once firstOpen has passed it', () => {
+test('a session rejects an unused sequence number that is below its low-water mark (firstOpen)', () => {
   const machine = new Sums();
   const session = machine.open('n1');
   machine.add(session, 5, 5);
@@ -164,7 +164,7 @@ test('exceeding maxResultBytes drops the oldest results across all sessions', ()
   assert.deepEqual(machine.add(a, 3), applied(5));
 });
 
-test('evicting a session frees its share of maxResultBytes', () => {
+test("an evicted session's cached results no longer count towards maxResultBytes", () => {
   const machine = new Sums({ maxResultBytes: 300, maxSessions: 1 });
   const a = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(a, sequence);

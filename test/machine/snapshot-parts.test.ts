@@ -31,7 +31,7 @@ class Journal implements StateMachine<Uint8Array, null, number, Uint8Array> {
 }
 
 class JournalInParts extends Journal {
-  /** As a generator, it reads the state only when the first chunk is requested. */
+  /** Yields the snapshot in chunks. Being a generator, it reads the state only when the first chunk is requested. */
   *snapshotParts(): Iterable<Uint8Array> {
     const { bytes } = this;
     for (let at = 0; at < bytes.length; at += 5) yield bytes.subarray(at, at + 5);

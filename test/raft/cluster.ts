@@ -40,7 +40,7 @@ export interface NodeOptions {
   readonly settings?: Settings;
   readonly seed?: number;
   readonly hardState?: { readonly term: number; readonly votedFor?: string };
-  /** The log's terms, from index 1 on. */
+  /** The term of each initial log entry, starting at index 1. */
   readonly log?: readonly number[];
   readonly instantDisk?: boolean;
   readonly learners?: readonly string[];
@@ -67,7 +67,7 @@ export class TestNode {
   /** The durable state, which survives a crash. */
   readonly durable: Disk;
   readonly #driver: Driver<Command>;
-  /** All effects since the last `take`, in order; `send`s of gated messages appear when synced. */
+  /** All effects since the last `take`, in order. Messages that wait for a write appear once that write is synced. */
   readonly effects: Effect<Command>[] = [];
   /** Messages that have left this node and are not delivered. */
   readonly outgoing: Message<Command>[] = [];
@@ -94,7 +94,7 @@ export class TestNode {
       disk: this.durable,
       step: (input) => this.raft.step(input),
       drain: () => this.raft.drain(),
-      // An instant disk syncs when all effects of a drain are executed.
+      // With an instant disk, writes become durable as soon as all effects of the drain have been executed.
       isInstant: (work) => work === 'readSnapshot' || (work === 'takeSnapshot' && this.instantDisk),
       send: (message) => {
         this.effects.push({ kind: 'send', message });
@@ -138,7 +138,7 @@ export class TestNode {
     for (let i = 0; i < count; i++) this.step({ kind: 'tick' });
   }
 
-  /** Ticks until the node starts a campaign of some kind. */
+  /** Ticks until the node starts a pre-vote or an election. */
   timeOut(): void {
     const { max } = this.settings.electionTimeoutTicks;
     for (let i = 0; i < max && this.role !== 'preCandidate' && this.role !== 'candidate'; i++) {
@@ -212,7 +212,7 @@ export class TestNode {
     return snapshot === null ? [] : JSON.parse(new TextDecoder().decode(snapshot.data));
   }
 
-  /** The disk completes its oldest writes. */
+  /** Makes the oldest pending disk writes durable. */
   sync(count: number = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < count && this.durable.pending.length > 0; i++) this.#driver.sync();
     this.drain();
@@ -230,12 +230,12 @@ export class TestNode {
     return this.raft.status().commitIndex;
   }
 
-  /** The log's terms, from index 1 on. */
+  /** The term of each log entry, starting at index 1. */
   get log(): number[] {
     return this.raft.save().log.entries.map((entry) => entry.term);
   }
 
-  /** The effects since the last call, of one kind. Clears all. */
+  /** Returns the effects of one kind since the last call, and clears the recorded effects of all kinds. */
   take<K extends Effect<Command>['kind']>(kind: K): Extract<Effect<Command>, { kind: K }>[] {
     const all = this.effects.splice(0);
     return all.filter((effect): effect is Extract<Effect<Command>, { kind: K }> => {
@@ -321,7 +321,7 @@ export class TestCluster {
     }
   }
 
-  /** Makes this node the leader: it times out first. */
+  /** Elects the given node by letting its election timeout expire first. */
   elect(id: string): TestNode {
     const node = this.node(id);
     node.timeOut();
@@ -374,7 +374,7 @@ export function winPreVote(node: TestNode): void {
   assert.equal(node.role, 'candidate');
 }
 
-/** The node times out, and the others, whose logs are like its own, vote for it. */
+/** Makes the node leader by expiring its election timeout and delivering votes from peers with identical logs. */
 export function winElection(node: TestNode): void {
   winPreVote(node);
   for (const voter of node.voters) {

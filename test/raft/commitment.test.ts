@@ -21,7 +21,7 @@ function accepted(from: string, term: number, matchIndex: number): AppendRespons
   });
 }
 
-/** n1 as leader of `term`, with this log before its no-op, elected by the other voters. */
+/** Returns n1 as the elected leader of `term`. `log` gives the terms of the entries before its initial no-op. */
 function leaderWith(log: readonly number[], term: number, voters = five): TestNode {
   const leader = new TestNode('n1', voters, { hardState: { term: term - 1 }, log });
   winElection(leader);
@@ -59,12 +59,12 @@ test('entries from older terms are committed only together with a current-term e
 });
 
 test('Figure 8: an older-term entry on a majority is not committed, because it can be overwritten', () => {
-  // (c): S1 was leader of term 2, and again of term 4. Its entry (2, 2) is on S1, S2, S3.
+  // Figure 8 (c): S1 led term 2 and now leads term 4. Its entry at index 2, term 2 is on S1, S2 and S3.
   const s1 = leaderWith([1, 2], 4);
   s1.receive(accepted('n2', 4, 2));
   s1.receive(accepted('n3', 4, 2));
   assert.equal(s1.commitIndex, 0);
-  // (d): S5, whose log ends with term 3, is elected and overwrites the entry at S2.
+  // Figure 8 (d): S5, whose log ends in term 3, is elected and overwrites index 2 on S2.
   const s2 = new TestNode('n2', five, { hardState: { term: 4 }, log: [1, 2] });
   s2.receive(
     message<VoteRequest>('n5', 'n2', {
@@ -87,7 +87,7 @@ test('Figure 8: an older-term entry on a majority is not committed, because it c
     }),
   );
   assert.deepEqual(s2.log, [1, 3]);
-  // (e): had S1 replicated an entry of term 4 to a majority, S5 could not have won.
+  // Figure 8 (e): if S1 had replicated a term 4 entry to a majority, S5 could not have won.
   s1.receive(accepted('n2', 4, 3));
   s1.receive(accepted('n3', 4, 3));
   assert.equal(s1.commitIndex, 3);
@@ -146,7 +146,7 @@ test('a leader with a stalled disk bounds its memory use and transfers leadershi
   assert.equal(next.applied.at(-1)?.command, 'b');
 });
 
-test('a new leader may overwrite uncommitted entries of a higher term than its last entry (5.4.1)', () => {
+test("a new leader overwrites a follower's uncommitted entry even if its term is above the leader's last log term", () => {
   // n3 has an entry of term 2 that nobody else has; n1 wins term 3 without it.
   const n1 = new TestNode('n1', three, { hardState: { term: 2 }, log: [1] });
   const n2 = new TestNode('n2', three, { hardState: { term: 2 }, log: [1] });

@@ -14,7 +14,7 @@ import { TestCluster, TestNode, testSettings } from './cluster.ts';
 
 const three = ['n1', 'n2', 'n3'];
 
-test('step only changes memory, and drain returns each effect once', () => {
+test('Raft.step only updates in-memory state, and Raft.drain returns each resulting effect once', () => {
   const node = new TestNode('n1', three);
   for (let i = 0; i < testSettings.electionTimeoutTicks.max; i++) node.raft.step({ kind: 'tick' });
   assert.notEqual(node.raft.drain().length, 0);
@@ -68,7 +68,7 @@ function* inputs(seed: number, count: number): Generator<Input<string>> {
   }
 }
 
-/** Runs a lone voter, which goes through all roles, and records what comes out. */
+/** Feeds the inputs to a single-node cluster, which passes through every role, and returns its effects. */
 function run(raft: Raft<string>, given: Iterable<Input<string>>): Effect<string>[] {
   const out: Effect<string>[] = [];
   for (const input of given) {

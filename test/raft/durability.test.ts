@@ -105,10 +105,10 @@ test('a single write contains the new term and vote, the truncation and the entr
   assert.equal(write?.messages.length, 2, 'and the messages that wait for it');
 });
 
-test('a write that completes after its entries were replaced does not make the new entries durable', () => {
+test('a late disk write of overwritten entries does not mark their replacements as durable', () => {
   const node = slowFollower([1], 5);
   node.receive(append(5, [1, 1], [5, 5, 5]));
-  // Before the disk is done, the leader of term 6 replaces them.
+  // Before the write completes, the leader of term 6 overwrites those entries.
   node.receive(append(6, [1, 1], [6, 6, 6], 'n3'));
   node.sync(1);
   assert.equal(node.raft.status().durableIndex, 1, 'entries 2 to 4 of term 6 are not on disk');

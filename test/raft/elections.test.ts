@@ -245,7 +245,7 @@ test("a candidate's own vote counts only once it is durable", () => {
   assert.equal(node.role, 'leader');
 });
 
-test('a node votes only for the first candidate of a term, and grants its retries too (5.2)', () => {
+test("a node votes for only one candidate per term, and grants that candidate's repeated requests (5.2)", () => {
   const node = new TestNode('n1', three);
   node.receive(voteRequest('n2', 'n1', 1, [0, 0]));
   node.receive(voteRequest('n3', 'n1', 1, [5, 1]));
@@ -318,7 +318,7 @@ test('a pre-candidate adopts the higher term in a pre-vote rejection', () => {
   assert.equal(response.granted, false);
   behind.receive(response);
   assert.equal(behind.term, 7);
-  // Now it asks about term 8, and with its better log it wins.
+  // The node now requests pre-votes for term 8, and wins because its log is more up to date.
   behind.timeOut();
   const [again] = behind.takeSent('preVoteRequest');
   assert.ok(again);
@@ -421,7 +421,7 @@ test('a follower with a live leader ignores vote requests and does not adopt the
   assert.equal(follower.take('drop').at(-1)?.reason, 'leaderIsAlive');
   follower.receive(preVoteRequest('n3', 'n2', 2, [1, 1]));
   assert.equal(follower.takeSent('preVoteResponse')[0]?.granted, false);
-  // After the minimum election timeout without leader contact, it may vote again.
+  // After the minimum election timeout without leader contact, the follower grants votes again.
   follower.tick(testSettings.electionTimeoutTicks.min);
   follower.outgoing.length = 0;
   follower.receive(preVoteRequest('n3', 'n2', 2, [1, 1]));
@@ -468,7 +468,7 @@ test('a node partitioned from only the leader does not disrupt the cluster', () 
 });
 
 test('a node that bridges a partition stops supporting a leader without a quorum', () => {
-  // n1 and n2 on one side, n4 and n5 on the other, n3 sees all; then n1 loses n3.
+  // Partition {n1, n2} from {n4, n5}, with n3 connected to both sides. Then cut the link between n1 and n3.
   const cluster = TestCluster.of(five);
   cluster.elect('n1');
   for (const left of ['n1', 'n2']) {

@@ -5,7 +5,7 @@ import { TestCluster, TestNode, testSettings } from './cluster.ts';
 
 const three = ['n1', 'n2', 'n3'];
 
-test('explain lists the voters that lack an uncommitted index, and the quorum size', () => {
+test('Raft.explain lists the voters that lack an uncommitted entry, and the quorum size', () => {
   const world = TestCluster.of(three);
   const leader = world.elect('n1');
   world.isolate('n2');
@@ -26,7 +26,7 @@ test('explain lists the voters that lack an uncommitted index, and the quorum si
   assert.match(leader.raft.explain(asLogIndex(9)), /index 9 is not in the log/);
 });
 
-test('explain reports that an older-term entry is waiting for a current-term entry (5.4.2)', () => {
+test('Raft.explain reports that an older-term entry is waiting for a current-term entry (5.4.2)', () => {
   const world = TestCluster.of(three, { log: [1, 1], hardState: { term: 1 } });
   const leader = world.node('n1');
   leader.timeOut();
@@ -34,7 +34,7 @@ test('explain reports that an older-term entry is waiting for a current-term ent
   assert.match(leader.raft.explain(asLogIndex(2)), /from a term before 2.*index 3, the first/);
 });
 
-test('explain lists the votes that a campaigning node is missing', () => {
+test('Raft.explain lists the votes that a campaigning node is missing', () => {
   const node = new TestNode('n1', three);
   node.timeOut();
   assert.match(node.raft.explain(), /has 1 of the 2 pre-votes it needs, from n1; not from n2 n3/);
@@ -42,7 +42,7 @@ test('explain lists the votes that a campaigning node is missing', () => {
   assert.match(learner.raft.explain(), /not a voter: it never campaigns/);
 });
 
-test('explain reports which follower is stalled and why', () => {
+test('Raft.explain reports which follower is stalled and why', () => {
   const settings = { ...testSettings, maxInflightAppends: 1 };
   const world = TestCluster.of(three, { settings });
   const leader = world.elect('n1');
@@ -55,7 +55,7 @@ test('explain reports which follower is stalled and why', () => {
   assert.match(leader.raft.explain(undefined, 7), /unreachable for 70 ms/);
 });
 
-test('explain reports what blocks a membership change or a leadership transfer', () => {
+test('Raft.explain reports what blocks a membership change or a leadership transfer', () => {
   const world = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
   const leader = world.elect('n1');
   world.isolate('n4');
@@ -70,7 +70,7 @@ test('explain reports what blocks a membership change or a leadership transfer',
   );
 });
 
-test('explain reports only the halt reason for a halted node', () => {
+test('Raft.explain reports only the halt reason for a halted node', () => {
   const node = new TestNode('n1', three);
   node.step({ kind: 'storageFailed', reason: 'no space left' });
   assert.equal(node.raft.explain(), 'n1 has stopped permanently: no space left');

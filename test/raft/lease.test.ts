@@ -28,7 +28,7 @@ function readByLease(node: TestNode, id: number): boolean {
   return node.effects.some((it) => it.kind === 'readReady' && it.requestId === requestId);
 }
 
-test('while its lease lasts a leader serves reads without a message', () => {
+test('a leader with a valid lease serves reads without contacting its followers', () => {
   const { leader } = leading();
   leader.outgoing.length = 0;
   assert.equal(readByLease(leader, 900), true);
@@ -71,8 +71,8 @@ for (const min of [10, 14, 30]) {
     const { roundStarts, progress } = leader.raft.view.role as Leader;
     const answered = Math.max(...progress.map(({ ackedRound }) => ackedRound));
     const start = roundStarts.findLast(({ round }) => round <= answered)?.ticks ?? 0;
-    // Worst case: the last lease read arrived at the end of its tick, and the voter counted two ticks that took almost
-    // no time.
+    // Assume worst-case tick rounding: the last lease read arrived at the very end of the leader's tick, and the
+    // voter's election timeout was two ticks short.
     const longestLease = leader.raft.view.ticks - start;
     const shortestBond = voter.raft.view.ticks - heardTicks - 2;
     assert.ok(longestLease <= (7 / 8) * shortestBond, `${longestLease} of ${shortestBond}`);
@@ -106,7 +106,7 @@ function voteRequest(term: number): VoteRequest {
   });
 }
 
-test('with leases, a voter withholds its vote after leader contact, even in a later term', () => {
+test('with leases, a node refuses to vote shortly after hearing from a leader, even if its term has advanced', () => {
   const { cluster } = leading();
   const voter = cluster.node('n2');
   // The voter learns of a later term from a message other than a vote request.

@@ -127,7 +127,7 @@ test('a new leader completes a change whose joint membership is already committe
   assert.equal(membershipOf(leader), 'n2 n3 |  | ');
 });
 
-test('a node still campaigns if only it has the entry that removes it (dissertation 4.2.2)', () => {
+test('a removed node still campaigns if no other node has the entry that removes it (dissertation 4.2.2)', () => {
   const world = new TestCluster(['n1', 'n2'].map((id) => new TestNode(id, ['n1'])));
   const old = world.elect('n1');
   old.changeMembership(['n2']);

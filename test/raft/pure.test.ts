@@ -161,7 +161,8 @@ test('log backtracking never skips past the last matching entry (all small pairs
         assert.ok(next < prev, `${leader} / ${follower}: no progress at ${prev}`);
         prev = next;
       }
-      // Coincidentally equal terms count as a match, so assert only that the search does not go too far back.
+      // The logs may also match by coincidence after their shared prefix, so assert only that backtracking does not go
+      // too far.
       assert.ok(prev >= common || termAt(followerLog, prev) === termAt(leaderLog, prev));
     }
   }

@@ -1,4 +1,4 @@
-/** src/raft/README.md names each file of the core, and only code that exists. */
+/** Checks that src/raft/README.md links to every file of the Raft core, and mentions only identifiers that exist. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -29,7 +29,7 @@ function heartbeatAnswer(from: string, round: number, matchIndex = 1): Heartbeat
   });
 }
 
-test('a read is ready after one heartbeat round, at the commit index as of its arrival (6.4)', () => {
+test('a read uses the commit index at its arrival as its read index, and is ready after one heartbeat round (6.4)', () => {
   const { cluster, leader } = leading();
   leader.propose('a');
   cluster.settle();
@@ -134,14 +134,14 @@ test('drain returns the apply effect for a read index before its readReady effec
   assert.deepEqual(kinds, ['apply', 'readReady']);
 });
 
-test('a read is confirmed by the voters that are added while it waits', () => {
+test('voters added while a read is pending take part in confirming that read', () => {
   const settings = { ...testSettings, quietTicks: 15 };
   const nodes = ['n1', 'n2'].map((id) => new TestNode(id, ['n1'], { settings, learners: ['n2'] }));
   const cluster = new TestCluster(nodes);
   const leader = cluster.elect('n1');
   cluster.run(1);
   leader.take('readReady');
-  // Both arrive before the core is drained.
+  // The read and the membership change both arrive before the core is drained.
   const requestId = asRequestId(1000);
   leader.raft.step({ kind: 'read', requestId, consistency: 'linearizable' });
   leader.changeMembership(['n1', 'n2']);
@@ -194,7 +194,7 @@ test('a pending read is rejected when the leader steps down, and is never served
 
 test('a leader that was deposed without knowing it cannot confirm a read', () => {
   const { cluster, leader } = leading(five);
-  // n1 and n2 on one side, the rest elects n3 and commits a write.
+  // Partition n1 and n2 from the other nodes, which elect n3 and commit a write.
   for (const left of ['n1', 'n2']) {
     for (const right of ['n3', 'n4', 'n5']) {
       cluster.cut(left, right);

@@ -1,4 +1,4 @@
-/** Defects that were found in this core. Each test describes one, and fails if it returns. */
+/** Regression tests for bugs found in the Raft core. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -88,9 +88,9 @@ test('duplicates and reordered appends delete nothing', () => {
   assert.deepEqual(node.log, [1, 5, 5, 5]);
 });
 
-test("a follower's commit index never passes the prefix verified against the leader (5.3)", () => {
+test("a follower commits only up to the last entry known to match the leader's log (5.3)", () => {
   const node = follower([1, 1, 2, 2]);
-  // The tail (2, 2) may be a leftover: an empty append at 2 verifies up to 2 only.
+  // The two trailing term 2 entries may be stale. An empty append at index 2 proves a match only up to index 2.
   answerTo(node, append({ prev: [2, 1], commit: 4 }));
   assert.equal(node.commitIndex, 2);
   answerTo(node, append({ prev: [2, 1], terms: [5], commit: 3 }));
@@ -99,7 +99,7 @@ test("a follower's commit index never passes the prefix verified against the lea
   assert.equal(node.commitIndex, 3, 'it never moves back');
 });
 
-test('a heartbeat commits only entries that were verified against the current leader', () => {
+test("a heartbeat commits only entries known to match the current leader's log", () => {
   const node = follower([1, 1, 2]);
   const heartbeat = {
     kind: 'heartbeatRequest',
@@ -118,11 +118,10 @@ test('a heartbeat commits only entries that were verified against the current le
   assert.equal(node.takeSent('heartbeatResponse').at(-1)?.matchIndex, 2);
 });
 
-test("a follower's verified index is reset when the leader changes", () => {
+test("a follower does not assume that entries matching the old leader's log also match the new leader's", () => {
   const node = follower([1]);
   node.receive(append({ term: 5, prev: [1, 1], terms: [5, 5] }));
-  // The leader of term 6 has other entries there, and they are committed. Its heartbeat overtakes
-  // its append.
+  // The leader of term 6 has committed different entries at those indices. Its heartbeat arrives before its append.
   node.receive({
     kind: 'heartbeatRequest',
     from: asNodeId('n3'),

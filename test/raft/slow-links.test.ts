@@ -144,7 +144,7 @@ test('a snapshot chunk in transit on a slow link is not retransmitted', () => {
   assert.deepEqual(parts, ['from 0']);
 });
 
-test('a probe omits large entries, so retransmitting it does not duplicate them', () => {
+test('a probe append omits large entries, so that repeated probes do not send them twice', () => {
   const { world, leader, follower, sent, run } = setUp();
   world.isolate('n2');
   leader.propose('small');
@@ -195,7 +195,7 @@ for (const fate of ['late', 'lost'] as const) {
     let crossedBytes = 0;
     for (let tick = 0; tick < 12 * timeout; tick++) {
       leader.tick();
-      // Heartbeats overtake the parts.
+      // Heartbeats overtake the snapshot chunks.
       for (const message of leader.outgoing.splice(0)) {
         if (message.kind === 'snapshotRequest') bulk.push(message);
         else world.node(message.to).receive(message);

@@ -12,7 +12,7 @@ const settings = {
 };
 const { max } = settings.electionTimeoutTicks;
 
-/** n3 was cut off while the others went on and compacted their logs. */
+/** Returns a cluster in which n3 was partitioned while the other nodes committed entries and compacted their logs. */
 function leftBehind(): { world: TestCluster; leader: TestNode; behind: TestNode } {
   const world = TestCluster.of(three, { settings });
   const leader = world.elect('n1');
@@ -44,7 +44,7 @@ test('reaching snapshotBytes triggers a snapshot, even with few entries', () => 
   assert.equal(leader.raft.status().snapshotIndex, 3);
 });
 
-test('a requested snapshot is taken as soon as it would cover a new entry', () => {
+test('a manually requested snapshot is taken once an entry after the previous snapshot is applied', () => {
   const leader = TestCluster.of(['n1'], { settings }).elect('n1');
   const taken = (): number => leader.raft.status().snapshotIndex;
   leader.step({ kind: 'snapshotWanted' });
@@ -109,7 +109,7 @@ test('a snapshot transfer restarts from the beginning after the follower crashes
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
-test('snapshotKnown skips a byte range only if it directly follows the last written chunk', () => {
+test('a follower skips snapshot bytes that it already has only if they directly follow the last written chunk', () => {
   const { world, behind } = leftBehind();
   const receiving = () => behind.raft.save().snapshots.receiving;
   for (let i = 0; i < 40 && receiving() === null; i++) {
@@ -199,7 +199,7 @@ test('a chunk read from an old snapshot is not sent as part of a newer snapshot'
   assert.equal(leader.take('drop').at(-1)?.reason, 'stale');
 });
 
-test('only an urgent snapshot replaces one that is being sent', () => {
+test('while a snapshot is being sent to a follower, a new snapshot request is deferred unless it is urgent', () => {
   const { world, leader, behind } = leftBehind();
   for (let i = 0; i < 40 && behind.raft.save().snapshots.receiving === null; i++) {
     for (const node of world.nodes) node.tick();

@@ -44,7 +44,7 @@ function append(from: string, term: number, terms: readonly number[]): AppendReq
   });
 }
 
-test("a received snapshot is restored only when its own write is durable, not an older snapshot's", () => {
+test("a received snapshot is not restored when only an older snapshot's write has become durable", () => {
   const node = new TestNode('n3', three, { instantDisk: false });
   node.receive(wholeSnapshot(3));
   node.receive(wholeSnapshot(6));

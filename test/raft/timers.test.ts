@@ -94,10 +94,10 @@ for (const meanMs of [20, 50, 100]) {
   });
 }
 
-/** The election timeout on which an idle leader settles on the fastest network. */
+/** The election timeout to which an idle leader converges on a network with negligible latency. */
 const idleTicks = defaultSettings.electionTimeoutTicks.min + 11;
 
-test("on a fast network, the election timeout just covers an idle leader's heartbeat interval", () => {
+test("on a fast network, the election timeout is only slightly above an idle leader's heartbeat interval", () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   for (const node of network.nodes) {
@@ -119,7 +119,7 @@ test("followers adopt the leader's measured election timeout as it rises and fal
   }
 });
 
-test('after its election timeout drops, a leader polls quiet followers before it steps down', () => {
+test('when its election timeout shrinks, a leader sends heartbeats to silent followers instead of stepping down', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const [leader] = network.leaders;
@@ -150,11 +150,11 @@ test("a process stall raises the leader's election timeout, which decays within 
     network.run(100);
   };
   holdUp(20);
-  // A 16-tick interval, plus twice the stall estimate. A first stall raises the estimate by half its length.
+  // Expect the 16-tick keep-alive interval plus twice the stall estimate, which is half the length of a first stall.
   for (const ticks of timeouts()) assert.ok(ticks > 30 && ticks <= 36, `${ticks}`);
   for (let time = 0; time < 10; time++) holdUp(20);
   for (const ticks of timeouts()) assert.ok(ticks > 48 && ticks <= 56, `${ticks}`);
-  // A long pause does not imply a slow process, so it counts as at most 28 ticks.
+  // A single long pause does not imply a slow process, so the measured stall is capped at 28 ticks.
   for (let time = 0; time < 10; time++) holdUp(5000);
   for (const ticks of timeouts()) assert.ok(ticks > 62 && ticks <= 72, `${ticks}`);
   network.run(minutes);
@@ -174,7 +174,7 @@ test('process stalls do not raise an election timeout configured to one second',
   assert.equal(leader.raft.status().electionTicks, 100);
 });
 
-test("a new leader's first message carries an election timeout that allows for its earlier stalls", () => {
+test('a new leader immediately announces an election timeout that covers its recent process stalls', () => {
   const node = new TestNode('n1', ['n1', 'n2'], { settings: defaultSettings });
   for (let time = 0; time < 5; time++) node.step({ kind: 'tick', lateTicks: 20 });
   winPreVote(node);
@@ -221,7 +221,7 @@ test('an unreachable follower is sent no more messages than a responsive one', (
   assert.ok(count > 0 && count <= healthy, `${count} messages, and ${healthy} before`);
 });
 
-test('a core loaded from an older saved state without the campaigns field still campaigns', () => {
+test('a core loaded from an older saved state without the "campaigns" counter can still start elections', () => {
   const {
     campaigns: _,
     unansweredPreVotes: _count,
@@ -242,7 +242,7 @@ test('settingsForSize keeps the heartbeat rate constant in large clusters', () =
   }
 });
 
-test('on a busy machine, a spurious election timeout raises the timeout for minutes', () => {
+test('on a busy host, a spurious election timeout raises the timeout for minutes', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const [leader] = network.leaders;

@@ -23,7 +23,7 @@ function metaAt(index: number): SnapshotMeta {
   return { index: asLogIndex(index), term: asTerm(1), membership };
 }
 
-/** An applier of a key-value machine that has `keys` keys. */
+/** Creates an `Applier` for a key-value state machine that holds `keys` keys. */
 function withKeys(
   keys: number,
   wantsSnapshot: (index: number) => boolean = () => true,
@@ -136,7 +136,7 @@ test('a long-running command yields to the event loop, and later commands wait f
   assert.deepEqual(seen, rest);
 });
 
-test('Applier reports an unreadable snapshot only when its queued restore runs', async () => {
+test('Applier reports a snapshot read error only after the work queued before the restore has finished', async () => {
   let end = (): void => {};
   const machine: SteppingMachine<string, string, string, Uint8Array> = {
     applyInSteps: () =>

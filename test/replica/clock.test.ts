@@ -1,10 +1,10 @@
-/** The real clock. */
+/** Tests for `realClock`. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { realClock } from '../../src/replica/index.ts';
 
-/** The times of `count` periodic calls, given timers that always fire late and callbacks that take time. */
+/** Returns the times of `count` calls by `realClock.every`, with timers that fire late and callbacks that take time. */
 function calls(
   { mock }: TestContext,
   count: number,

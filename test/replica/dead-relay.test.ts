@@ -4,7 +4,7 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId } from '../../src/raft/index.ts';
 import { RelayingTransport } from '../../src/replica/relaying/relaying-transport.ts';
 
-test('a high-latency node drops a route through a dead relay, even if link probes never complete for it', () => {
+test('a node stops routing through a crashed relay even if its latency is too high to finish a link probe', () => {
   const [far, leader, dead] = [asNodeId('far'), asNodeId('leader'), asNodeId('dead')];
   const hops: string[] = [];
   const transport = new RelayingTransport<never, string>({

@@ -111,7 +111,7 @@ test('a leader does not append a retried command that is still pending', async (
   const { leader, follower } = leaderAndFollower(world);
   const [other] = followersOf(world).filter((member) => member !== follower);
   proposed.length = 0;
-  // The leader is heard, but cannot commit.
+  // The followers still receive the leader's messages, but the leader cannot commit.
   world.lose = ({ kind, from }) => kind === 'appendRequest' && from === leader.id;
   const outcome = watch(follower.replica.submit(add(5), 5000));
   await world.clock.advance(1000);
@@ -131,7 +131,7 @@ test('a command is applied once when its leader is deposed and re-elected', asyn
   const outcome = watch(leader.replica.submit(add(5), 9000));
   await world.clock.advance(800);
   assert.equal(leaderOf(world), undefined);
-  // Nobody else can be elected.
+  // Prevent any other node from being elected.
   world.lose = ({ kind, from }) => kind === 'preVoteRequest' && from !== leader.id;
   await world.clock.advance(2000);
   assert.equal(leaderOf(world), leader);
@@ -157,7 +157,7 @@ test("a command's result is recovered even if a snapshot replaced its log entry"
   await expectTotal(world, 6005);
 });
 
-test('a command waits for a session, and fails definitely if none opens before its deadline', async () => {
+test('a command is rejected without effect if no client session opens before its deadline', async () => {
   const world = await start(3);
   world.lose = ({ kind }) => kind === 'forwardRequest';
   await world.clock.advance(1500);
@@ -180,7 +180,7 @@ test('after session expiry, a node opens a new session and retries commands that
   await expectTotal(world, total);
 });
 
-test('a possibly applied command ends as unknown if its session expires', async () => {
+test('a command has an unknown outcome if its session expires after it may have been applied', async () => {
   const world = await withLeader(3, { limits: { maxSessions: 1 } });
   const { leader, follower } = leaderAndFollower(world);
   assert.equal(resultOf(await submit(world, follower, add(1), 100)), 1, 'it has the session');
@@ -194,7 +194,7 @@ test('a possibly applied command ends as unknown if its session expires', async 
   await expectTotal(world, 3);
 });
 
-test('a command whose cached result was evicted ends as unknown and is not applied again', async () => {
+test('a retried command whose cached result was evicted has an unknown outcome and is not applied again', async () => {
   const world = await withLeader(3, { limits: { maxResults: 2 } });
   const { follower } = leaderAndFollower(world);
   world.lose = isAnswer;
@@ -265,7 +265,7 @@ const digit = (position: number): number => 8 ** position;
 
 const commandsPerWorld = 16;
 
-test('under network faults, a command is applied once if done, never if refused, at most once if unknown', async () => {
+test('under network faults, a "done" command was applied once, a "refused" one never, an "unknown" one at most once', async () => {
   let [done, refused, unknown, retried] = [0, 0, 0, 0];
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
@@ -340,14 +340,14 @@ function isCommand(
   return command.kind === 'command' && command.sequence === sequence;
 }
 
-test('a command fails definitely only if every attempt was rejected, and is otherwise unknown', async () => {
+test('a command is reported as refused only if all of its attempts were rejected, and otherwise as unknown', async () => {
   const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   follower.refuse = (request) => isCommand(request, 1);
   const first = await follower.submit(add(1), 1000);
   const second = await follower.submit(add(1), 1000);
   await follower.clock.advance(100);
-  // From now on both commands are rejected, but the first attempt of the second one remains unanswered.
+  // From now on the leader rejects retries of both commands. The second command's first attempt stays unanswered.
   follower.refuse = () => true;
   await follower.clock.advance(920);
   assert.ok(follower.forwarded.filter(({ id }) => id === follower.forwarded[2]?.id).length > 1);
@@ -356,7 +356,7 @@ test('a command fails definitely only if every attempt was rejected, and is othe
   follower.stop();
 });
 
-test('a command with too many attempts to track ends as unknown, even if the last ones are rejected', async () => {
+test('a command has an unknown outcome if it had too many unanswered retries to track, even if later ones are rejected', async () => {
   const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   const outcome = await follower.submit(add(1), 30_000);
@@ -392,13 +392,13 @@ test('retries back off while a former leader keeps rejecting a command', async (
   const outcome = await follower.submit({ kind: 'command', command: 1 }, 2000);
   await follower.clock.advance(2100);
   assert.equal(outcome()?.kind, 'refused');
-  // One openSession, five attempts until the delay reaches the election timeout, then one every 300 ms.
+  // Expect one openSession, five retries until the backoff reaches the election timeout, and then one every 300 ms.
   const { length } = follower.forwarded;
   assert.ok(length >= 8 && length <= 13, `${length} attempts`);
   follower.stop();
 });
 
-test('an overloaded rejection fails a command only if no earlier attempt may have taken effect', async () => {
+test('a command is refused as overloaded only if none of its earlier attempts may have taken effect', async () => {
   const overloaded = { kind: 'refused', reason: 'overloaded' } as const;
   const follower = await ScriptedFollower.start(1);
   await follower.open(7);
@@ -416,7 +416,7 @@ test('an overloaded rejection fails a command only if no earlier attempt may hav
   follower.stop();
 });
 
-test('a forwarded command carries the lowest sequence number that its node still awaits', async () => {
+test('a forwarded command carries the lowest sequence number for which its sender awaits a result', async () => {
   const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   for (const command of [1, 2, 3]) await follower.submit(add(command), 5000);

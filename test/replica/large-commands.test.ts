@@ -30,7 +30,7 @@ interface Cluster {
   readonly followers: readonly CountNode[];
 }
 
-/** Three nodes that count commands, each of which can send `bytesPerMs`. */
+/** Starts three nodes whose state machine counts commands. Each node's bandwidth is `bytesPerMs`. */
 async function startCounts(bytesPerMs: number): Promise<Cluster> {
   const clock = new VirtualClock();
   const network = new ThrottledNetwork(bytesPerMs);
@@ -154,7 +154,7 @@ test('a large command is retransmitted only if a status poll shows that the lead
   follower.stop();
 });
 
-test('a large command that times out in the send queue fails definitely', async () => {
+test('a large command that times out in the send queue is reported as refused', async () => {
   for (const isStopped of [true, false]) {
     const follower = await ScriptedFollower.start(1, new VirtualClock(), 1_500_000);
     await follower.open(7);
@@ -196,7 +196,7 @@ test('a large command that the leader rejects is not retransmitted on every tick
   follower.stop();
 });
 
-test('a leader responds to a status poll only if it does not have the command', async () => {
+test('a leader answers a status poll for a forwarded command immediately only if it does not have the command', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ kind }) => kind === 'appendRequest';
@@ -237,7 +237,7 @@ test('a status poll does not return "unknown" while the command\'s response may 
   assert.equal(answers(), 1);
 });
 
-/** Evicts every result immediately, as happens to very large results. */
+/** Options that evict every cached result immediately, as happens to very large results. */
 const forgetful = { isLargeResult: (total: number) => total > 100, limits: { maxResultBytes: 0 } };
 
 for (const [size, bytes] of [
@@ -268,7 +268,7 @@ for (const [size, bytes] of [
   });
 }
 
-test('a command whose sequence number was evicted before it took effect is retried', async () => {
+test('an unapplied command is retried if result eviction has invalidated its sequence number', async () => {
   const world = await withLeader(3, forgetful);
   const { leader, follower } = leaderAndFollower(world);
   const late: SumMessage[] = [];
@@ -276,7 +276,7 @@ test('a command whose sequence number was evicted before it took effect is retri
   const outcome = watch(follower.replica.submit(add(5), 60_000));
   await world.clock.advance(5);
   world.lose = () => false;
-  // Evicting this result raises the session's floor above all earlier sequence numbers.
+  // Evicting this cached result makes the session reject all lower sequence numbers.
   assert.equal(resultOf(await submit(world, follower, add(7), 20)), 7);
   const [first] = late;
   assert.ok(first !== undefined && late.length === 1);

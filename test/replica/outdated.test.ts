@@ -1,4 +1,4 @@
-/** A message is dropped only when a later one has all its information. */
+/** A queued outgoing message is dropped only if a later message makes it redundant. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,7 +13,7 @@ const is = (earlier: Fields, later: Fields): boolean =>
     { term: 1, ...later } as unknown as PeerMessage<unknown, unknown>,
   );
 
-test('a queued heartbeat, commit hint or read index request is superseded by a later one of its term', () => {
+test('a queued heartbeat, commit hint or read index request is superseded by a later one from the same term', () => {
   for (const kind of ['commitHint', 'heartbeatRequest', 'heartbeatResponse', 'readIndexRequest']) {
     assert.ok(is({ kind }, { kind }), kind);
     assert.ok(!is({ kind, term: 1 }, { kind, term: 2 }), `${kind} of another term`);
@@ -34,7 +34,7 @@ test('a queued response is not superseded by one with a different kind of result
   assert.ok(!is(index, none), 'reads that were let go are not refused');
 });
 
-test('queued entries, forwarded commands, their responses and votes are never superseded', () => {
+test('queued appends, votes, and forwarded commands and their responses are never dropped as redundant', () => {
   for (const kind of [
     'appendRequest',
     'forwardRequest',

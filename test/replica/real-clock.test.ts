@@ -6,7 +6,7 @@ import { realClock } from '../../src/replica/index.ts';
 test('realClock.every does not fire immediately for an interval beyond the Node.js timer limit', async () => {
   let calls = 0;
   const cancel = realClock.every(2 ** 32, () => calls++);
-  // An overflowing timer would be due after 1 ms, and so before this one.
+  // If the long interval overflowed, Node.js would fire it after 1 ms, before this wait ends.
   await setTimeout(5);
   cancel();
   assert.equal(calls, 0);

@@ -1,4 +1,4 @@
-/** Relaying transports on virtual time. */
+/** A simulated network of `RelayingTransport` nodes, running on virtual time. */
 
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
@@ -25,7 +25,7 @@ export class RelayNetwork {
   delayMs = 1;
   /** How long a node takes to answer a request. */
   answerMs = 0;
-  /** The answer timeout of each link, as a network would measure it. */
+  /** The response timeout that the simulated network reports for each link. */
   patienceMs = 0;
   /** The extra latency of each link, keyed by `from>to`. */
   readonly extraMs: Map<string, number> = new Map();

@@ -17,7 +17,7 @@ async function answers(network: RelayNetwork): Promise<number[]> {
 
 const all = (network: RelayNetwork): number[] => network.nodes.slice(1).map(() => 10);
 
-test('in a large cluster, a broken link adds one hop to its own messages and no other traffic', async () => {
+test('in a large cluster, routing around a broken link costs one extra hop per message and no other traffic', async () => {
   for (const size of [8, 25]) {
     const network = new RelayNetwork(size);
     await network.ask(0, 200);
@@ -25,7 +25,7 @@ test('in a large cluster, a broken link adds one hop to its own messages and no 
     await network.ask(0, 1200);
     assert.equal(network.surveyPackets, 0);
     assert.deepEqual(await answers(network), all(network));
-    // Each end may have checked the direct link once.
+    // Allow one extra packet per endpoint, for testing whether the direct link has recovered.
     assert.ok(network.packets <= 10 * (round(network) + 2) + 2, `${network.packets} packets`);
     assert.deepEqual(
       network.lost.filter(({ at }) => at === 'n0').map(({ peer }) => peer),
@@ -90,7 +90,7 @@ test('in a large cluster, a crashed node is reported unreachable until it respon
   assert.equal(reaches(), true);
 });
 
-test('slow responses cause no retransmissions, and soon stop triggering relaying', async () => {
+test('a slow peer causes no retransmissions, and its messages soon stop being relayed', async () => {
   const network = new RelayNetwork(9);
   await network.ask(0, 500);
   network.delayMs = 150;
@@ -101,7 +101,7 @@ test('slow responses cause no retransmissions, and soon stop triggering relaying
   assert.deepEqual(network.lost, []);
 });
 
-test('a broken direct link is tested with duplicate messages, but never with forwarded commands', async () => {
+test('a broken direct link is retested with copies of relayed messages, but never of forwarded commands', async () => {
   const network = new RelayNetwork(9);
   network.separate(0, 3);
   await network.ask(0, 1000);
@@ -132,7 +132,7 @@ test('a large cluster joins link probes started by an older version, but starts 
   assert.equal(network.surveyPackets, 0);
 });
 
-test('a cluster that shrinks to seven nodes clears suspicions and relay routes with a link probe', async () => {
+test('a cluster that shrinks to seven nodes starts a link probe to recheck suspected peers and relay routes', async () => {
   const network = new RelayNetwork(8);
   network.separate(0, 3);
   network.down.add(network.node(2));

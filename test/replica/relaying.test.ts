@@ -97,7 +97,7 @@ test('the relaying transport reroutes promptly when a ring of one-way links reve
   assert.deepEqual([network.answersOf(1), network.answersOf(2)], [20, 20]);
 });
 
-test('requests lost before a route change do not make the new route suspect', async () => {
+test('requests lost before a route change do not count as failures of the new route', async () => {
   const network = new RelayNetwork(4);
   await network.ask(0, 500);
   await network.clock.advance(5);
@@ -137,7 +137,7 @@ test('a crashed peer is reported unreachable without a probe storm, and is detec
   );
 });
 
-test('uniformly high latency does not cause peers to be suspected', async () => {
+test('uniformly high latency does not cause peers to be suspected of failure', async () => {
   const network = new RelayNetwork(3);
   network.delayMs = 100;
   await network.ask(0, 5000);
@@ -145,7 +145,7 @@ test('uniformly high latency does not cause peers to be suspected', async () => 
   assert.ok(network.packets <= 500 * 4);
 });
 
-test('a busy peer is suspected once or twice, after which its timeout has adapted', async () => {
+test('a busy peer is wrongly suspected of failure at most twice before its timeout adapts', async () => {
   const network = new RelayNetwork(3);
   await network.ask(0, 500);
   network.answerMs = 70;
@@ -156,7 +156,7 @@ test('a busy peer is suspected once or twice, after which its timeout has adapte
   assert.ok(network.answersOf(1) > 480, 'all the while it answers');
 });
 
-test('a suspected peer that responds is reachable again without another link probe', async () => {
+test('a peer suspected of failure is marked reachable when it responds, without another link probe', async () => {
   const network = new RelayNetwork(3);
   await network.ask(0, 500);
   const [from, to] = network.nodes as [NodeId, NodeId];
@@ -235,7 +235,7 @@ test('a link probe sends no updates to a peer that already knows all links', () 
   assert.equal(of0.isPeerUpToDate(n1), false, 'n1 does not know yet that it was heard');
   of1.merge(n0, of0.message());
   assert.equal(of1.isPeerUpToDate(n0), true);
-  // A restarted node must prove its link again, even though its peer knows all other links.
+  // A restarted node must still send a probe message to confirm its own link, even if its peer knows all other links.
   const restarted = new LinkProbe(n0, nodes);
   restarted.merge(n1, { number: 1, heard: { n0: [n1], n1: [] } });
   assert.equal(restarted.isPeerUpToDate(n1), false);
@@ -256,7 +256,7 @@ test('a link probe supports node IDs that are Object.prototype property names', 
   assert.deepEqual(Object.keys(of2.message().heard).sort(), [...nodes].sort());
 });
 
-test('a link busy with a large message is neither suspected nor bypassed', async () => {
+test('a link that is busy with a large message is not treated as broken or routed around', async () => {
   const network = new RelayNetwork(3);
   await network.ask(0, 500);
   await network.clock.advance(5);
@@ -278,7 +278,7 @@ test('a link busy with a large message is neither suspected nor bypassed', async
   network.send({ kind: 'appendRequest', from, to, text: 'straight' });
   await network.clock.advance(2);
   assert.equal(network.delivered.length, 2, 'question and answer take a link each');
-  // The grace period is bounded, because the link may really be broken.
+  // A large message postpones failure detection only for a limited time, because the link may really be broken.
   network.cut.add(heldUp);
   await network.ask(0, 1500);
   network.forget();
@@ -306,7 +306,7 @@ test('a restarted node learns the working links and joins the current link probe
   await network.ask(0, 200);
   network.cut.add('n0>n3');
   await network.ask(0, 100);
-  // Many probes run meanwhile. The new incarnation starts counting them from zero.
+  // Let many link probes run, so that the probe number is high. The restarted node starts again from zero.
   await network.clock.advance(20_000);
   network.restart(0);
   await network.ask(0, 1500);
@@ -320,7 +320,7 @@ test('a restarted node learns the working links and joins the current link probe
 });
 
 test('a stopped relaying transport sends nothing, even with timers pending', async () => {
-  // Stop it during a suspicion, during a probe, and while it is batching probe updates.
+  // Stop the transport at different moments: while a peer is suspected, during a probe, and while updates are batched.
   for (const ms of [200, 252, 254, 256, 700]) {
     const network = new RelayNetwork(3);
     network.cut.add('n1>n0');
@@ -362,7 +362,7 @@ test('a link that recovers after a long outage is used before the next scheduled
   assert.equal(network.packets, 10 * 4);
 });
 
-test('slow link probes back off until they no longer overlap', async () => {
+test('on a slow network, link probes back off until consecutive probes no longer overlap', async () => {
   const network = new RelayNetwork(7);
   await network.ask(0, 500);
   network.delayMs = 3000;
@@ -380,18 +380,18 @@ test('a node respects its probe message rate limit, however many probes its peer
     network.transports.get(network.node(0))?.receive(network.node(1), { kind: 'survey', word });
     await network.clock.advance(10);
   }
-  // The budget for ten seconds, a two-second burst, and the rest of one batch.
+  // The rate limit allows ten seconds' worth of probe messages, a two-second burst, and the remainder of one batch.
   assert.ok(network.surveyPackets <= 12 * 50 + 6, `${network.surveyPackets} packets`);
   assert.ok(network.surveyPackets >= 10 * 50, 'it still takes part');
 });
 
-test('backlogged packets do not each trigger a link probe', async () => {
+test('a burst of delayed packets does not trigger one link probe per packet', async () => {
   const network = new RelayNetwork(3);
   await network.ask(0, 500);
   network.down.add(network.node(2));
   await network.ask(0, 2000);
   network.forget();
-  // The packets of node 2 arrive, but its probe messages are far behind them.
+  // Node 2's regular packets arrive, but its probe messages are delayed much longer.
   const [to, , from] = network.nodes as [NodeId, NodeId, NodeId];
   for (let count = 0; count < 500; count++) {
     const payload = { kind: 'commitHint', from, to, text: 'late' } as const;

@@ -178,7 +178,7 @@ export function watch(
   return () => outcome;
 }
 
-/** The machine's answer, if there was one. */
+/** Returns the result of a successful operation, and otherwise undefined. */
 export function resultOf(outcome: Outcome<number> | undefined): number | undefined {
   return outcome?.kind === 'done' ? outcome.result : undefined;
 }

@@ -78,7 +78,7 @@ test('a request submitted without a leader waits for an election', async () => {
   assert.equal(outcome()?.kind, 'done');
 });
 
-test('a request fails definitely if no leader is elected before its deadline', async () => {
+test('a request is refused if no leader is elected before its deadline', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
@@ -88,7 +88,7 @@ test('a request fails definitely if no leader is elected before its deadline', a
   assert.deepEqual(late, { kind: 'refused', reason: 'noLeader' });
 });
 
-test('a command that the leader appended but cannot commit ends as unknown', async () => {
+test('a command that the leader appended but cannot commit times out with an unknown outcome', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
@@ -96,7 +96,7 @@ test('a command that the leader appended but cannot commit ends as unknown', asy
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'timedOut' });
 });
 
-test('a command that was forwarded and not answered ends as unknown', async () => {
+test('a forwarded command that gets no response times out with an unknown outcome', async () => {
   const world = await withLeader(3);
   const { follower } = leaderAndFollower(world);
   world.lose = ({ kind }) => kind === 'forwardResponse';
@@ -160,7 +160,7 @@ test('after the leader is cut off, the majority serves again within a second', a
   }
 });
 
-test('only definite rejections by the core are reported to clients as refused', () => {
+test('a rejection by the Raft core is reported as refused only if the request cannot have taken effect', () => {
   const refusals: readonly Refusal[] = [
     { kind: 'notLeader', definite: true, leader: null },
     { kind: 'superseded', definite: true },
@@ -290,7 +290,7 @@ test('an exception in the state machine halts its replica', async () => {
   assert.match(halts[0] ?? '', /cannot count that/);
 });
 
-test('an observer that throws prevents neither requests from settling nor the replica from stopping', async () => {
+test('requests still settle and the replica still stops if an observer throws', async () => {
   const world = await withLeader(1, {
     observer: () => ({
       onHalted() {

@@ -22,7 +22,7 @@ export class ScriptedFollower {
   readonly clock: VirtualClock;
   /** All requests that the replica has forwarded. */
   readonly forwarded: Forwarded[] = [];
-  /** The status polls that it sent instead of retransmitting. */
+  /** The status polls that the replica has sent instead of retransmitting large commands. */
   readonly questions: ForwardQuestion[] = [];
   /** Requests that satisfy this are rejected at once. */
   refuse: (request: Forwarded) => boolean = () => false;
@@ -32,7 +32,7 @@ export class ScriptedFollower {
     this.clock = clock;
   }
 
-  /** Starts an incarnation of the node, which receives messages from the leader from now on. */
+  /** Starts or restarts the replica, which then receives messages from the scripted leader. */
   static async start(
     seed: number,
     clock: VirtualClock = new VirtualClock(),
@@ -112,7 +112,7 @@ export class ScriptedFollower {
     this.#replica?.receive({ ...envelope, id, attempt, outcome });
   }
 
-  /** Advances time while reporting a slow transfer on the link to the leader. */
+  /** Advances time while reporting that a large message is in transit on the link to the leader. */
   async trickle(ms: number): Promise<void> {
     const stop = this.clock.every(50, () => this.#replica?.notePeerAlive(leader));
     await this.clock.advance(ms);

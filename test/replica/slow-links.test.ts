@@ -1,4 +1,4 @@
-/** Requests and paths on links that are slow, but work. */
+/** Tests request timeouts and routing on links that are slow but working. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,7 +13,7 @@ async function follower(): Promise<ScriptedFollower> {
   return node;
 }
 
-test('a command is not retried during a slow transfer, but is retried afterwards', async () => {
+test('a command is not retried until a large transfer on the link to the leader has finished', async () => {
   const node = await follower();
   await node.submit(add(1), 60_000);
   await node.trickle(10_000);
@@ -22,7 +22,7 @@ test('a command is not retried during a slow transfer, but is retried afterwards
   assert.ok(node.forwarded.length > 1);
 });
 
-test("a slow transfer extends a request's timeout, so that a late response is accepted", async () => {
+test("a large transfer in progress extends a request's timeout, so that a late response is accepted", async () => {
   const node = await follower();
   const outcome = await node.submit(add(1), 1000, 60_000);
   await node.trickle(20_000);
@@ -31,7 +31,7 @@ test("a slow transfer extends a request's timeout, so that a late response is ac
   assert.equal(node.forwarded[0]?.timeoutMs, 60_000, 'the leader keeps it as long');
 });
 
-test("a request's timeout is extended only up to limitMs, and only during a slow transfer", async () => {
+test("a request's timeout is extended only up to limitMs, and only while a large transfer is in progress", async () => {
   const node = await follower();
   const onQuietLink = await node.submit(add(1), 1000, 60_000);
   await node.clock.advance(1100);
@@ -83,7 +83,7 @@ test('without link measurements, the timeout for any node is the election timeou
   }
 });
 
-/** One response from n1 is late, and the direct link to it is slower than the route through n2. */
+/** Triggers a link probe by delaying a response from n1, whose direct link is slower than the route through n2. */
 async function probeHighLatencyLink(patienceMs: number): Promise<RelayNetwork> {
   const network = new RelayNetwork(3);
   network.patienceMs = patienceMs;
@@ -118,7 +118,7 @@ test('a broken link with a long timeout is still bypassed through a relay', asyn
   assert.equal(network.answersOf(1), 20);
 });
 
-test('a peer is not suspected while a large transfer is making progress', async () => {
+test('a peer is not suspected of failure while a large transfer is making progress', async () => {
   const network = new RelayNetwork(3);
   network.patienceMs = 100;
   network.answerMs = 5000;
@@ -158,7 +158,7 @@ test('relaying ends when the direct link recovers, even during a large transfer 
   assert.equal(await packetsOfExchange(network), 2);
 });
 
-test('a high-latency link stays in use if a link probe confirms it just after a large message', async () => {
+test('a high-latency direct link stays in use if a large message is sent on it during a link probe', async () => {
   const network = new RelayNetwork(3);
   network.patienceMs = 1200;
   network.extraMs.set('n0>n1', 300).set('n1>n0', 300);

@@ -1,4 +1,4 @@
-/** A follower whose machine is slower than its leader. */
+/** Tests a follower whose state machine applies entries more slowly than the leader's. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -64,7 +64,7 @@ test('a slow snapshot read delays the state machine but not the Raft core', asyn
   assert.equal(follower.machine.total, 61, 'the snapshot, and what came after it');
 });
 
-test('a queued restore succeeds even if a newer snapshot replaces its snapshot in the store', async () => {
+test('a pending snapshot restore succeeds even if the store replaces that snapshot with a newer one', async () => {
   const reading: (() => void)[] = [];
   const halts: string[] = [];
   const world = await withLeader(3, {

@@ -178,7 +178,7 @@ test('a node has at most one openSession request pending', async () => {
   assert.equal(new Set(openings.map((opening) => 'id' in opening && opening.id)).size, 1);
 });
 
-test('a possibly applied command keeps its expired session and sequence number on retries', async () => {
+test('a command that may have been applied is retried with its original session and sequence number after expiry', async () => {
   const follower = await ScriptedFollower.start(1);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
@@ -215,7 +215,7 @@ test('a re-elected leader does not append its pending command twice', async () =
   const outcome = watch(leader.replica.submit(add(5), 9000));
   await world.clock.advance(800);
   assert.equal(leader.replica.leader, null, 'it has lost its quorum');
-  // Nobody else can be elected.
+  // Prevent any other node from being elected.
   world.lose = ({ kind, from }) => kind === 'preVoteRequest' && from !== leader.id;
   await world.clock.advance(2000);
   assert.equal(resultOf(outcome()), 5);

@@ -1,7 +1,4 @@
-/**
- * A leader stays leader on a machine that delays its processes, and is replaced quickly on an
- * idle one.
- */
+/** Leadership stays stable on a host that stalls its processes, while failover stays fast on an idle host. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

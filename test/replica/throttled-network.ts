@@ -7,7 +7,7 @@ import type { Links, Network, NetworkPlace } from '../../src/transport/index.ts'
 
 export class ThrottledNetwork implements Network {
   readonly maxMessageBytes: number = 64 * 1024 * 1024;
-  /** The total sent, including lost messages. */
+  /** The total number of bytes sent, including lost messages. */
   bytes = 0;
   /** The nodes that are cut off. */
   readonly isolated: Set<string> = new Set<string>();

@@ -1,4 +1,4 @@
-/** When the timer fires, and which missed ticks are made up for after a process was paused. */
+/** Tests when the tick timer fires, and which missed ticks are replayed after a process pause. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ const follower = view('follower', false);
 const leader = view('leader', false);
 const leaseholder = view('leader', true);
 
-/** Ticks of 10 ms on a clock that a test moves, and the times for which the timer is set. */
+/** Creates `Ticks` with 10 ms ticks on a manual clock. `timers` records the due time of each timer that it sets. */
 function ticksAt(time: { nowMs: number }): { readonly ticks: Ticks; readonly timers: number[] } {
   const timers: number[] = [];
   const unused = (): never => assert.fail('only the time and a timer are asked for');
@@ -35,7 +35,7 @@ function ticksAt(time: { nowMs: number }): { readonly ticks: Ticks; readonly tim
 
 const never = Number.POSITIVE_INFINITY;
 
-test('the timer waits for the next tick that may have an effect, or for a deadline', () => {
+test('the tick timer sleeps until the next tick that may have an effect, or until a request deadline', () => {
   const time = { nowMs: 0 };
   const { ticks, timers } = ticksAt(time);
   ticks.wakeAfter(14, never);
@@ -92,12 +92,12 @@ test('a node without a lease skips ticks missed during a stall', () => {
     assert.equal(ticks.beforeInput(other).length, 0);
     assert.equal(ticks.atTimer(other).length, 1);
     ticks.wakeAfter(1, never);
-    // The skipped ticks are not replayed when it later becomes leader.
+    // The skipped ticks are not replayed when the node later becomes leader.
     assert.equal(ticks.beforeInput(leaseholder).length, 0);
   }
 });
 
-test('after a stall, a follower receives only the ticks before its timer was due, ahead of other inputs', () => {
+test('after a process stall, a follower handles queued inputs before the tick for which its timer was set', () => {
   const time = { nowMs: 0 };
   const { ticks } = ticksAt(time);
   ticks.wakeAfter(14, never);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { AppendRequest, RaftView } from '../../src/raft/index.ts';
 import { trimAppend } from '../../src/replica/trim-append.ts';
 
-/** The part of 8 new entries that a follower with 10 entries accepts, if `room` entries fit. */
+/** Offers 8 entries to a follower that has 10 and space for `room` more, and returns what `trimAppend` keeps. */
 function taken(room: number, { prevIndex = 10, verifiedIndex = 10 } = {}): number | string {
   const append = { kind: 'appendRequest', prevIndex, entries: Array(8).fill({}) };
   const core = { verifiedIndex, log: { baseIndex: 4, entries: Array(6).fill({}) } };

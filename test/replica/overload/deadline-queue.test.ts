@@ -1,4 +1,4 @@
-/** A server that takes 10 ms for each request, on virtual time. */
+/** Tests `DeadlineQueue` in front of a simulated server that takes 10 ms per request. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -54,7 +54,7 @@ function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
 const outcomesOf = (requests: readonly Request[]): unknown[] =>
   [...new Set(requests.map(({ outcome }) => outcome))].sort();
 
-test('DeadlineQueue serves all of a burst that takes 95 % of its timeout', async () => {
+test('DeadlineQueue serves an entire burst that needs 95 % of the request timeout to drain', async () => {
   const { clock, burst, flood } = setUp();
   const atOnce = burst(95, 1000);
   await clock.advance(1000);
@@ -64,7 +64,7 @@ test('DeadlineQueue serves all of a burst that takes 95 % of its timeout', async
 });
 
 for (const factor of [2, 6]) {
-  test(`at ${factor} times the capacity, goodput holds and the excess is rejected on arrival`, async () => {
+  test(`at ${factor} times its capacity, DeadlineQueue maintains goodput and rejects excess requests on arrival`, async () => {
     const { clock, flood } = setUp();
     const onset = await flood(factor, 3000);
     const steady = await flood(factor, 10_000);
@@ -120,7 +120,7 @@ test('during a stall, queued requests time out instead of being rejected as over
   for (const { tookMs = 0 } of requests) assert.ok(tookMs >= 1000 && tookMs <= 1010);
 });
 
-test('DeadlineQueue extends deadlines during slow transfers', async () => {
+test('DeadlineQueue extends deadlines while large messages are transferring slowly', async () => {
   const { clock, send } = setUp({ isStalled: true, slowUntilMs: 3000 });
   const requests = [2000, 5000].map((latestMs) => send(1000, { latestMs }));
   await clock.advance(5000);
@@ -130,7 +130,7 @@ test('DeadlineQueue extends deadlines during slow transfers', async () => {
   );
 });
 
-test('a round-robin turn serves only already queued requests, up to turnCost', () => {
+test("DeadlineQueue limits a client's round-robin turn to turnCost and to requests queued before the turn", () => {
   const queue = new DeadlineQueue<Queued>({ clock: new VirtualClock(), onDrop() {}, turnCost: 3 });
   const add = (client: string): void =>
     queue.add({ client, cost: 1, startMs: 0, deadlineMs: 1, latestMs: 1 });

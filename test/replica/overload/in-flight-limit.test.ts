@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InFlightLimit, type Sample } from '../../../src/replica/overload/in-flight-limit.ts';
 
-/** The limit after ten round trips that each used it fully. */
+/** Returns the in-flight limit after ten round trips at full load. */
 function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
   const inFlight = new InFlightLimit(32 * 1024);
   for (let round = 0; round < 10; round++) {

@@ -11,20 +11,26 @@ const { fileURLToPath } = process.getBuiltinModule('node:url');
 const vm = process.getBuiltinModule('node:vm');
 const { crc32 } = process.getBuiltinModule('node:zlib');
 
-/** The name includes the version and platform, so another Node.js finds no bytecode and compiles the source. */
+/**
+ * The path of a bundle's bytecode file. The name includes the Node.js version and the platform, so any other Node.js
+ * build finds no file and compiles the source instead.
+ */
 function bytecodeFile(bundle: URL): URL {
   return new URL(`${bundle}.${process.version}-${process.platform}-${process.arch}.bytecode`);
 }
 
-/** The file starts with a checksum, padded because V8 would copy bytecode that is not aligned. */
+/** The size of a bytecode file's header: a checksum, padded because V8 would copy bytecode that is not aligned. */
 const headerBytes = 8;
 
-/** V8 checks only lengths: it crashes on corrupt bytecode, and runs stale bytecode for an edited source. */
+/**
+ * Computes a checksum over a bundle's source and bytecode. V8 itself checks only their lengths, so it would crash on
+ * corrupt bytecode, and run stale bytecode after the source is edited.
+ */
 function checksum(source: Buffer, bytecode: Buffer): number {
   return crc32(bytecode, crc32(source));
 }
 
-/** Undefined if the file is missing, unreadable, corrupt or stale. */
+/** Reads a bundle's saved bytecode. Returns undefined if the file is missing, unreadable, corrupt or stale. */
 function readBytecode(bundle: URL, source: Buffer): Buffer | undefined {
   try {
     const file = readFileSync(bytecodeFile(bundle));
@@ -35,10 +41,11 @@ function readBytecode(bundle: URL, source: Buffer): Buffer | undefined {
   }
 }
 
-/** Uses the saved bytecode, if it is intact and V8 accepts it. */
+/** Compiles a bundle, reusing its saved bytecode if the bytecode is intact and V8 accepts it. */
 export function compileBundle(bundle: URL): Script {
   const source = readFileSync(bundle);
-  // Three globals are parameters, because Node.js defines them by getters, which V8 calls at each use.
+  // Buffer, performance and process are passed as parameters, because Node.js defines these globals as getters, which
+  // V8 would call on every use.
   const parameters = 'module, require, bundleUrl, Buffer, performance, process';
   return new vm.Script(`(function (${parameters}) {'use strict';${source}})`, {
     filename: fileURLToPath(bundle),
@@ -46,7 +53,7 @@ export function compileBundle(bundle: URL): Script {
   });
 }
 
-/** Returns the exports of a bundle that requires only modules of Node.js. */
+/** Runs a bundle and returns its exports. The bundle may require only built-in Node.js modules. */
 export function runBundle<Exports>(bundle: URL): Exports {
   const module = { exports: {} as Exports };
   const run = compileBundle(bundle).runInThisContext();

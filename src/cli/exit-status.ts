@@ -7,11 +7,11 @@ export const exitStatus = {
   unknown: 2,
   /** The command line, or a file that it names, is not valid. */
   usage: 254,
-  /** The run was interrupted: a node has ended, or this program has a bug. */
+  /** The command could not finish, because a node under test exited or because of a bug in this program. */
   crashed: 255,
 } as const;
 
-/** The exit statuses of `raftwright ctl doctor`, by its verdict. They are those of Nagios' plugins. */
+/** The exit status of `raftwright ctl doctor` for each verdict, following the convention of Nagios plugins. */
 export const doctorStatus = { well: 0, attention: 1, broken: 2, unknown: 3 } as const;
 
 /** The command line, or a file that it names, is not valid. The message says what and why. */

@@ -6,8 +6,8 @@ import { afterUnref } from '../common/timers.ts';
  * Tunes V8's garbage collector for a busy store member.
  *
  * - V8 allocates objects directly in the old generation if earlier objects from the same allocation site were
- *   long-lived (pretenuring). A node retains most commands, but no reads. So completed requests, and everything they
- *   reference, would stay until the next full collection. Without pretenuring, a read takes a third less CPU time.
+ *   long-lived (pretenuring). Most write commands are long-lived, but reads are not. With pretenuring, completed
+ *   requests would stay in memory until the next full collection. Disabling it cuts a read's CPU time by a third.
  * - V8 scavenges the young generation with several threads. On busy CPUs, the node then waits for the slowest thread.
  *   With one thread, its pauses are less than half as long.
  */
@@ -18,7 +18,7 @@ export function tuneGarbageCollector(): void {
 
 const mebibyte = 2 ** 20;
 
-/** With a memory budget of at least this size, V8's garbage is only a small part of the budget. */
+/** At or above this memory budget, uncollected garbage is a small part of the budget and needs no extra limits. */
 const largeBudgetBytes = 768 * mebibyte;
 
 /** Sets the garbage collector up for a store with this memory budget, in bytes. */
@@ -28,12 +28,13 @@ export function fitGarbageCollector(budgetBytes: number): void {
 }
 
 /**
- * V8 begins a full collection when the heap and new buffers have grown by a share of the heap. A store has a small heap
- * and many short-lived buffers, so that would happen several times a second. Each time, V8 also drops compiled code.
+ * Lets the heap grow by about `bytes` between full garbage collections. By default, V8 starts a full collection when
+ * the heap and new buffers have grown by a fraction of the heap size. A store member has a small heap and many
+ * short-lived buffers, so V8 would collect several times a second, discarding compiled code each time.
  */
 function letHeapGrowBy(bytes: number): void {
   const percent = Math.round((100 * bytes) / getHeapStatistics().used_heap_size);
-  // 0 selects V8's default, which lets a large heap grow by at least this much.
+  // For a large heap, pass 0 to select V8's default policy, which already allows at least `bytes` of growth.
   setFlagsFromString(`--heap-growing-percent=${percent < 50 ? 0 : Math.min(percent, 400)}`);
   afterUnref(1000, () => letHeapGrowBy(bytes));
 }
@@ -42,7 +43,7 @@ function letHeapGrowBy(bytes: number): void {
 const pollIntervalMs = 20;
 
 /**
- * Bounds two kinds of garbage, for which Node.js has no setting once it runs:
+ * Limits two sources of memory overhead that Node.js offers no run-time setting for:
  *
  * - The young generation grows to 32 MiB or more, unless V8 sees a limit on the process's own cgroup. It does
  *   not see `--memory-bytes` or a parent group. In a container of up to 512 MiB, it stays at 2 to 7 MiB by itself,

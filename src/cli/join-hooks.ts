@@ -1,6 +1,9 @@
 type Hook = (first: unknown, second: unknown, third: unknown) => void;
 
-/** Joins two plain objects of hooks. Unlike `joinObservers`, this also keeps those of the Maelstrom layer. */
+/**
+ * Merges two plain objects of callbacks, so that a callback defined in both calls both. Unlike `joinObservers`, this
+ * also keeps the Maelstrom-specific callbacks.
+ */
 export function joinHooks<Hooks extends object>(one: Hooks, other: Hooks): Hooks {
   const joined = new Map<string, Hook>(Object.entries(one));
   for (const [name, hook] of Object.entries(other) as [string, Hook][]) {

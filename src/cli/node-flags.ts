@@ -1,4 +1,4 @@
-/** The command line of a node: `raft-node`, and `lin-kv` for that machine only. */
+/** Parses the flags of the Maelstrom node executables: `raft-node` (any workload) and `lin-kv` (one workload). */
 
 import { randomInt } from 'node:crypto';
 import { version } from '../common/version.ts';
@@ -8,7 +8,7 @@ import { exitStatus, UsageError } from './exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from './flags.ts';
 import type { TraceConfig } from './node-trace.ts';
 
-/** The program that was called. For `lin-kv`, the name determines the machine. */
+/** The name of the executable. `lin-kv` always runs the lin-kv state machine; `raft-node` needs `--machine`. */
 export type NodeProgram = 'raft-node' | 'lin-kv';
 
 const names = workloads.map(({ name }) => name).sort();
@@ -35,11 +35,11 @@ const flagsHelp = `In a test, a node keeps term, vote, log and snapshots in the 
 recovers them when it is killed and restarted within a run. A later run removes them. A node that you
 start by hand keeps them in memory.
 
-      --data-dir DIR        keep them in DIR/NODE instead, fsync every write, and remove nothing.
+      --data-dir DIR        store the Raft state in DIR/NODE, fsync every write, and never delete it.
                             Under \`raftwright test\` and Maelstrom, it is DIR/RUN/NODE,
                             so that runs do not mix.
                             Also: the environment variable RAFTWRIGHT_DATA_DIR
-      --in-memory           keep them in memory only. Then a kill can lose acknowledged writes
+      --in-memory           keep the Raft state in memory only. A kill can lose acknowledged writes
       --lease-reads         let the leader answer reads under its lease, without asking the others.
                             Reads are linearizable only while the clock speeds of all nodes differ
                             by less than an eighth. Set it on all nodes or on none
@@ -77,14 +77,14 @@ start by hand keeps them in memory.
 
 export interface NodeFlags {
   readonly workload: AnyWorkload;
-  /** The directory for data; null if none is named. */
+  /** The data directory, or null if none was specified. */
   readonly dataDir: string | null;
   readonly isInMemory: boolean;
   readonly leaseReads: boolean;
   readonly metricsPort: number | null;
-  /** The directory for samples, or `off`. Null: the default. */
+  /** The directory to write metric samples to, `off` to write none, or null for the default. */
   readonly metricsSamples: string | null;
-  /** The directory for the file_sd target of Prometheus; null: none is written. */
+  /** The directory to write this node's Prometheus `file_sd` target file to, or null to write none. */
   readonly metricsTargets: string | null;
   /** The request timeout, or null for the default. */
   readonly requestTimeoutMs: number | null;

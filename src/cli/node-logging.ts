@@ -1,4 +1,4 @@
-/** The log of a Maelstrom node. */
+/** Diagnostic logging for a Maelstrom node. */
 
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import type { WorkloadObserver } from '../maelstrom/observer.ts';

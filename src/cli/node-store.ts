@@ -31,12 +31,12 @@ export async function openStore(
   return { store: fileStoreIn(path, node, workload, observer), mayHaveData: true };
 }
 
-/** The directory for a node's data: `base`, then the run if there is one, then the node's ID. */
+/** Returns a node's data directory: `base/run/node`, or `base/node` if the test run ID is empty. */
 export function dataDirectory(base: string, run: string, node: string): string {
   return join(base, fileName(run), fileName(node));
 }
 
-/** The store in a node's directory. It syncs every write. */
+/** Creates a file-backed log store in the directory `path`. The store fsyncs every write. */
 export function fileStoreIn<Command>(
   path: string,
   node: MaelstromNode,

@@ -12,15 +12,15 @@ import { joinHooks } from './join-hooks.ts';
 
 /** What a node's trace contains, and where it is written. */
 export interface TraceConfig {
-  /** All nodes of a cluster have the same path: see traceFile. */
+  /** The value of `--trace`, which is the same on all nodes. `traceFile` derives each node's file name from it. */
   readonly path: string;
   readonly level: TraceLevel;
 }
 
 /**
- * The file of this node. All nodes of Maelstrom have the same command line and directory, so the
- * node's name is added before the extension: `trace.jsonl` becomes `trace.n1.jsonl`, and `traces/`
- * becomes `traces/n1.jsonl`.
+ * Returns the path of a node's trace file. Maelstrom starts all nodes with the same command line and working directory,
+ * so the node ID is inserted before the extension: `trace.jsonl` becomes `trace.n1.jsonl`, and `traces/` becomes
+ * `traces/n1.jsonl`.
  */
 export function traceFile(path: string, node: string): string {
   const name = fileName(node);
@@ -29,14 +29,14 @@ export function traceFile(path: string, node: string): string {
   return `${path.slice(0, path.length - extension.length)}.${name}${extension}`;
 }
 
-/** Adds a trace to `observer`. Failures to write it are logged. */
+/** Extends `observer` to write a trace file. Write failures are logged. */
 export function withTrace<Machine>(
   node: MaelstromNode,
   config: TraceConfig,
   observer: WorkloadObserver<Machine>,
   run: string,
 ): WorkloadObserver<Machine> {
-  // Opened only once the node knows its name.
+  // The trace file is opened lazily, because its name depends on the node ID, which arrives in `init`.
   let trace: NodeTrace | null | undefined;
   const opened = (): NodeTrace | null => {
     if (trace === undefined) trace = open(node, config, run);
@@ -46,7 +46,7 @@ export function withTrace<Machine>(
     onLoaded: (core, beginning) => opened()?.onLoaded(core, beginning),
     onHalted: (reason, during) => opened()?.onHalted(reason, during),
   };
-  // If only roles are traced, no function is called for each step.
+  // At trace level `roles`, omit the per-step callbacks to avoid their overhead.
   const tracing: Observer =
     config.level === 'roles'
       ? { ...always, onRoleChange: (change) => opened()?.onRoleChange(change) }

@@ -1,9 +1,9 @@
 /**
  * Notifies systemd that a member is ready, for units with `Type=notify`. (sd_notify(3))
  *
- * The message is a datagram to a unix socket, and Node.js cannot create such a socket. Nor can a child send it: by
- * default systemd only accepts the main process, and the kernel reports the process that writes. So a child connects a
- * socket and passes it to this process, which writes to it.
+ * The notification must be sent over a Unix datagram socket, which Node.js cannot create. A child process cannot send
+ * the notification either, because by default systemd accepts it only from the service's main process. So a helper
+ * process connects the socket and passes the file descriptor to this process, which then writes the notification.
  */
 
 import { execFile, spawn } from 'node:child_process';
@@ -15,8 +15,9 @@ import type { Log } from '../store/server/log/logger.ts';
 import type { Problems } from '../store/server/log/problems.ts';
 
 /*
- * Each script sends the socket, with its inode as the message, over the IPC channel at descriptor 3, and waits for the
- * end of its input. Node.js has no class for this socket, but keeps its descriptor while the channel is open.
+ * Each helper script below connects a socket to systemd, sends its file descriptor and inode number over the IPC
+ * channel (fd 3), and waits for stdin to close. Node.js cannot wrap the socket in an object, but keeps the received
+ * descriptor open as long as the IPC channel is open.
  */
 
 const python = String.raw`
@@ -28,7 +29,10 @@ channel = socket.socket(fileno=3)
 channel.sendmsg([b'%d\n' % os.fstat(s.fileno()).st_ino], [rights])
 sys.stdin.read()`;
 
-/** Perl has no `sendmsg`, so this packs the structures of 64-bit Linux. The argument is the system call's number. */
+/**
+ * The helper script in Perl. Perl has no `sendmsg`, so the script packs the 64-bit Linux structs and makes the system
+ * call directly. Its argument is the system call number.
+ */
 const perl = String.raw`
 use Socket qw(:DEFAULT SOCK_NONBLOCK);
 socket(my $s, AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0) or die "$!\n";
@@ -45,14 +49,17 @@ const sendmsg = sendmsgNumbers[process.arch];
 
 type Command = readonly [program: string, ...args: string[]];
 
-/** Debian and Ubuntu always have Perl. Red Hat systems have Python, though on version 8 it is not in PATH. */
+/**
+ * The helper commands to try, in order. Debian and Ubuntu always have Perl. Red Hat systems have Python, though on RHEL
+ * 8 it is not in PATH.
+ */
 const socketHelpers: readonly Command[] = [
   ['python3', '-IS', '-c', python],
   ['/usr/libexec/platform-python', '-IS', '-c', python],
   ...(sendmsg === undefined ? [] : [['perl', '-e', perl, sendmsg] as const]),
 ];
 
-/** How long a child may run, in milliseconds. */
+/** The timeout for a helper process, in milliseconds. */
 const timeout = 60_000;
 
 /** Sends `READY=1` if `NOTIFY_SOCKET` is set. A failure is reported to `problems`. */
@@ -73,7 +80,7 @@ export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log):
     if (await works(helper[0], sendWith(helper))) return notified();
   const tool = 'systemd-notify';
   const isSent = await works(tool, promisify(execFile)(tool, ['--ready'], { timeout }));
-  // Only root may send on behalf of another process.
+  // systemd-notify can send the notification on behalf of this process only when it runs as root.
   if (isSent && process.getuid?.() === 0) return notified();
   if (isSent)
     failures.push(`${tool}: sent the message, but systemd accepts it only with NotifyAccess=all`);
@@ -88,7 +95,7 @@ export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log):
 const lastLine = (text: string): string => text.trim().split('\n').at(-1) ?? '';
 
 async function sendWith([program, ...args]: Command): Promise<void> {
-  // The option `timeout` would keep this process alive until it expires, if the program is missing.
+  // Avoid the `timeout` option of `spawn`: if the program is missing, its timer would keep this process alive.
   const signal = AbortSignal.timeout(timeout);
   const child = spawn(program, args, { stdio: ['pipe', 'ignore', 'pipe', 'ipc'], signal });
   let stderr = '';
@@ -113,7 +120,7 @@ async function writeTo(file: string, text: string): Promise<void> {
   for (const name of await readdir('/proc/self/fd')) {
     const path = `/proc/self/fd/${name}`;
     if ((await readlink(path).catch(() => null)) !== file) continue;
-    // Check and write in one turn: when the child ends, another file may get the descriptor.
+    // Recheck and write synchronously, because the descriptor number may be reused once the helper process exits.
     if (readlinkSync(path) === file) return void writeSync(Number(name), text);
   }
   throw new Error('no socket was received from the helper process');

@@ -7,14 +7,14 @@ import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import type { Log } from '../store/server/log/logger.ts';
 import type { Problems } from '../store/server/log/problems.ts';
 
-/** How often to check the output of the log, in milliseconds. */
+/** How often to check whether log lines can be written, in milliseconds. */
 const pollIntervalMs = 1000;
 
 /** Lets the process continue when its terminal hangs up. `nohup` does not suffice, because Node.js resets signals. */
 export function surviveHangUp(log: Log): void {
   process.on('SIGHUP', () => log('info', 'received signal; continuing', { signal: 'SIGHUP' }));
   const terminals = [0, 1, 2].filter((fd) => isatty(fd));
-  // At its exit, Node.js resets its terminals, and aborts if one has hung up.
+  // On exit, Node.js restores the terminal settings, and aborts if a terminal has hung up. Close such terminals first.
   process.on('exit', () => {
     for (const fd of terminals) if (!isatty(fd)) closeSync(fd);
   });

@@ -1,6 +1,6 @@
 import { escapeControlsInLines } from '../common/escape-controls.ts';
 
-/** Writes text and a newline to stdout. The text may quote nodes and files. */
+/** Prints a line to stdout. Control characters are escaped, because the text may come from a node or a file. */
 export function print(text: string): void {
   process.stdout.write(`${escapeControlsInLines(text)}\n`);
 }

@@ -11,7 +11,7 @@ export interface Terminal {
   write(text: string): unknown;
 }
 
-/** One line that is written again whenever it changes. It writes nothing unless the output is a terminal. */
+/** A progress line that is redrawn in place. It prints nothing unless the output is a terminal. */
 export class ProgressLine {
   readonly #output: Terminal;
   #step = '';
@@ -22,7 +22,7 @@ export class ProgressLine {
     this.#output = output;
   }
 
-  /** @param total 0 if it is not known */
+  /** Shows the current step and its percentage. Pass 0 as `total` if the amount of work is unknown. */
   show(step: string, done: number, total: number): void {
     const percent = total > 0 ? Math.min(100, Math.floor((100 * done) / total)) : -1;
     if (step === this.#step && percent === this.#percent) return;
@@ -52,7 +52,7 @@ export async function withProgress<Result>(
   work: (onProgress: OnProgress, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const line = new ProgressLine(process.stderr);
-  // The terminal may be closed meanwhile.
+  // Ignore write errors, because the terminal may be closed while the task runs.
   process.stderr.on('error', () => {});
   const controller = new AbortController();
   let received: NodeJS.Signals | null = null;

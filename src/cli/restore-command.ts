@@ -93,7 +93,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
       (kind) => error instanceof kind,
     );
     if (!isFileSystemError && !isKnown) throw error;
-    // Unwrap disk failures, because their advice is meant for a running member.
+    // Report the underlying disk error, because the advice in an `EngineFault` applies only to a running member.
     const isDiskError = error instanceof EngineFault && error.problem === 'failed';
     const cause = isDiskError ? (error.cause ?? error) : error;
     const text =
@@ -169,7 +169,10 @@ function nextRevision(from: number, bump: number | null): string {
   return '. The first start raises the revision';
 }
 
-/** A warning about this machine's clock. Empty if the clock seems right, or does not matter. */
+/**
+ * Returns a warning if the system clock is behind and will determine the new cluster's first revision. Otherwise
+ * returns an empty string.
+ */
 function clockWarning(
   source: string,
   { from, bumpRevision, choice }: NonNullable<DryRunReport['outcome']>,
@@ -195,11 +198,11 @@ interface SplitArguments {
   readonly source: string;
   /** This command's own flags. */
   readonly own: ReadonlyMap<string, string>;
-  /** The flags for the member. */
+  /** The remaining flags, which are parsed like those of `raftwright serve`. */
   readonly others: readonly string[];
 }
 
-/** The file comes first or last. */
+/** Splits the arguments into the backup path (the first or last argument), restore flags and member flags. */
 function splitArguments(args: readonly string[]): SplitArguments {
   const isFlag = (arg: string): boolean => /^-./s.test(arg);
   const isFirst = args[0] !== undefined && !isFlag(args[0]);

@@ -143,12 +143,12 @@ async function run(flags: MemberFlags, given: RawFlags, output: LogOutput): Prom
   if (running === null) return 1;
   surviveSystemErrors(running, (reason) => {
     log('fatal', 'the member has stopped', { reason });
-    // Flush synchronously, because the process must not keep running while this line is written.
+    // Flush the log synchronously, so that the failed member does no more work before the process exits.
     output.flushNow();
     process.exit(1);
   });
   watchLogOutput(running, output);
-  // Most startup code runs only once, and is not worth optimizing.
+  // Enable early JIT optimization only after startup, because most startup code runs just once.
   void running.ready.then(compileEarly);
   void running.ready.then(() => notifySystemd(running.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {

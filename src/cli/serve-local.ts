@@ -10,7 +10,7 @@ import { isSecure, socketAddressOf } from '../store/server/config/urls.ts';
 import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import { lineOf } from '../store/server/log/logger.ts';
 
-/** The flags that differ between the members, or that concern this process. The members get all others. */
+/** Matches the flags that are not passed on to the members, because they are per-member or process-wide settings. */
 const unsharedFlags =
   /^(?:name|local|log-outputs?|enable-log-rotation|log-rotation-.*|initial-(?:cluster|adv.*)|discovery.*|(?:data|wal)-dir|.*-urls)$/;
 

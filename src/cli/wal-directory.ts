@@ -23,7 +23,7 @@ export interface DirectoryExamination extends WithTables {
   readonly harmless: readonly Damage[];
   /** Whether the directory belongs to a member of the store. */
   readonly isStoreMember: boolean;
-  /** The size of the cluster. Null if the node cannot rejoin, or if no file records the size. */
+  /** The number of cluster members. Null if this kind of node does not support rejoining, or no file records it. */
   readonly memberCount: number | null;
 }
 
@@ -68,7 +68,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
     await tryRead(harmless, async () => readManifest(tables, await tables.list()));
   }
   for (const finding of pointerDamage(path).map((damage) => findingOf(damage, path))) {
-    // If the pointer to the log is damaged, the log only seems to be missing.
+    // If the file that records the WAL directory is corrupt, the log only appears to be missing. Report just that file.
     if (finding.file === logPointer) findings.splice(0, findings.length, finding);
     else harmless.push(finding);
   }
@@ -84,6 +84,9 @@ function findingOf({ where, what }: FileDamage, directory: string): Damage {
   return { problem: 'damaged', file: relative(directory, file), offset, what };
 }
 
-/** `startNode` names a cluster after its initial members. Its state machine may also keep files in a `state` folder. */
+/**
+ * Whether a data directory belongs to a library node (`startNode`) rather than a store member. Both may have a `state`
+ * folder, so this checks the cluster name, which `startNode` builds from the names of the initial members.
+ */
 const isLibraryNode = (identity: Identity | null): boolean =>
   identity === null || identity.cluster.includes(' ') || identity.cluster === identity.node;

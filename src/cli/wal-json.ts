@@ -7,7 +7,7 @@ import type { OpaqueCommand } from '../persistence/opaque-command.ts';
 import type { DirectoryExamination } from './wal-directory.ts';
 import { entriesOf, placeText, printable } from './wal-text.ts';
 
-/** The store, then each segment, then each snapshot. */
+/** Returns JSON lines: a summary of the log store, then one line per segment, then one per snapshot. */
 export function examinationJson(
   examination: DirectoryExamination,
   directory: string,

@@ -99,7 +99,7 @@ export function adviceLines(
   ];
 }
 
-/** Advice for the files that a node can recover without a repair. */
+/** Recovery advice, by file name, for corrupt files that a node can recreate without `wal repair`. */
 const localRemedies = new Map([
   [
     stateFile,
@@ -116,7 +116,7 @@ const localRemedies = new Map([
   ],
 ]);
 
-/** Advice on how to continue without this directory. */
+/** Advice on recovering from other members or from a backup, instead of repairing the corrupt data directory. */
 function safeRecoveryLines({ memberCount, isStoreMember }: DirectoryExamination): string[] {
   if (memberCount === 1) {
     return [
@@ -162,7 +162,7 @@ export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
   ];
 }
 
-/** Lists the copies of changed files, for analysis or to undo the repair. */
+/** Lists the backup copies of the files that a repair changed. They allow an operator to analyze or undo the repair. */
 export function keptLines(kept: readonly QuarantinedFile[]): string[] {
   if (kept.length === 0) return [];
   return [`The original files are kept as: ${listText(kept.map(({ aside }) => aside))}`];
@@ -189,7 +189,7 @@ function purposeOf(kind: RepairStep['kind'], loss: Loss | null): string {
   }
 }
 
-/** Describes what is lost permanently. */
+/** Describes the log entries and the vote that a repair would permanently lose. */
 export function lossLines(repairSteps: readonly RepairStep[]): string[] {
   const losses = repairSteps.flatMap(({ loss }) => loss ?? []);
   if (losses.length === 0) return ['The repair loses no entries and no vote.'];

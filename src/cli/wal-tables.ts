@@ -15,7 +15,7 @@ export interface WithTables extends Examination {
   readonly tables: readonly CheckedTable[];
 }
 
-/** Adds the SSTables and any corruption in them to the examination, if the log store is readable. */
+/** Verifies the SSTables of the latest snapshot and adds the results to `examination`, if the log is readable. */
 export async function withTables(examination: Examination, disk: Disk): Promise<WithTables> {
   const reference = examination.replay?.snapshot ?? null;
   const none = { ...examination, tables: [] };
@@ -26,7 +26,7 @@ export async function withTables(examination: Examination, disk: Disk): Promise<
     bytes: reference.bytes,
     read: (offset, maxBytes) => reader.read(offset, maxBytes),
   });
-  // The state machines of other programs keep their files elsewhere.
+  // Check SSTables only in a store member's directory. Other state machines keep their files elsewhere.
   const isHere = (await disk.list()).some(
     (name) => name === stateDirectory || name === membersFile,
   );

@@ -57,7 +57,7 @@ export function summaryLines(examination: Examination): string[] {
   ];
 }
 
-/** The range of entries at the end of the readable log. */
+/** The first and last entry index after replaying the readable part of the log, or null if there are no entries. */
 export function entriesOf({
   replay,
 }: Examination): { readonly first: number; readonly last: number } | null {

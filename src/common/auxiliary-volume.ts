@@ -19,10 +19,10 @@ export interface AuxiliaryVolumeOptions {
   readonly deviceOf: (path: string) => Promise<number>;
 }
 
-/** The device of a path is checked again after this time, because a volume may be mounted later. In milliseconds. */
+/** How long a path's device ID is cached, in milliseconds. The ID changes if a volume is mounted there later. */
 const deviceCacheMs = 10_000;
 
-/** A file that does not exist yet will be on the device of its directory. */
+/** Returns the ID of the device that holds `path`, or its nearest ancestor if `path` does not exist yet. */
 async function deviceOf(path: string): Promise<number> {
   const found = await stat(path).catch(() => null);
   return found?.dev ?? (dirname(path) === path ? 0 : deviceOf(dirname(path)));
@@ -34,7 +34,7 @@ const laneOf = (name: string | number): Lane =>
 export class AuxiliaryVolume {
   readonly path: string;
   readonly #options: AuxiliaryVolumeOptions;
-  /** Paths on the same device share a lane. A path has a lane of its own until its device is known. */
+  /** The background I/O queue for this path. Paths on the same device share a queue once their device is known. */
   #lane: Lane;
   #locating: Promise<void> | null = null;
   #locatedMs = Number.NEGATIVE_INFINITY;
@@ -66,7 +66,11 @@ export class AuxiliaryVolume {
     return budget.run(this.#lane, work);
   }
 
-  /** Like `run`, with a deadline, after which queued work is not started. @throws Hanging */
+  /**
+   * Queues file system work with a deadline. Work still queued at the deadline is not started.
+   *
+   * @throws Hanging
+   */
   call<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.withDeadline(() =>
       this.run(() => (this.#overdueCalls > 0 ? Promise.reject(this.timeoutError()) : work())),

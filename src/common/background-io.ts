@@ -1,6 +1,6 @@
 /**
  * Limits the thread pool usage of background I/O: backups, log files, certificates, DNS lookups, password hashing and
- * the scrub.
+ * the scrub (the periodic verification of stored files).
  *
  * Node.js has one pool of four threads for a process and all its workers, and the Raft log writes through it. A call
  * that hangs keeps its thread, and cannot be cancelled. The pool size is fixed at first use, before this code is
@@ -20,7 +20,7 @@ import { systemTimers, type Timers } from './system-timers.ts';
 
 export interface Lane {
   readonly slots: readonly number[];
-  /** Calls with the same id run one at a time. An unsigned integer of 32 bits; 0 for no such limit. */
+  /** A uint32 that identifies the lane (queue). Calls with the same ID run one at a time, unless the ID is 0. */
   readonly id: number;
 }
 
@@ -29,8 +29,9 @@ export const shortTaskLane: Lane = { slots: [2, 1, 0], id: 0 };
 export const volumeLane = (id: number): Lane => ({ slots: [0, 1], id });
 
 /**
- * Allocates the shared state. Each slot has a cell, which is 0 if the slot is free, and otherwise holds the thread in
- * the upper 32 bits and the lane ID in the lower. Two more cells follow: see `cell`.
+ * Allocates the shared memory that tracks the three thread pool slots. Each slot has a 64-bit cell, which is 0 if the
+ * slot is free. Otherwise the upper 32 bits identify the owning thread, and the lower 32 bits hold the lane ID. The
+ * last two cells are named in `cell`.
  */
 export const newCells = (): BigUint64Array => new BigUint64Array(new SharedArrayBuffer(5 * 8));
 const cell = { hasWorkers: 3, lastWaiter: 4 } as const;
@@ -39,7 +40,7 @@ const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
 /** How often a thread checks whether another one has freed a slot, in milliseconds. */
 const pollMs = 2;
 
-/** One JavaScript thread's view of the shared slots. */
+/** Schedules one JavaScript thread's background I/O on the thread pool slots that all threads share. */
 export class BackgroundIo {
   readonly #timers: Timers;
   readonly #cells: BigUint64Array;
@@ -49,7 +50,7 @@ export class BackgroundIo {
   #cancelPoll = (): void => {};
   #isYielding = false;
 
-  /** @param cells the same for all threads of a process */
+  /** @param cells the shared memory from `newCells`; all threads of a process must pass the same array */
   constructor(timers: Timers, cells: BigUint64Array = newCells(), thread = 0) {
     this.#timers = timers;
     this.#cells = cells;
@@ -75,7 +76,7 @@ export class BackgroundIo {
     }
   }
 
-  /** Runs each step of a scrub as a short background task. */
+  /** Wraps an async iterable, such as a disk scrub, so that each step waits for a free thread pool slot. */
   async *steps<Step>(source: AsyncIterable<Step>): AsyncIterable<Step> {
     const steps = source[Symbol.asyncIterator]();
     const next = () => this.run(shortTaskLane, () => steps.next());
@@ -86,7 +87,7 @@ export class BackgroundIo {
     }
   }
 
-  /** The number of slots that a lane holds across all threads. The lane must have an id. */
+  /** The number of thread pool slots in use by calls with this lane's ID, across all threads. 0 if the ID is 0. */
   heldBy({ slots, id }: Lane): number {
     const idAt = (slot: number): bigint => BigInt.asUintN(32, Atomics.load(this.#cells, slot));
     return id === 0 ? 0 : slots.filter((slot) => idAt(slot) === BigInt(id)).length;
@@ -97,7 +98,7 @@ export class BackgroundIo {
     return shortTaskLane.slots.filter((slot) => markAt(slot) === markOf(thread));
   }
 
-  /** Frees the slots of a worker that has ended. */
+  /** Frees the thread pool slots still held by a worker thread that has exited. */
   releaseAll(thread: number): void {
     for (const slot of this.slotsOf(thread)) Atomics.store(this.#cells, slot, 0n);
   }
@@ -123,7 +124,8 @@ export class BackgroundIo {
     const own = this.#mark | BigInt(lane.id);
     const slot = lane.slots.find((it) => Atomics.compareExchange(this.#cells, it, 0n, own) === 0n);
     if (slot === undefined) return null;
-    // Check after taking the slot, so that two threads cannot both pass.
+    // A lane with an ID may hold only one slot. Check this after claiming the slot, so that two racing threads cannot
+    // both succeed.
     if (this.heldBy(lane) <= 1) return slot;
     Atomics.store(this.#cells, slot, 0n);
     return null;
@@ -138,12 +140,15 @@ export class BackgroundIo {
   }
 }
 
-/** To be spread into the `workerData` of a member. */
+/** The shared memory that tracks thread pool slots. Spread it into the `workerData` of a store member's thread. */
 export const sharedBudget: { readonly raftwrightSideWork: BigUint64Array } = {
   raftwrightSideWork: workerData?.raftwrightSideWork ?? newCells(),
 };
 
-/** The budget of this process. Only the workers of members share it, because their slots are freed when they end. */
+/**
+ * The process-wide background I/O scheduler. Its slots are shared only with worker threads that run store members,
+ * because only those threads have their slots released when they exit.
+ */
 export const backgroundIo: BackgroundIo = new BackgroundIo(
   systemTimers,
   sharedBudget.raftwrightSideWork,

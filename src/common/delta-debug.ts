@@ -1,11 +1,11 @@
 /** Delta debugging, after Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002. */
 
 /**
- * Tries to remove halves, then quarters, and finally single items.
+ * Minimizes a failing input by trying to remove halves of it, then quarters, and finally single items.
  *
  * @param items returns the remaining items
- * @param attempt resolves to whether the failure remains with these items. If so, `items` must shrink to them, or to
- *   fewer
+ * @param attempt resolves to true if the failure still occurs with only the `kept` items. From then on, `items` must
+ * return those items or a subset of them
  */
 export async function deltaDebug<Item>(
   items: () => readonly Item[],

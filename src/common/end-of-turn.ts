@@ -1,7 +1,7 @@
 /**
- * Batches a busy node's work at the end of a turn of the event loop. The work runs in phases, all within the same turn.
- * With one immediate per phase, the loop would run between the phases, and a peer would get several writes instead of
- * one.
+ * Batches a busy node's work at the end of an event loop iteration (a turn). The work runs in phases, all within the
+ * same turn. If each phase had its own `setImmediate`, the event loop would run between the phases, and messages to a
+ * peer would take several socket writes instead of one.
  */
 
 // Avoid the global `setImmediate`, because fake timers in a user's tests would block all writes.
@@ -42,7 +42,10 @@ export const writing: Phase = new Phase();
 
 let isDue = false;
 
-/** Batches a write with the other writes of this turn. If no phase has work, `otherwise` schedules it. */
+/**
+ * Defers `write` to the write phase at the end of this event loop iteration. If no phases are scheduled, passes `write`
+ * to the fallback scheduler `otherwise`.
+ */
 export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
   if (isDue) writing.add(write);
   else otherwise(write);
@@ -63,7 +66,7 @@ function begin(): void {
     writing.run();
     working.run();
   } finally {
-    // Let the promises settled by these phases run first, because they send responses.
+    // Delay the final write phase by a microtask, so that promises settled above can queue their responses first.
     void resolved.then(end);
   }
 }

@@ -4,8 +4,8 @@
 const controls = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 /**
- * Writes control characters as the escapes of JSON: `\n`, `\u001b`. A second call changes nothing,
- * and JSON without white space keeps its meaning.
+ * Replaces control characters with JSON escapes such as `\n` and `\u001b`. The function is idempotent, and applying it
+ * to compact JSON does not change the parsed value.
  */
 export function escapeControls(line: string): string {
   return line.replace(controls, (control) =>

@@ -1,7 +1,7 @@
 /**
  * Keeps nodes and clients running under the fake timers of Jest, Vitest and Sinon, which all use @sinonjs/fake-timers.
  *
- * A test that advances the fake clock controls time. If it never does, or removes the clock, real time applies.
+ * If a test advances the fake clock, timers follow it. If the test never does, or uninstalls it, they use real time.
  * See "Fake timers" in docs/library/tools.md.
  */
 
@@ -14,7 +14,7 @@ interface FakeClock {
   readonly performance: { now(): number };
   readonly setTimeout: typeof setTimeout;
   readonly clearTimeout: typeof clearTimeout;
-  /** The functions that were replaced. */
+  /** The members that begin with an underscore are the original functions, which the fake ones replaced. */
   readonly _setTimeout: typeof setTimeout;
   readonly _setImmediate?: Schedule;
   readonly _queueMicrotask?: Schedule;
@@ -26,13 +26,13 @@ const clockOf = (schedule: object): FakeClock | undefined =>
 
 const pollMs = 5;
 
-/** How long a test has to advance the clock for the first time, before real time applies. */
+/** If a test has not advanced the fake clock at all within this time, timers fall back to real time. */
 const graceMs = 500;
 
-/** Less than the default timeout of a test, which is five seconds. */
+/** Warn when the fake clock has not advanced for this long. The warning precedes the default 5 s test timeout. */
 const warnAfterMs = 3000;
 
-/** The timers of this package on one fake clock. */
+/** Runs this package's timers on a test's fake clock, falling back to real time if the test does not advance it. */
 export class FakeTimers {
   /** False if the test has left `performance.now` real. */
   readonly fakesPerformance: boolean;
@@ -48,7 +48,8 @@ export class FakeTimers {
   #nowMs = 0;
 
   constructor(clock: FakeClock) {
-    // Jest deletes the members of former globals after a test file, when timers may still be pending.
+    // Keep references to the clock's functions, because Jest deletes them after a test file, while timers may still be
+    // pending.
     this.#readFakeMs = clock.performance.now;
     this.#set = clock.setTimeout;
     this.#clear = clock.clearTimeout;
@@ -56,7 +57,7 @@ export class FakeTimers {
     this.fakesPerformance = clock.performance === performance;
   }
 
-  /** Fake time plus the real time that has applied, in milliseconds. */
+  /** The elapsed fake time, plus any time that elapsed while falling back to real time, in milliseconds. */
   now(): number {
     const fakeMs = this.#readFakeMs();
     if (fakeMs !== this.#fakeMs) this.#stalledMs = 0;
@@ -66,7 +67,7 @@ export class FakeTimers {
     return this.#nowMs;
   }
 
-  /** Only a timer without a delay keeps the process alive. Returns a function that cancels it. */
+  /** Starts a timer, and returns a function that cancels it. The timer keeps the process alive only if `ms` is 0. */
   after(ms: number, action: Action): Action {
     const cancel = (): void => {
       if (this.#pending.delete(timer)) this.#clear(handle);
@@ -86,11 +87,14 @@ export class FakeTimers {
 
   #pollLater(): void {
     this.#nextPoll = this.#setReal(() => this.#poll(), pollMs);
-    // The timers of a browser or jsdom are numbers.
+    // In a browser or jsdom, `setTimeout` returns a number, which has no `unref`.
     this.#nextPoll.unref?.();
   }
 
-  /** Real time is counted in polls, so that a slow machine or a debugger does not shorten the grace period. */
+  /**
+   * Checks whether the fake clock is advancing, and runs due timers if it is not. Real time is measured by counting
+   * these polls, so that a slow host or a debugger does not trigger the fallback to real time early.
+   */
   #poll(): void {
     this.#nextPoll = null;
     if (this.#pending.size === 0) return;
@@ -119,7 +123,7 @@ const byClock = new WeakMap<FakeClock, FakeTimers>();
 
 /** The fake timers that are installed now, or null. */
 export function fakeTimers(): FakeTimers | null {
-  // A spy on `setTimeout` hides its clock.
+  // Also check `setInterval`, because a test spy that wraps `setTimeout` hides its `clock` property.
   const clock = clockOf(setTimeout) ?? clockOf(setInterval);
   if (clock?._setTimeout === undefined || clock.performance === undefined) return null;
   const timers = byClock.get(clock) ?? new FakeTimers(clock);
@@ -127,7 +131,10 @@ export function fakeTimers(): FakeTimers | null {
   return timers;
 }
 
-/** Calls `action` once. A fake `schedule` races with the original, because a test may advance its clock synchronously. */
+/**
+ * Schedules `action` to run exactly once. If `schedule` is faked, the action is queued on both the fake and the real
+ * function, and the first to fire runs it. The fake is included because a test may advance its clock synchronously.
+ */
 export function scheduleOnce(
   schedule: Schedule,
   original: '_setImmediate' | '_queueMicrotask' | '_nextTick',

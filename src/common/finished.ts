@@ -1,4 +1,4 @@
-/** Calls a function that takes a callback, and resolves when that is called without a failure. */
+/** Wraps a callback-style function in a promise, which rejects if the callback receives an error. */
 export function finished(action: (done: (failure?: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     action((failure) => (failure ? reject(failure) : resolve()));

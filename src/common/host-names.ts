@@ -20,9 +20,12 @@ const fallbackDelayMs = 100;
 export class Lookups {
   readonly #budget: BackgroundIo;
   readonly #clock: Timers;
-  /** Attempts share the lookup that is under way. Otherwise a slow name server would get an ever longer queue. */
+  /** The lookups in progress. Concurrent requests for a name share one, so that slow DNS builds up no backlog. */
   readonly #running = new Map<string, ReturnType<Resolve>>();
-  /** A result may arrive after its connection attempt has given up, so it is cached for as long as the lookup took. */
+  /**
+   * Recent lookup results. A slow lookup may finish after the connection attempt has timed out, so its result is cached
+   * for the next attempt, for as long as the lookup took.
+   */
   readonly #found = new Map<string, { untilMs: number; answer: readonly string[] }>();
 
   constructor(budget: BackgroundIo, clock: Timers) {
@@ -30,7 +33,10 @@ export class Lookups {
     this.#clock = clock;
   }
 
-  /** Resolves to the first answer. Only the system's resolver can fail the lookup. */
+  /**
+   * Looks up a name with the `system` resolver and, if that is slow, also with `direct`. Resolves to whichever result
+   * arrives first. Errors from `direct` are ignored.
+   */
   async find(key: string, system: Resolve, direct: Resolve): ReturnType<Resolve> {
     const sinceMs = this.#clock.now();
     for (const [it, { untilMs }] of this.#found) if (untilMs <= sinceMs) this.#found.delete(it);
@@ -55,7 +61,7 @@ export class Lookups {
 
 const lookups = new Lookups(backgroundIo, systemTimers);
 
-/** The IP addresses of a host. Rejects as `dns.lookup` does, and takes its `hints`. */
+/** Resolves a host name to its IP addresses. The errors and the `hints` parameter are those of `dns.lookup`. */
 export function addressesOf(host: string, hints = 0): ReturnType<Resolve> {
   const system: Resolve = async () =>
     (await promisify(dns.lookup)(host, { all: true, hints })).map(({ address }) => address);
@@ -101,7 +107,10 @@ async function resolveDirectly(host: string): Promise<string[]> {
   return [];
 }
 
-/** The names to try, in order (resolv.conf(5)). Only the system's resolver does this by itself. */
+/**
+ * Expands a host name with the search domains in resolv.conf(5), and returns the names to query, in order. Unlike the
+ * system resolver, `dns.Resolver` does not apply search domains itself.
+ */
 export function searchCandidates(name: string, settings: string): string[] {
   if (name.endsWith('.')) return [name];
   const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';

@@ -1,7 +1,7 @@
 /** One reusable array of character codes for each short length. */
 const codesOf = Array.from({ length: 25 }, (_, length) => Array.from({ length }, () => 0));
 
-/** The same as `bytes.toString('latin1', from, to)`. For a short string, that call takes longer than a loop. */
+/** Equivalent to `bytes.toString('latin1', from, to)`, but faster for short strings. */
 export function latin1(bytes: Uint8Array, from: number, to: number): string {
   const length = to - from;
   if (length >= codesOf.length) return asBuffer(bytes).toString('latin1', from, to);

@@ -38,7 +38,7 @@ export function writeBigLeb128(bytes: Uint8Array, start: number, value: bigint):
 }
 
 /**
- * Reads a number. It is exact if it is a safe integer.
+ * Reads a varint and advances the cursor. Values above `Number.MAX_SAFE_INTEGER` lose precision.
  *
  * @returns NaN if it goes past `end`, and Infinity if it has more than ten bytes
  */
@@ -53,7 +53,7 @@ export function readLeb128(cursor: Cursor, end: number = cursor.bytes.length): n
   return Number.POSITIVE_INFINITY;
 }
 
-/** The exact value of a number that `readLeb128` has found between two positions. */
+/** Decodes the varint between `start` and `end` as a bigint, without loss of precision. */
 export function bigLeb128At(bytes: Uint8Array, start: number, end: number): bigint {
   let value = 0n;
   for (let at = end - 1; at >= start; at--) {

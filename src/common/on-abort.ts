@@ -3,8 +3,8 @@
 import { setMaxListeners } from 'node:events';
 
 /**
- * Calls `action` when the signal is aborted. Returns a function that cancels this. Any number of actions
- * may share a signal. Otherwise, Node.js would warn of a memory leak.
+ * Calls `action` when the signal is aborted, and returns a function that unregisters the action. Also lifts the
+ * signal's listener limit, so that Node.js does not warn of a memory leak when many actions share a signal.
  */
 export function onAbort(signal: AbortSignal, action: () => void): () => void {
   setMaxListeners(0, signal);
@@ -12,7 +12,10 @@ export function onAbort(signal: AbortSignal, action: () => void): () => void {
   return () => signal.removeEventListener('abort', action);
 }
 
-/** Replaces `AbortSignal.any`, which on Node.js 20 leaks memory in a long-lived signal. */
+/**
+ * Calls `use` with a signal that aborts when any of `signals` does. This avoids `AbortSignal.any`, which leaks memory
+ * on Node.js 20 if a source signal is long-lived.
+ */
 export async function withAnySignal<Result>(
   signals: readonly AbortSignal[],
   use: (signal: AbortSignal) => Promise<Result>,

@@ -1,9 +1,8 @@
 /**
  * Checks options for misspelt names, which would otherwise be ignored without a warning.
  *
- * Additional members are allowed, because a program may pass its whole configuration. So an unknown
- * name is refused only if it is similar to that of a missing option, and its value has the right
- * type for it.
+ * Extra properties are allowed, because a program may pass its whole configuration object. An unknown property is
+ * rejected only if its name resembles an option that was not given, and its value has that option's type.
  */
 
 import { isObjectPrototype } from './realm.ts';
@@ -17,7 +16,7 @@ const kinds = {
   object: 'an object',
 } as const;
 
-/** The type of an option's value. `any` is checked elsewhere. */
+/** The expected type of an option's value. `any` skips the type check in this module. */
 export type Kind = keyof typeof kinds | 'any';
 
 /** The type of every option. The compiler checks that none is missing. */
@@ -30,7 +29,7 @@ export function kindsLike<Options extends object>(all: Options): OptionKinds<Opt
 }
 
 /**
- * @param of the owner of the options, for the message: `startNode`
+ * @param of the name of the function that takes the options, such as `startNode`, for error messages
  * @throws TypeError naming an option that is misspelt or has a value of the wrong type
  */
 export function checkOptionsOf<Options extends object>(
@@ -80,7 +79,7 @@ export function checkOptionalsOf<Options extends object>(
 export const isPromise = (value: unknown): boolean =>
   typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
 
-/** The members of an object and of its class, because hooks may be methods. */
+/** Lists an object's own and inherited property names. Callbacks in an options object may be class methods. */
 export function memberNames(value: object): readonly string[] {
   const names = new Set<string>();
   for (
@@ -123,7 +122,7 @@ export function nearest(name: string, known: readonly string[]): string | null {
   return close.sort((a, b) => editDistance(name, a) - editDistance(name, b))[0] ?? null;
 }
 
-/** A unit at the end of a name. */
+/** Matches a unit suffix in a lower-cased option name, such as `ms` in `timeoutms`. */
 const units = /(ms|millis|milliseconds|sec|secs|seconds|minutes|bytes|kb|mb|ticks)$/;
 
 function isMisspelling(name: string, known: string): boolean {

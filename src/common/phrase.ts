@@ -21,7 +21,7 @@ export interface SettingMention {
 
 export type Mention =
   | SettingMention
-  /** The beginning of a command line. */
+  /** The program name at the start of a command that a message suggests. */
   | { readonly kind: 'program'; readonly name: 'etcdctl' | 'raftwright ctl' | 'raftwright' }
   | { readonly kind: 'choice'; readonly operator: Text; readonly programmer: Text };
 
@@ -72,11 +72,11 @@ export const phrase = (
 export const joined = (texts: readonly Text[], separator = ' '): Phrase =>
   new Phrase(texts.flatMap((text, at) => [at === 0 ? '' : separator, ...partsOf(text)]));
 
-/** A flag of a member, by its name without dashes. */
+/** Mentions a store setting in a message. `name` is the command-line flag without its leading dashes. */
 export const setting = (name: string, value: SettingMention['value'] = null): Phrase =>
   new Phrase([{ kind: 'setting', name, value, hasDeterminer: false }]);
 
-/** Like `setting`, after a word such as "its" or "the same". */
+/** Like `setting`, for use where the message already has a determiner such as "its" before the setting's name. */
 export const bareSetting = (name: string): Phrase =>
   new Phrase([{ kind: 'setting', name, value: null, hasDeterminer: true }]);
 
@@ -86,7 +86,9 @@ export const etcdctl: Phrase = new Phrase([{ kind: 'program', name: 'etcdctl' }]
 export const ctl: Phrase = new Phrase([{ kind: 'program', name: 'raftwright ctl' }]);
 export const raftwright: Phrase = new Phrase([{ kind: 'program', name: 'raftwright' }]);
 
-/** Advice whose wording for operators and for programmers differs in more than names. */
+/**
+ * A message with two separate wordings: one for command-line operators, and one for programmers who embed the store.
+ */
 export const either = (choice: { readonly operator: Text; readonly programmer: Text }): Phrase =>
   new Phrase([{ kind: 'choice', ...choice }]);
 

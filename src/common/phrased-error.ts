@@ -25,6 +25,6 @@ export class PhrasedError extends Error {
   }
 }
 
-/** Like `messageOf`, but returns the unrendered phrase if the error has one. */
+/** Like `messageOf`, but for a `PhrasedError` returns the message template, so that the caller can render it. */
 export const textOf = (error: unknown): Text =>
   error instanceof PhrasedError ? error.text : messageOf(error);

@@ -27,7 +27,7 @@ export const isSet = (value: unknown): value is Set<unknown> =>
 export const isDate = (value: unknown): value is Date =>
   value instanceof Date || hasTag(value, '[object Date]');
 
-/** False for other objects that have a `then`. */
+/** Whether `value` is a native promise from any realm. Returns false for other thenables. */
 export const isNativePromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise || (!(value instanceof Object) && hasTag(value, '[object Promise]'));
 

@@ -1,8 +1,8 @@
 const slabBytes = 64 * 1024;
 
 /**
- * A slab allocator for buffers with similar lifetimes. One buffer from Node.js's own pool keeps a whole
- * slab alive, even if the rest of it was only needed for a moment.
+ * A slab allocator for buffers with similar lifetimes. In Node.js's shared buffer pool, one long-lived buffer keeps a
+ * whole slab alive, even after all other buffers in that slab have become garbage.
  */
 export class Slabs {
   #slab = Buffer.alloc(0);
@@ -19,7 +19,7 @@ export class Slabs {
     return this.#slab.subarray(this.#used - bytes, this.#used);
   }
 
-  /** The bytes themselves if they share their memory with nothing else, otherwise a copy. */
+  /** Returns `bytes` if it spans its whole ArrayBuffer. Otherwise returns a copy, so the larger buffer can be freed. */
   keep(bytes: Uint8Array): Uint8Array {
     return bytes.length === bytes.buffer.byteLength ? bytes : this.copy(bytes);
   }

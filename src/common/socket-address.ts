@@ -8,8 +8,8 @@ import { isWindows } from './is-windows.ts';
 
 export interface SocketAddress {
   /**
-   * An IPv6 address has no brackets, and may have a zone: `fe80::1%eth0`. For a listener, it may be `everyHost`. For a
-   * Unix socket, it is the name that TLS expects.
+   * The host name or IP address. An IPv6 address has no brackets, and may have a zone ID: `fe80::1%eth0`. A listener
+   * may use the wildcard `everyHost`. For a Unix socket, this is the server name used for TLS verification.
    */
   readonly host: string;
   readonly port: number;
@@ -24,8 +24,8 @@ export const everyHost = '*';
 const maxPathBytes = process.platform === 'linux' ? 107 : 103;
 
 /**
- * Reads `unix://PATH`, `unixs://PATH`, and both without the slashes. As in etcd, `unix://localhost:2379` is the file
- * `localhost:2379`, and its host is `localhost`. Null for other schemes.
+ * Parses a Unix socket URL: `unix://PATH` or `unixs://PATH`, where `//` is optional. As in etcd,
+ * `unix://localhost:2379` names the file `localhost:2379`, with the host `localhost`. Returns null for other schemes.
  *
  * @throws TypeError when no socket can have this path
  */
@@ -47,26 +47,26 @@ export function unixAddress(url: string): (SocketAddress & { readonly path: stri
 }
 
 /**
- * Reads an IPv6 address from between its brackets. A URL writes the `%` before a zone as `%25` (RFC 6874), and other
- * addresses may. Null if Node.js cannot use it.
+ * Parses an IPv6 address given without its brackets. The `%` before a zone ID may be escaped as `%25`, as in URLs (RFC
+ * 6874). Returns null if Node.js does not accept the address.
  */
 export function ipv6Host(text: string): string | null {
   const host = text.replace(/%25(?=.)/, '%');
   return isIPv6(host) ? host : null;
 }
 
-/** A hint on the syntax of zones, for the error about a malformed address. Empty if the address has no zone. */
+/** Returns a hint on IPv6 zone ID syntax to append to an error message, or '' if the address has no zone ID. */
 export const zoneHint = (address: string): string =>
   /\[.*%/.test(address)
     ? '. A zone is written as in [fe80::1%25eth0], and Node.js allows only letters, digits, "-" and "." in it'
     : '';
 
-/** A zone names an interface of this machine, so certificates, DNS and the header Host do not have it. */
+/** Strips the IPv6 zone ID. It names a local interface, so it never appears in certificates, DNS or Host headers. */
 export const withoutZone = (host: string): string => host.replace(/%.*/, '');
 
 /**
- * Reads the host and the port of a URL. The port is null if the URL has none, or the usual one of its scheme. Unlike
- * `new URL`, this knows zones. Null if the URL is malformed.
+ * Parses the host and port of a URL, or returns null if the URL is malformed. The port is null if it is omitted or is
+ * the scheme's default. Unlike `new URL`, this supports IPv6 zone IDs.
  */
 export function urlAddress(
   url: string,
@@ -87,7 +87,10 @@ export const addressText = ({ host, port, path }: SocketAddress): string =>
 export const authorityOf = ({ host, port }: SocketAddress): string =>
   addressText({ host: host.replace('%', '%25'), port });
 
-/** The host for `listen` and `connect`. A zone may be an interface number, which Node.js accepts only on Windows. */
+/**
+ * Converts a host for `listen` and `connect` by replacing a numeric IPv6 zone ID with the interface name. Node.js
+ * accepts numeric zone IDs only on Windows.
+ */
 export function systemHost(host: string): string {
   if (isWindows()) return host;
   return host.replace(/(?<=%)\d+$/, (zone) => {
@@ -99,11 +102,11 @@ export function systemHost(host: string): string {
   });
 }
 
-/** The host at the other end. Undefined for a Unix socket, and if the connection was lost before. */
+/** The remote IP address of a socket. Undefined for a Unix socket, or if the connection is already closed. */
 export const remoteHostOf = ({
   remoteAddress,
 }: Pick<Socket, 'remoteAddress'>): string | undefined =>
-  // A listener for both versions of IP sees an IPv4 client as ::ffff:10.0.0.1.
+  // A dual-stack listener reports an IPv4 client as ::ffff:10.0.0.1, so strip that prefix.
   remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
 
 /** @throws Error when the address cannot be used */
@@ -119,7 +122,7 @@ export async function listenAt(server: Server, { host, port, path }: SocketAddre
   } else await listen({ host: systemHost(host), port });
 }
 
-/** A process that was killed leaves the file of its socket behind. */
+/** Removes a Unix socket file that no process listens on, such as one left behind by a killed process. */
 async function removeStale(path: string): Promise<void> {
   const file = lstatSync(path, { throwIfNoEntry: false });
   if (file === undefined) return;

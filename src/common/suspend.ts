@@ -17,8 +17,9 @@ let firstUptimeLeadMs: number | undefined;
 let totalMs = 0;
 
 /**
- * The total time of all suspends since the first call. The uptime includes them, and is unaffected when the clock is
- * set. It is slow to read, so it is read only after the time of day has jumped.
+ * Returns how long the host has been suspended in total since the first call. This is derived from the system uptime,
+ * which counts suspended time and ignores clock changes. Reading the uptime is slow, so it is read only after the wall
+ * clock has jumped.
  */
 export function suspendedMs(): number {
   if (os === undefined || fakeTimers() !== null) return totalMs;
@@ -35,12 +36,12 @@ export function suspendedMs(): number {
   return totalMs;
 }
 
-/** All listeners share one timer, because a program may hold thousands of leases. */
+/** How often to check whether the host was suspended. One timer serves all listeners, as there may be thousands. */
 const pollMs = 100;
 const listeners = new Set<() => void>();
 let cancelPoll = (): void => {};
 
-/** Calls `listener` within `pollMs` after each suspend. Returns a function that removes it. */
+/** Calls `listener` within `pollMs` after the host resumes from a suspend. Returns a function that unsubscribes. */
 export function onResume(listener: () => void): () => void {
   if (listeners.size === 0) pollLater(suspendedMs());
   listeners.add(listener);

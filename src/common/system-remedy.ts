@@ -83,7 +83,7 @@ export function withErrnoName(text: string, error: unknown): string {
   return text.replace(unnamedText, code in descriptions ? `${code}: ${descriptions[code]}` : code);
 }
 
-/** The remedy for an error or its cause, in lower case and without a full stop. Null if none is known. */
+/** Returns advice on fixing a system error, in lower case and without a full stop, or null if there is none. */
 export function systemRemedy(error: unknown): string | null {
   const code = systemCodeOf(error) ?? '';
   if (code === 'EACCES' && systemErrorOf(error)?.syscall === 'listen') {
@@ -92,7 +92,7 @@ export function systemRemedy(error: unknown): string | null {
   return remedies[code] ?? null;
 }
 
-/** The text of an error, followed by its remedy if one is known. */
+/** Appends recovery advice to an error message, if there is any for the underlying system error. */
 export function withRemedy(text: Text, error: unknown): Text {
   const remedy = systemRemedy(error);
   return remedy === null ? text : phrase`${text}. To recover, ${remedy}`;

@@ -1,6 +1,6 @@
 /**
- * Reads text files of any common form: compressed with gzip, in UTF-16, with a byte order mark,
- * with the line ends of any system. The content determines the form, not the name.
+ * Reads text files that may be gzip-compressed, encoded in UTF-16, begin with a byte order mark, or use any line
+ * endings. The format is detected from the content, not from the file name.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -35,8 +35,8 @@ export function readTextFile(path: string): string {
 }
 
 /**
- * Reads the text of a file of any size in pieces. Line ends do not change. A compressed file or one
- * in UTF-16 is returned as one piece, which must fit into memory.
+ * Reads a text file of any size in chunks, without normalizing line endings. A compressed or UTF-16 file is returned as
+ * a single chunk, so it must fit in memory.
  *
  * @throws TextFileFault
  */
@@ -55,7 +55,7 @@ export function* readTextPieces(path: string): Generator<string, void, undefined
   yield decoder.end();
 }
 
-/** Returns the same buffer each time, with the next bytes. */
+/** Reads a file in chunks. All chunks share one buffer, so each is valid only until the next is read. */
 function* piecesOf(path: string): Generator<Buffer, void, undefined> {
   const piece = Buffer.allocUnsafe(pieceBytes);
   const file = withPathInError(path, () => openSync(path, 'r'));
@@ -81,7 +81,7 @@ function withPathInError<T>(path: string, act: () => T): T {
   }
 }
 
-/** The first bytes of binary files, and what to do with such a file. */
+/** The magic numbers of unsupported binary formats, each with its error message. */
 const binaries: readonly (readonly [beginning: string, what: string])[] = [
   ['PK\x03\x04', 'is a zip archive: unpack it first'],
   ['7z\xbc\xaf\x27\x1c', 'is a 7-Zip archive: unpack it first'],
@@ -145,7 +145,7 @@ function lineNotInUtf8(bytes: Buffer): number {
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** Uses the byte order mark. Without one, the positions of zeros in ASCII characters decide. */
+/** Detects the text encoding from the byte order mark, or else from the zero bytes that ASCII has in UTF-16. */
 function encodingOf(bytes: Buffer): Encoding {
   const [first = 1, second = 1, third = 1, fourth = 1] = bytes;
   if (first === 0xff && second === 0xfe) return 'utf-16le';
@@ -155,7 +155,7 @@ function encodingOf(bytes: Buffer): Encoding {
   return 'utf-8';
 }
 
-/** Whether a file with this beginning can be read as UTF-8 in pieces. */
+/** Whether a file's first bytes indicate uncompressed UTF-8, which can be decoded chunk by chunk. */
 function isPlain(beginning: Buffer): boolean {
   return !beginning.subarray(0, 2).equals(gzip) && encodingOf(beginning) === 'utf-8';
 }

@@ -14,7 +14,7 @@ export function after(ms: number, action: () => void): () => void {
   const fake = fakeTimers();
   if (fake !== null) return fake.after(delayOf(ms), action);
   const timer = setTimeout(action, delayOf(ms));
-  // A test may replace the global before the timer is cancelled.
+  // Capture `clearTimeout` now, because a test may install fake timers before this real timer is cancelled.
   const clear = clearTimeout;
   return () => clear(timer);
 }
@@ -33,7 +33,7 @@ export function monotonicMs(): number {
   const sourceMs = source.now();
   if (source !== reading.source) {
     reading.source = source;
-    // Whole milliseconds keep the differences of fake times exact.
+    // Round the offset to whole milliseconds, so that durations under fake timers have no floating-point error.
     reading.offsetMs = Math.ceil(reading.lastMs - sourceMs);
   }
   reading.lastMs = sourceMs + reading.offsetMs;

@@ -1,10 +1,10 @@
-/** Opens a TLS connection whose server the caller verifies. */
+/** Opens a TLS connection, and leaves it to the caller to accept or reject the server's certificate. */
 
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 
 /**
- * Connects to any server. At `secureConnect`, `authorized` and `authorizationError` hold OpenSSL's verdict on the
- * chain, and the caller must decide. The host name is not checked.
+ * Opens a TLS connection without rejecting an untrusted certificate or checking the host name. On `secureConnect`, the
+ * caller must check `authorized` and `authorizationError`, which hold the result of OpenSSL's chain verification.
  */
 export function connectUnenforced(options: ConnectionOptions): TLSSocket {
   const socket = connect({
@@ -12,7 +12,8 @@ export function connectUnenforced(options: ConnectionOptions): TLSSocket {
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined,
   });
-  // Node.js converts each valid chain for `checkServerIdentity`. Version 26.10 crashes there on secp256k1.
+  // Stub out `getPeerCertificate` during the handshake. Node.js calls it to build the argument of
+  // `checkServerIdentity`, and version 26.10 crashes in that call on a secp256k1 certificate.
   Object.assign(socket, { getPeerCertificate: () => ({}) });
   return socket.once('secureConnect', () => Reflect.deleteProperty(socket, 'getPeerCertificate'));
 }

@@ -3,12 +3,15 @@
  *
  * V8's Map repeatedly rehashes into a new table as entries are added and deleted, and each old table links to the next.
  * Once one such table is promoted to the old generation, it retains all later tables and their contents until the next
- * full collection. A busy node then spends up to half of its time on requests that completed long ago. So this class
+ * full collection. A busy node then spends up to half of its time in the garbage collector. So this class
  * periodically switches to a new Map, which no earlier table links to.
  */
 export class TransientMap<Key, Value> {
   #map: Map<Key, Value>;
-  /** Starts high to trigger the first switch early, so that V8 has seen that branch before it optimizes the callers. */
+  /**
+   * The number of deletions since the Map was last replaced. It starts at the threshold, so that the replacement code
+   * runs once before V8 optimizes the callers.
+   */
   #deletions = minDeletions;
 
   constructor(entries: Iterable<readonly [Key, Value]> = []) {
@@ -31,7 +34,7 @@ export class TransientMap<Key, Value> {
     this.#map.set(key, value);
   }
 
-  /** False when there was no such entry. */
+  /** Deletes an entry, and returns whether it existed. */
   delete(key: Key): boolean {
     if (!this.#map.delete(key)) return false;
     if (++this.#deletions > minDeletions + this.#map.size) {

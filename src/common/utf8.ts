@@ -1,7 +1,7 @@
-/** V8 keeps arrays of up to this many bytes in its heap, where they cost little. */
+/** V8 stores typed arrays of up to this many bytes on its own heap, where allocation is cheap. */
 const shortBytes = 64;
 
-/** The same as `TextEncoder`, which allocates memory outside the heap even for a short string. */
+/** Encodes a string as UTF-8. For short ASCII strings, this avoids the off-heap allocation of `TextEncoder`. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > shortBytes) return new TextEncoder().encode(text);
   const bytes = new Uint8Array(text.length);

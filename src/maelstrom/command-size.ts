@@ -3,10 +3,10 @@
 import { isDeeperThan, type Json, maxJsonDepth, stringifyJson } from '../machine/json.ts';
 import { malformed } from './errors.ts';
 
-/** The largest command as JSON, in bytes. It must fit into one line between nodes. */
+/** The maximum size of a command as JSON, in bytes. A command must fit in a single message line to a peer. */
 const maxCommandBytes = 8 * 1024 * 1024;
 
-/** The deepest nesting of a command. A message between nodes adds a few levels. */
+/** The maximum JSON nesting depth of a command. It leaves room for the peer message that wraps the command. */
 const maxCommandDepth = maxJsonDepth - 15;
 
 /** @throws RpcError when the command is too large, or nested too deeply */

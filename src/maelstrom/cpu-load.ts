@@ -1,9 +1,9 @@
 /**
- * Measures how busy this machine's CPUs are. Under Maelstrom all nodes, the network and the
- * clients share them, so fewer messages leave more time for requests.
+ * Measures the host's CPU load, which determines how much a node batches its messages. Under Maelstrom, all nodes,
+ * clients and the simulated network share the CPUs, so sending fewer messages leaves more CPU time for requests.
  *
- * Round-trip times are less useful for this. They include deliberate delays of other nodes, and
- * timers are late on an idle machine too, because its CPUs must wake up.
+ * Round-trip times would be a worse load signal. They include the peers' deliberate batching delays, and timers also
+ * fire late on an idle host, because its CPUs must wake up first.
  */
 
 import { cpus } from 'node:os';
@@ -17,7 +17,7 @@ export function cpuLoadFor(clock: Clock): () => number {
   return clock === realClock ? measureCpuLoad(clock) : () => 0;
 }
 
-/** Returns a function that gives the load of the last half second, from 0 to 1. */
+/** Returns a function that reports the CPU utilization over the last half second, from 0 to 1. */
 export function measureCpuLoad(
   clock: Pick<Clock, 'now'>,
   readTimes: () => CpuTimes = cpuTimes,
@@ -30,7 +30,7 @@ export function measureCpuLoad(
     if (nowMs - measuredAtMs < periodMs) return load;
     const times = readTimes();
     const passed = times.total - before.total;
-    // If the times cannot be read, they do not change.
+    // On a system that does not report CPU times, the totals never change. Report a load of 0 in that case.
     load = passed > 0 ? 1 - (times.idle - before.idle) / passed : 0;
     measuredAtMs = nowMs;
     before = times;
@@ -43,7 +43,7 @@ interface CpuTimes {
   readonly total: number;
 }
 
-/** The times of all CPUs since the machine was started, in milliseconds. */
+/** The idle and total CPU time since boot, summed over all CPUs, in milliseconds. */
 function cpuTimes(): CpuTimes {
   let idle = 0;
   let total = 0;

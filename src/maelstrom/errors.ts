@@ -25,8 +25,8 @@ export function isDefiniteCode(code: number): boolean {
 }
 
 /**
- * An error in Maelstrom's protocol. If a handler throws it, it becomes the reply. If it arrives as
- * a reply, `rpc` rejects with it.
+ * A Maelstrom protocol error. A handler throws an RpcError to send an error reply, and `MaelstromNode.rpc` rejects with
+ * one when it receives an error reply.
  */
 export class RpcError extends Error {
   override readonly name: string = 'RpcError';

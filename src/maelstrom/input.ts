@@ -15,7 +15,7 @@ const bufferBytes = 64 * 1024;
 /**
  * Calls `onChunk` for each chunk. The chunk is valid only during the call, so copy what you keep.
  *
- * @param input default: the process's stdin, which nothing else may read then
+ * @param input the stream to read. Defaults to stdin, in which case no other code may read stdin
  * @returns the stream on which to listen for `end` and `error`
  */
 export function readChunks(
@@ -27,7 +27,10 @@ export function readChunks(
   return (input ?? process.stdin).on('data', onChunk);
 }
 
-/** Checks the descriptor first, because `process.stdin` throws while `readChunks` reads its pipe. */
+/**
+ * Whether `input` is stdin. The file descriptor is compared first, because accessing `process.stdin` throws while
+ * `readChunks` is reading the pipe directly.
+ */
 export function isStdin(input: Readable | undefined): boolean {
   return input === undefined || ('fd' in input && input.fd === stdinFd && input === process.stdin);
 }

@@ -23,7 +23,7 @@ export type LinKvOptions = ServeOptions<
   KeyValueMachine
 >;
 
-/** A command as it is in the log. */
+/** A key-value command wrapped with its client session, as stored in the Raft log. */
 export type LoggedCommand = SessionCommand<KeyValueCommand>;
 
 /** The format of commands and results in messages between nodes. */
@@ -32,7 +32,7 @@ export const linKvWireFormat: WireFormat<
   SessionResult<KeyValueResult>
 > = sessionWireFormat(linKv.machine);
 
-/** The format of commands in a store. */
+/** Encodes and decodes lin-kv commands for the log store. */
 export const loggedCommandFormat: SnapshotFormat<LoggedCommand> = workloadLogFormat(linKv.machine);
 
 /** Makes `node` a lin-kv node. Call this before `run`. */

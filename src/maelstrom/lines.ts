@@ -8,7 +8,7 @@ export type Line =
       readonly kind: 'text';
       readonly text: string;
       readonly bytes: number;
-      /** The lines that were decoded together with this one, if any. */
+      /** The batch of lines that was decoded together with this line, if any. Pass it on to `parseJson`. */
       readonly among: JsonTexts | null;
     }
   /** `text` is the line with invalid UTF-8 replaced, or its beginning if the line was too long. */
@@ -27,13 +27,13 @@ export class LineReader {
   #partBytes = 0;
   #isOversized = false;
 
-  /** @param maxBytes only the beginning of a longer line is kept */
+  /** @param maxBytes the maximum line length. A longer line is truncated and reported as faulty */
   constructor(maxBytes: number, onLine: (line: Line) => void) {
     this.#maxBytes = maxBytes;
     this.#onLine = onLine;
   }
 
-  /** `chunk` is not used after the call. */
+  /** Consumes a chunk of input, and emits each completed line. The caller may reuse `chunk` afterwards. */
   push(chunk: Buffer): void {
     let start = 0;
     if (this.#partBytes > 0) {

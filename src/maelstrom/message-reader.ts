@@ -1,7 +1,7 @@
 /**
  * Splits the input into lines, parses them as JSON and validates them as messages.
  *
- * All messages of a chunk are parsed before the first one is handled. This is a sixth cheaper than
+ * All messages in an input chunk are parsed before the first one is handled. This takes a sixth less CPU time than
  * alternating between parsing and handling, because it makes better use of the CPU caches.
  */
 
@@ -29,7 +29,7 @@ export type Received =
       readonly replyTo: ReturnAddress | null;
     };
 
-/** Lines up to this many times the limit are still parsed, to find out where to send the error. */
+/** An oversized line is still parsed up to this multiple of the size limit, so its sender can get an error reply. */
 const oversizeFactor = 4;
 
 export class MessageReader {

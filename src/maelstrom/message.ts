@@ -28,7 +28,7 @@ export interface MaelstromMessage {
 
 /** Serializes the message as JSON without the opening brace, so that the caller can prepend fields. */
 export function membersOf({ src, dest, body }: MaelstromMessage): string {
-  // Half as much work as JSON.stringify for the whole message.
+  // Serializing only the body, with cached node names, takes half the time of stringifying the whole message.
   return `"src":${quoteName(src)},"dest":${quoteName(dest)},"body":${stringifyJson(body)}}`;
 }
 
@@ -57,7 +57,7 @@ export function checkMessage(value: Json): CheckedMessage {
   if (typeof type !== 'string' || type === '') return invalid('body has no type');
   if (!isAbsentOrId(msg_id)) return invalid('msg_id is not an integer');
   if (!isAbsentOrId(in_reply_to)) return invalid('in_reply_to is not an integer');
-  // Every field that `Body` names has been checked.
+  // The cast is safe, because every field that `Body` declares was validated above.
   const checked = body as unknown as Body;
   if (typeof id !== 'number') return { ok: true, message: { src, dest, body: checked } };
   return { ok: true, message: { id, src, dest, body: checked } };
@@ -71,7 +71,7 @@ function isAbsentOrId(value: Json | undefined): boolean {
   return value === undefined || Number.isSafeInteger(value);
 }
 
-/** Extracts the return address from a possibly malformed message. Null unless it clearly expects a reply. */
+/** Extracts the reply address from a possibly malformed message. Returns null unless the message expects a reply. */
 export function returnAddress(value: Json): ReturnAddress | null {
   if (!isJsonObject(value) || !isJsonObject(value['body'])) return null;
   const { src, dest } = value;

@@ -14,7 +14,7 @@ import { type CountedWorkload, registerRequests } from './metrics/requests.ts';
 import type { NodeObserver } from './node.ts';
 import type { WorkloadObserver } from './observer.ts';
 
-/** The instruments of one node, as the observers that feed them. */
+/** The observers that update a node's metrics. Pass them to the workload and to the `MaelstromNode`. */
 export interface NodeMetrics<Machine> {
   readonly workload: WorkloadObserver<Machine>;
   readonly node: NodeObserver;
@@ -23,7 +23,7 @@ export interface NodeMetrics<Machine> {
 /**
  * Registers all metrics of a node in `registry`, except those of a write-ahead log.
  *
- * @param bufferedBytes the size of the output that was not read yet
+ * @param bufferedBytes returns the number of bytes waiting to be written to stdout
  * @param clock the node's clock; default: the real one
  */
 export function registerNodeMetrics<Machine>(

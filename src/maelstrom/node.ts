@@ -41,30 +41,30 @@ export type Handler<RequestBody extends Body = Body> = (
 
 /** Receives all events of a node, for metrics. */
 export interface NodeObserver {
-  /** A message has arrived. `type` is null when it has no handler. */
+  /** Called for each incoming message. `type` is null if no handler is registered for the message's type. */
   onReceived?(type: string | null): void;
   /** A message of this type was sent. */
   onSent?(type: string): void;
-  /** The message that was sent is an error with this code. */
+  /** Called when the node sends an error reply, with the Maelstrom error code. */
   onErrorSent?(code: number): void;
   /** A line or a message could not be parsed. */
   onMalformedLine?(): void;
-  /** A message was read as a line of this size. */
+  /** Called for each valid input line, with its sender and its size in bytes. */
   onLineRead?(src: string, bytes: number): void;
-  /** A message was written as a line of this size. */
+  /** Called for each output line, with its recipient and its size in bytes. */
   onLineWritten?(dest: string, bytes: number): void;
 }
 
 /** The options of a node. All are optional: by default, a node uses the process's own streams. */
 export interface NodeOptions {
-  /** Default: the process's stdin and stdout. Other writes to stdout are then redirected to stderr. */
+  /** The input and output streams. They default to stdin and stdout; other writes to stdout then go to stderr. */
   readonly input?: Readable;
   readonly output?: Writable;
-  /** Receives messages instead of `output`. Pass incoming messages to `receive`. */
+  /** Receives outgoing messages instead of `output`. With a sink, deliver incoming messages by calling `receive`. */
   readonly sink?: MessageSink;
-  /** Writes a log line, which has no control characters. Default: to stderr, with the time. */
+  /** Writes one log line, with control characters already escaped. The default writes to stderr with a timestamp. */
   readonly log?: (line: string) => void;
-  /** Default: the real clock. */
+  /** The clock for timeouts. Defaults to the real clock. */
   readonly clock?: Clock;
   /** Receives all events, for metrics. */
   readonly observer?: NodeObserver;
@@ -90,9 +90,9 @@ const optionKinds: OptionKinds<NodeOptions> = {
 
 /** The timeout and abort signal of an RPC. */
 export interface RpcOptions {
-  /** Default: 1000. After this time, the call rejects with code 0. */
+  /** How long to wait for the reply before rejecting with error code 0 (timeout). Default: 1000. */
   readonly timeoutMs?: number;
-  /** Stops the wait. The call rejects with the signal's reason. */
+  /** Aborts waiting for the reply. `rpc` then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -104,7 +104,7 @@ interface PendingRpc {
   readonly reject: (error: unknown) => void;
 }
 
-/** The contents of `init`. */
+/** The node's ID and cluster membership, as received in the `init` message. */
 interface Identity {
   readonly id: string;
   readonly nodeIds: readonly string[];
@@ -176,10 +176,10 @@ export class MaelstromNode {
   /**
    * Whether the node was killed earlier in this test. Throws before `init` has arrived.
    *
-   * Each `init` comes from a new client, and each test numbers its clients from c0. So the first
-   * `init` of n nodes comes from one of the first n clients, and that of a restart from a client
-   * after those of the workload. (Maelstrom's db.clj, and client.clj, open!) Outside a test,
-   * the name of the client means nothing, and neither does this value.
+   * This is inferred from the sender of `init`. Maelstrom sends each `init` from a new client, and numbers clients from
+   * c0 in each test. With n nodes, a first `init` therefore comes from one of the first n clients, and the `init` after
+   * a restart comes from a higher-numbered one (Maelstrom's db.clj, and `open!` in client.clj). Outside a test, client
+   * names are arbitrary, so this value is meaningless.
    */
   get isRestarted(): boolean {
     return this.#requireIdentity().isRestarted;
@@ -190,7 +190,7 @@ export class MaelstromNode {
     return this.#initId;
   }
 
-  /** The size of the output that was not read yet, in bytes. */
+  /** The number of bytes of outgoing messages that are buffered because the reader has not consumed them yet. */
   get bufferedBytes(): number {
     return this.#writer.bufferedBytes;
   }
@@ -205,19 +205,19 @@ export class MaelstromNode {
     this.#endCallbacks.push(action);
   }
 
-  /** Sets the handler for one type of message. Throws when the type has one, or is "init". */
+  /** Registers the handler for a message type. Throws if the type already has a handler, or is "init". */
   handle<RequestBody extends Body>(type: string, handler: Handler<RequestBody>): void {
     if (type === 'init') throw new Error('init is answered by the node itself; use onInit');
     if (this.#handlers.has(type)) throw new Error(`a handler for ${type} is already registered`);
     this.#handlers.set(type, handler as unknown as Handler);
   }
 
-  /** After `init`, lets `explain` replace the error 10 for a type that has no handler. */
+  /** Sets a callback that can replace the "not supported" error (code 10) for unknown message types after `init`. */
   onUnknownType(explain: (error: RpcError, body: Body) => RpcError): void {
     this.#explain = explain;
   }
 
-  /** Writes a line to the log, after the node's name. Throws before `init` has arrived. */
+  /** Writes a log line, prefixed with the node ID. Throws if `init` has not arrived yet. */
   log(line: string): void {
     this.#log(`${this.id}: ${line}`);
   }
@@ -273,13 +273,13 @@ export class MaelstromNode {
       const stream = readChunks(input, (chunk) => reader.push(chunk));
       stream.on('end', () => {
         reader.end();
-        // The effects of the last lines are visible only after this turn.
+        // Wait one event loop iteration, so that work started by the last input lines counts as pending.
         inNextTurn(
           () => void this.#withDrainTimeout((idle) => this.#checkIdle(idle)).then(resolve),
         );
       });
       stream.on('error', () => resolve());
-      // EPIPE: the reader of our lines is gone.
+      // A write error (EPIPE) means that the process reading this node's output has closed it.
       output.on('error', () => resolve());
     });
     await this.#withDrainTimeout((taken) => this.#writer.flush(taken));
@@ -340,7 +340,7 @@ export class MaelstromNode {
     const isOlderThanInit = id !== undefined && id < this.#initId;
     try {
       const result = handler(body, { src, wantsReply: replyTo !== null, isOlderThanInit });
-      // Most messages between servers are answered at once, or not at all.
+      // Fast path: most peer messages are handled synchronously, with an immediate reply or none.
       if (!isNativePromise(result)) return this.#reply(replyTo, result);
       void this.#replyLater(replyTo, result);
     } catch (error) {
@@ -372,7 +372,7 @@ export class MaelstromNode {
   #asRpcError(error: unknown): RpcError {
     if (error instanceof RpcError) return error;
     const text = stackOf(error);
-    // Each frame of the stack gets a line.
+    // Log each stack frame separately, because the logger escapes newlines.
     for (const line of `a handler failed: ${text}`.split(/\n(?= {4}at )/)) this.#log(line);
     return new RpcError(errorCodes.crash, messageOf(error));
   }
@@ -396,9 +396,9 @@ export class MaelstromNode {
     const { type, code } = reply;
     if (type === 'error' && typeof code === 'number') this.#observer.onErrorSent?.(code);
     this.#observer.onSent?.(type);
-    // Object literals that begin with a spread are many times slower when the shapes differ.
+    // Put the spread last: V8 is many times slower on a leading spread of objects with varying shapes.
     const body = { in_reply_to: replyTo.msgId, ...reply };
-    // Before `init`, a node only knows its name from the messages it gets.
+    // Before `init`, the node does not know its ID, so it replies from the address that the request was sent to.
     this.#writer.push({ src: this.#identity?.id ?? replyTo.from, dest: replyTo.to, body });
   }
 
@@ -419,7 +419,7 @@ export class MaelstromNode {
     this.#identity = { id: node_id, nodeIds, isRestarted };
     try {
       for (const initializer of this.#initializers) await initializer();
-      // Continue only after the answer to `init` was sent. Messages that arrived with it wait too.
+      // Yield before marking the node ready, so that messages read together with `init` wait until after `init_ok`.
       await null;
       this.#isReady = true;
     } catch (error) {
@@ -431,7 +431,7 @@ export class MaelstromNode {
     return { type: 'init_ok' };
   };
 
-  /** Handles the messages that arrived during `init`. If it failed, they are refused. */
+  /** Handles the messages that were queued during initialization, or rejects them if initialization failed. */
   #receiveEarly(): void {
     for (const message of this.#early.splice(0)) this.receive(message);
     this.#checkIdle();

@@ -21,9 +21,9 @@ export type ServingSessions = Pick<
   'sessionCount' | 'repeatedCommands' | 'snapshot'
 >;
 
-/** The observer of a replica, with the additional events of this layer. */
+/** A replica observer that also receives Maelstrom-level events, such as client requests and replies. */
 export interface WorkloadObserver<Machine = unknown> extends Observer {
-  /** The replica and its machine now exist. `sessions` wraps the machine. */
+  /** Called once the replica has started. `sessions` is the deduplication layer that wraps the state machine. */
   onStart?(replica: ServingReplica, machine: Machine, sessions: ServingSessions): void;
   /** A malformed message from a peer was dropped. */
   onMalformedPeerMessage?(from: string, fault: string): void;

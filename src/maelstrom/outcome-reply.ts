@@ -5,8 +5,8 @@ import { errorCodes } from './errors.ts';
 import type { Reply } from './node.ts';
 
 /**
- * Code 11 guarantees that the operation did not happen and never will, so it is used only for
- * refusals. If the operation may have happened or still may, the code is 0.
+ * Builds the client reply for an operation's outcome. A rejected operation gets error 11 (temporarily unavailable),
+ * which guarantees that it was not and never will be applied. An unknown outcome gets error 0 (timeout).
  */
 export function outcomeReply<Result>(
   outcome: Outcome<Result>,

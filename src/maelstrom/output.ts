@@ -31,18 +31,18 @@ export class LineWriter implements MessageSink {
   readonly #write: (lines: Buffer, taken?: () => void) => void;
   readonly #onLine: OnLine | null;
   #lines = '';
-  /** The receiver and the end of each line. Recorded only if `onLine` is set. */
+  /** The recipient and end offset of each buffered line. Recorded only if `onLine` is set. */
   #ends: { readonly dest: string; readonly end: number }[] = [];
   #isFlushDue = false;
 
   constructor(stream: Writable, onLine: OnLine | null) {
     this.#stream = stream;
     this.#onLine = onLine;
-    // `lineWriterTo` may replace the stream's own method.
+    // Bind `write` now, because `lineWriterTo` may later redirect `process.stdout.write` to stderr.
     this.#write = stream.write.bind(stream);
   }
 
-  /** The size of the output that was not read yet. Unwritten lines count in characters. */
+  /** The size of the buffered output. Lines not yet passed to the stream are counted in characters, not bytes. */
   get bufferedBytes(): number {
     return this.#lines.length + this.#stream.writableLength;
   }
@@ -66,7 +66,7 @@ export class LineWriter implements MessageSink {
     if (this.#lines === '') return;
     const lines = this.#lines;
     this.#lines = '';
-    // As a string, a slow reader's backlog would stay a rope of many small parts.
+    // Write a Buffer. If the reader is slow, V8 would keep a queued string as a rope of many small allocations.
     const bytes = Buffer.from(lines);
     if (this.#onLine !== null) this.#reportSizes(this.#onLine, lines, bytes.length);
     this.#write(bytes);

@@ -1,12 +1,11 @@
 /**
- * Caches the names of nodes and clients as JSON. There are few names, and each is in thousands of
- * messages. Without the cache, JSON.stringify needs half as much time for the two names as for the
- * body.
+ * Caches the JSON-quoted names of nodes and clients. There are few names, and each appears in thousands of messages.
+ * Without the cache, quoting `src` and `dest` takes half as long as serializing the message body.
  */
 
 const known = new Map<string, string>();
 
-/** Limits the memory, because a client may invent names. */
+/** Bounds the cache, because clients can use arbitrarily many names. */
 const maxKnown = 1000;
 const maxKnownLength = 32;
 

@@ -1,6 +1,6 @@
 /**
- * Runs Raft on a Maelstrom node. When `init` has named the cluster, this starts a `Replica`, which
- * drives the core, and injects its state machine, log store and transport.
+ * Runs Raft on a Maelstrom node. Once `init` has listed the cluster's nodes, this module starts a `Replica` (the driver
+ * of the Raft core) with a state machine, a log store and a transport.
  */
 
 import { randomInt } from 'node:crypto';
@@ -28,9 +28,9 @@ import type { OpenedStore } from './workload-store.ts';
 
 /** The interface through which request handlers use Raft. */
 export interface RaftService<Command, Query, Result> {
-  /** Commits a command or runs a linearizable query, wherever the leader is. */
+  /** Commits a command or runs a linearizable query. Works on any node, not only on the leader. */
   submit(operation: Operation<Command, Query>, timeoutMs: number): Promise<Outcome<Result>>;
-  /** Queries this node's copy of the machine, which may be stale. */
+  /** Queries this node's copy of the state machine, which may be stale. */
   queryLocally(query: Query): Result;
   /** The estimated round-trip time between nodes, in milliseconds; infinite if it is too long to estimate. */
   readonly roundTripMs: number;
@@ -87,7 +87,7 @@ export class ReplicatedMachine<
     return this.#requireRunning().machine.query(query);
   }
 
-  /** Only the leader measures round trips, but it sends its followers the resulting election timeout. */
+  /** Estimates the round-trip time from the election timeout, which the leader derives from its own measurements. */
   get roundTripMs(): number {
     const { replica, settings } = this.#requireRunning();
     const { tickMs = defaultTickMs } = this.#options;
@@ -99,7 +99,7 @@ export class ReplicatedMachine<
     const { id, nodeIds } = this.#node;
     const { openStore, clock = realClock, observer = {}, tickMs = defaultTickMs } = this.#options;
     const { store, mayHaveData } = await openStore();
-    // A restarted node must not repeat its random numbers: see ReplicaOptions.
+    // After a restart, use a fresh seed: a node must not reuse its earlier random numbers (see `ReplicaOptions`).
     const seed = mayHaveData ? randomInt(2 ** 32) : this.#options.seed + nodeIds.indexOf(id);
     const settings = settingsOf(nodeIds.length, this.#options);
     const machine = this.#kit.create();

@@ -1,11 +1,11 @@
-/** Reads and checks the fields of requests. Error 12 names a field that is not valid. */
+/** Reads and validates request fields. An invalid field throws error 12 (malformed request) with the field's name. */
 
 import { canonicalJson, ExactNumber, isJsonObject, type Json } from '../machine/json.ts';
 import { malformed } from './errors.ts';
 import type { Body } from './message.ts';
 
 /**
- * Any JSON value, including null.
+ * Returns a required request field, which may hold any JSON value, including null.
  *
  * @throws RpcError of code 12 when the request has no such field
  */
@@ -28,7 +28,7 @@ export function arrayField(body: Body, name: string): readonly Json[] {
   return value;
 }
 
-/** The members of an object, in no particular order. */
+/** Returns the key-value pairs of a request field that must be an object, in no particular order. */
 export function membersField(body: Body, name: string): readonly (readonly [string, Json])[] {
   const value = field(body, name);
   if (!isJsonObject(value)) throw malformed(`${name} is not an object`);
@@ -40,7 +40,7 @@ export function integerField(body: Body, name: string): number {
   return asInteger(field(body, name), name);
 }
 
-/** Accepts any notation: 1.0, 1e0 and -0 are integers. */
+/** Converts a JSON number to a safe integer, or throws. Notations such as 1.0, 1e0 and -0 are accepted. */
 export function asInteger(value: Json, name: string): number {
   const number = value instanceof ExactNumber ? asDouble(value) : value;
   if (typeof number === 'number' && Number.isSafeInteger(number)) return number;

@@ -25,7 +25,7 @@ async function answer<Command, Query, Result>(
   timeoutMs: number,
 ): Promise<Reply> {
   const operation = request.toOperation(body);
-  // Other workloads have requests that need no consensus.
+  // Some requests, such as `topology` and `echo`, are answered locally without consensus.
   if (operation.kind === 'nothing') return operation.reply;
   if (operation.kind === 'ownQuery')
     return request.toReply(raft.queryLocally(operation.query), body);
@@ -33,7 +33,7 @@ async function answer<Command, Query, Result>(
   return outcomeReply(outcome, (result) => request.toReply(result, body));
 }
 
-/** Registers a handler for each request type of the workload, which reports to the observer. */
+/** Registers a handler for each of the workload's request types. Requests and replies are reported to `observer`. */
 export function handleRequests<Command, Query, Result>(
   node: MaelstromNode,
   workload: Pick<Workload<Command, Query, Result, unknown>, 'name' | 'requests'>,

@@ -9,9 +9,9 @@ import type { WorkloadObserver } from './observer.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
-  /** Default: in a test, files that survive a kill and are removed after the run; otherwise memory. */
+  /** Creates the log store. The default is temporary files that survive a kill in a test, and memory otherwise. */
   readonly createStore?: () => ReplicaOptions<Command, Query, Result>['store'];
-  /** The seed of the cluster. Each node derives its own seed from it. */
+  /** The random seed for the whole cluster. Each node derives its own seed from it. */
   readonly seed: number;
   /**
    * The time limit for answering a request, if necessary with an error. Default: for lin-kv and your
@@ -19,21 +19,21 @@ export interface ServeOptions<Command, Query, Result, Machine> {
    */
   readonly requestTimeoutMs?: number;
   /**
-   * Whether Maelstrom runs on this machine. If so, the node drops answers that may be too late because of network
-   * delays, a pause or a restart. Default: detected without `createStore`, and false with it.
+   * Whether the node runs under Maelstrom. If so, it drops replies that may reach a client after its timeout because of
+   * network delays, a pause or a restart. Detected automatically by default, or false if `createStore` is set.
    */
   readonly isUnderMaelstrom?: boolean;
   readonly clock?: Clock;
   readonly observer?: WorkloadObserver<Machine>;
-  /** The settings of the core. Default: defaultSettings, with longer timeouts beyond seven nodes. */
+  /** The Raft settings. Default: `defaultSettings`, with longer timeouts in clusters of more than seven nodes. */
   readonly settings?: Settings;
-  /** Whether reads use leases: see Settings.leaseReads, which this sets. */
+  /** Whether the leader serves reads under its lease. Overrides `settings.leaseReads`. */
   readonly leaseReads?: boolean;
   /** Whether messages are relayed around broken links. Must be the same on all nodes. Default: true. */
   readonly relaying?: boolean;
-  /** Must be the same on all nodes. */
+  /** Limits on the client sessions that deduplicate commands. Must be the same on all nodes. */
   readonly sessionLimits?: Partial<SessionLimits>;
-  /** Replaces `settings.snapshotEntries`, and keeps a tenth as trailing entries. Null: no change. */
+  /** Unless null, takes a snapshot every this many entries, and keeps up to a tenth as many in the log afterwards. */
   readonly snapshotEntries?: number | null;
   /** The length of a tick, in milliseconds. */
   readonly tickMs?: number;
@@ -67,7 +67,7 @@ export function checkServeOptions<C, Q, R, M>(options: ServeOptions<C, Q, R, M>)
   checkOptionsOf<ServeOptions<C, Q, R, M>>('serveWorkload', options, optionKinds);
 }
 
-/** The core's settings for a cluster of this size. */
+/** Computes the Raft settings from the cluster size and the options. */
 export function settingsOf(
   size: number,
   options: Pick<
@@ -78,7 +78,7 @@ export function settingsOf(
   const { settings = settingsForSize(defaultSettings, size), snapshotEntries = null } = options;
   const { leaseReads = settings.leaseReads ?? false } = options;
   if (snapshotEntries === null) return { ...settings, leaseReads };
-  // With more trailing entries, no follower would ever need one of these frequent snapshots.
+  // Keep few entries after a snapshot. Otherwise lagging followers would never exercise snapshot transfer.
   const trailingEntries = Math.min(settings.trailingEntries, Math.floor(snapshotEntries / 10));
   return { ...settings, leaseReads, snapshotEntries, trailingEntries };
 }

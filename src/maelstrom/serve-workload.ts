@@ -13,7 +13,7 @@ import { checkServeOptions, type ServeOptions } from './serve-options.ts';
 import type { Workload } from './workload.ts';
 import type { OpenedStore } from './workload-store.ts';
 
-/** Makes `node` a node of the workload. Call this before `run`. */
+/** Sets up `node` to serve a workload, replicated with Raft. Call this before `node.run()`. */
 export function serveWorkload<
   Command,
   Query,
@@ -34,7 +34,7 @@ export function serveWorkload<
     warmUp,
   } = options;
   const found = findLauncher();
-  // Outside a test harness, a node with its own clock is simulated, and must not wait for real files.
+  // A custom clock outside a test harness implies a simulation, which must not wait for real file I/O.
   const launcher = clock === realClock || isTestHarness(found) ? found : null;
   const { isUnderMaelstrom = !createStore && launcher?.kind === 'maelstrom' } = options;
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom, clock });

@@ -22,7 +22,7 @@ export class KeyValueService {
     this.#name = name;
   }
 
-  /** Rejects with code 20 when the key does not exist. */
+  /** Reads a key. Rejects with error code 20 if the key does not exist. */
   async read(key: Json, options?: RpcOptions): Promise<Json> {
     const reply = await this.#node.rpc(this.#name, { type: 'read', key }, options);
     return reply['value'] ?? null;
@@ -33,7 +33,9 @@ export class KeyValueService {
     await this.#node.rpc(this.#name, { type: 'write', key, value }, options);
   }
 
-  /** Rejects with code 20 when the key does not exist, and 22 when it holds another value. */
+  /**
+   * Compares and sets a key. Rejects with error code 20 if the key does not exist, or 22 if its value is not `from`.
+   */
   async cas(
     key: Json,
     from: Json,

@@ -14,17 +14,17 @@ import type { MaelstromNode } from './node.ts';
 
 export interface OpenedStore<Command> {
   readonly store: LogStore<SessionCommand<Command>>;
-  /** Whether an earlier process with the same seed may have written to the store. */
+  /** Whether the log store may contain data from before a restart. If so, the node must not reuse its random seed. */
   readonly mayHaveData: boolean;
 }
 
-/** The parts of a workload that determine its files. */
+/** The parts of a workload that the log store needs: its name and its command parser. */
 export interface StoredWorkload<Command> {
   readonly name: string;
   readonly machine: { parseCommand(value: unknown): Command };
 }
 
-/** The format of commands in a store. */
+/** Returns the JSON encoding of a workload's commands for the log store. */
 export function workloadLogFormat<Command>(
   machine: StoredWorkload<Command>['machine'],
 ): SnapshotFormat<SessionCommand<Command>> {
@@ -38,7 +38,7 @@ export function workloadLogFormat<Command>(
   };
 }
 
-/** The store of an initialized node. */
+/** Creates a node's file-backed log store. The node must have received `init`. */
 export function workloadStore<Command>(
   node: MaelstromNode,
   { name, machine }: StoredWorkload<Command>,
@@ -59,8 +59,8 @@ export function workloadStore<Command>(
 }
 
 /**
- * Identifies a cluster by its nodes and its machine, because a node must not load the log of
- * another machine. For lin-kv, the first machine, the name is left out.
+ * Builds the cluster name from the node IDs and the state machine's name, so that a node rejects a log written for
+ * another state machine. The name is omitted for lin-kv, which was originally the only state machine.
  */
 function clusterName(nodeIds: readonly string[], machine: string): string {
   const nodes = [...nodeIds].sort().join(' ');

@@ -1,6 +1,6 @@
 /**
- * A workload of Maelstrom, as data: its machine, and for each type of request the operation on the
- * machine and the conversion of the result to a reply. `serveWorkload` does the rest.
+ * The declarative definition of a Maelstrom workload: a state machine and, for each request type, functions that
+ * convert the request to an operation and its result to a reply. Pass the definition to `serveWorkload`.
  */
 
 import type { StateMachine } from '../machine/machine.ts';
@@ -13,11 +13,11 @@ import type { Reply } from './node.ts';
 /** The operation for a request, or the reply if no operation is needed. */
 export type Asked<Command, Query> =
   | Operation<Command, Query>
-  /** A query to this node's copy only, for answers that do not depend on the state. */
+  /** A query on the local state machine, without consensus. Use it if the result does not depend on the state. */
   | { readonly kind: 'ownQuery'; readonly query: Query }
   | { readonly kind: 'nothing'; readonly reply: Reply };
 
-/** A type of request: its operation on the machine, and the conversion of the result to a reply. */
+/** Defines how one request type maps to a state machine operation, and how the result maps to a reply. */
 export interface RequestType<Command, Query, Result> {
   /** @throws RpcError of code 12 that names what is wrong with the body */
   toOperation(body: Body): Asked<Command, Query>;
@@ -27,14 +27,14 @@ export interface RequestType<Command, Query, Result> {
   readonly codes?: readonly number[];
 }
 
-/** A number that a node reads from its copy of the machine, as a metric. */
+/** A gauge metric whose value is read from the node's local state machine. */
 export interface MachineGauge<Machine> {
   readonly definition: Definition;
-  /** Returns the number. Called at each scrape. */
+  /** Returns the gauge's current value. Called on each scrape. */
   valueOf(machine: Machine): number;
 }
 
-/** A workload: its machine, and the types of requests that its clients send. */
+/** A workload: its state machine, and the types of requests that its clients send. */
 export interface Workload<
   Command,
   Query,
@@ -47,11 +47,11 @@ export interface Workload<
     Snapshot
   >,
 > {
-  /** The name in Maelstrom. */
+  /** The workload's name in Maelstrom, such as `lin-kv`. */
   readonly name: string;
   readonly machine: MachineKit<Command, Query, Result, Snapshot, Machine>;
   readonly requests: { readonly [type: string]: RequestType<Command, Query, Result> };
-  /** Metrics of this node's copy of the machine. */
+  /** Metrics of this node's copy of the state machine. */
   readonly gauges?: readonly MachineGauge<Machine>[];
 }
 

@@ -45,8 +45,8 @@ function workloadsTransacting({ txn }: Body): readonly string[] {
 }
 
 /**
- * Returns a function that appends the correct command line to the error for another workload's request, and leaves
- * other errors unchanged. Each hint is logged once.
+ * Returns a function that adds a hint to an error if the failed request belongs to a different workload. The hint gives
+ * the command line that serves that workload, and is logged once. Other errors are returned unchanged.
  */
 export function createAdviser(
   served: string,

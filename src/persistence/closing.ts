@@ -18,7 +18,7 @@ export async function closingOnFailure<Result>(
   }
 }
 
-/** Writes a new file, syncs it, and closes it. Its name is durable after the next `syncNames`. */
+/** Writes, fsyncs and closes a new file. Its directory entry is durable only after the next `syncNames`. */
 export async function writeAndClose(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
   const file = await disk.open(name);
   try {

@@ -5,7 +5,7 @@
  * for (const { rule, run } of storeConformance) test(rule, () => run(new MyHarness()));
  * ```
  *
- * The contract is in log-store.ts, and the order of a write's parts in PersistEffect.
+ * log-store.ts defines the contract. `PersistEffect` defines the order in which a write's fields take effect.
  */
 
 import { type FailingStoreHarness, failingRules } from './conformance/failing.ts';

@@ -3,16 +3,16 @@
  * neighbouring bits, and misses one in four billion of the others. (Castagnoli and others, 1993;
  * RFC 3720, appendix B.4)
  *
- * The checksum is the remainder of a division of polynomials. Long data is first folded to shorter
- * data with the same remainder. Tables then give the remainder.
+ * A CRC is the remainder of a polynomial division. Long input is first folded (XORed down) into a short block with the
+ * same remainder. The remainder is then computed with lookup tables.
  *
- * Both steps keep their arrays in a closure, where V8 treats them as constants. At the top of a
- * bundle they would be variables, and the loops would take 1.7 times as long.
+ * The folding and table lookup functions keep their arrays in closures, where V8 treats them as constants. At the top
+ * level of a bundle the arrays would be variables, and the loops would take 1.7 times as long.
  */
 
 const polynomial = 0x82f63b78;
 
-/** The minimum length, in bytes, at which folding is faster. */
+/** The input length, in bytes, from which folding the input first is faster than using table lookups alone. */
 const longBytes = 3072;
 
 const divide = createDivision();
@@ -36,12 +36,12 @@ export function crc32c(
   return ~divide(data, wordsEnd, end, divide(folded, 0, folded.length, 0)) >>> 0;
 }
 
-/** Takes the data from `start` to `end`, and the remainder of what came before it. */
+/** A stage of the CRC computation. It processes `data` from `start` to `end`, continuing from the CRC `before`. */
 type Step<Result> = (data: Uint8Array, start: number, end: number, before: number) => Result;
 
-/** Divides eight bytes at a time, with a table for each: "slicing". (Kounavis and Berry, 2005) */
+/** Creates the table-driven CRC function, using the slicing-by-8 algorithm. (Kounavis and Berry, 2005) */
 function createDivision(): Step<number> {
-  /** At 256 k + b, the contribution of a byte b that is followed by k others. */
+  /** Eight lookup tables. `tables[256 * k + b]` is the CRC contribution of byte `b` followed by `k` more bytes. */
   const tables = new Int32Array(8 * 256);
   const entry = (k: number, byte: number): number => tables[256 * k + (byte & 0xff)] as number;
   for (let byte = 0; byte < 256; byte++) {
@@ -73,20 +73,21 @@ function createDivision(): Step<number> {
 }
 
 /**
- * Folds more than 209 words of eight bytes to 209. The result is valid until the next call.
+ * Creates a function that reduces long input to 209 64-bit words with the same CRC. The returned buffer is reused by
+ * the next call.
  *
- * x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial. So is its 64th power, which
- * has the same terms in words instead of bits. So the remainder stays the same if a word is set to
- * zero, and added to those that follow 65, 155, 170, 195 and 209 words later. That needs no table.
+ * x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the CRC polynomial. Its 64th power is also a multiple, and
+ * has the same exponents counted in 64-bit words instead of bits. Adding a multiple does not change the CRC, so a word
+ * can be zeroed by XORing it into the words 65, 155, 170, 195 and 209 positions later, without table lookups.
  */
 function createFolding(): Step<Uint8Array> {
   const span = 209;
   const partBytes = 16 * 1024;
-  /** The last `span` words that were moved, and then the part of the data that is being folded. */
+  /** The work buffer: the last `span` words of the previous input block, followed by the block being folded. */
   const words = new BigInt64Array(span + partBytes / 8);
   const bytes = new Uint8Array(words.buffer);
   const word = (at: number): bigint => words[at] as bigint;
-  /** XORs into the `count` words at `first` the contributions of earlier words to the part's first `count` words. */
+  /** Updates `count` words starting at index `first`, XORing into each the five earlier words that fold onto it. */
   const add = (first: number, count: number): void => {
     for (let at = 0; at < count; at++) {
       words[first + at] =
@@ -110,7 +111,7 @@ function createFolding(): Step<Uint8Array> {
       add(span, length / 8);
       bytes.copyWithin(0, length, length + 8 * span);
     }
-    // The last `span` words are the result. They are not folded further, so the part is filled with zeros.
+    // The input's last `span` words become the result. Zero the block area so that they do not fold into each other.
     bytes.fill(0, 8 * span, 16 * span);
     folded.set(data.subarray(last, end));
     add(2 * span, span);

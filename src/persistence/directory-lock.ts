@@ -1,15 +1,13 @@
 /**
  * Prevents two processes from using one directory.
  *
- * A process that wants the directory appends a line with its identity to the file `lock`, and then
- * reads the file. The first line whose process is alive holds the lock. Each line is appended in
- * one step and never changes, so all processes see the same order. If two processes start at once,
- * exactly one is first.
+ * To lock the directory, a process appends a *claim*, a line with its identity, to the file `lock`, and then reads the
+ * file. The first claim whose process is alive holds the lock. Appends are atomic and lines never change, so all
+ * processes see the same order. If two processes start at once, exactly one is first.
  *
- * A process is alive while it listens on the socket that belongs to its line: liveness-socket.ts.
- * All processes of one host can see that, in any container or thread. Without a socket (the file
- * system has none, or 0.1.0 wrote the line), a process is identified by its id and
- * start time, because ids are reused.
+ * A process counts as alive while it listens on the Unix socket named by its claim (see liveness-socket.ts). This works
+ * across containers and threads on one host. If there is no socket, because the file system does not support sockets or
+ * version 0.1.0 wrote the claim, liveness is checked by PID and start time, since PIDs are reused.
  *
  * The lock does not exclude processes on other hosts. But a process that takes a directory replaces
  * the lock file before it reads anything else, so the previous owner notices at its next write: see
@@ -30,14 +28,14 @@ interface Claim {
   readonly pid: number;
   /** The start time of the process, in the system's own units; empty if it is not known. */
   readonly started: string;
-  /** Random, because process 1 of two containers may have started at the same moment. */
+  /** A random number that makes the claim unique, even if two containers have the same PID and start time. */
   readonly number: number;
 }
 
-/** A line with this prefix withdraws the claim that follows it. */
+/** A lock file line that repeats an earlier line with this prefix cancels that attempt to take the lock. */
 const withdrawnPrefix = '-';
 
-/** The valid claims of this process. */
+/** The lock file lines of all locks that this process holds or is acquiring. */
 const held = new Set<string>();
 const maxNumber = 2 ** 47;
 
@@ -46,10 +44,10 @@ export class DirectoryLock {
   readonly #claim: Claim;
   readonly #socket: LivenessSocket | null;
   readonly #line: Buffer;
-  /** Where the line is in the file, in bytes. */
+  /** The byte offset of this process's line in the lock file. */
   #position: number;
   #repaired: FileDamage | null = null;
-  /** Whether another process has claimed the directory. It may have written, so this stays true after it exits. */
+  /** Whether another process has taken the lock. Stays true after it exits, as it may have changed the files. */
   #isLost = false;
 
   private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
@@ -88,13 +86,14 @@ export class DirectoryLock {
     }
   }
 
-  /** False when a process on another host has taken the directory, or it was replaced. */
+  /** Whether this process still holds the lock. False if another host has taken it, or the directory was replaced. */
   isHeld(): boolean {
     return !this.#isLost && hasBytesAt(this.#path, this.#position, this.#line);
   }
 
   /**
-   * Checks the lock. Restores this process's line if it is missing, and no other process has claimed the directory.
+   * Verifies that this process still holds the lock. If its line in the lock file is missing and no other process has
+   * claimed the directory, the line is rewritten.
    *
    * @throws StoreRefusal when the directory does not belong to this process any more
    * @throws the system error if the disk is too full to restore the line
@@ -115,9 +114,9 @@ export class DirectoryLock {
 
   #repair(): boolean {
     const [path, own] = [this.#path, this.#claim];
-    // The socket is gone if the directory was replaced, or another host has taken it.
+    // Do not repair if our liveness socket is gone: the directory was replaced, or another host has taken the lock.
     if (this.#isLost || !existsSync(socketOf(path, own))) return false;
-    // A damaged line of this process is recognized by its number, or by its process id and start time.
+    // Our own line in the lock file may be corrupt. Recognize it by its random number, or by PID and start time.
     const isOther = (claim: Claim): boolean =>
       claim.number !== own.number &&
       (claim.pid !== own.pid || claim.started !== own.started || existsSync(socketOf(path, claim)));
@@ -138,7 +137,7 @@ export class DirectoryLock {
     return true;
   }
 
-  /** Removes the file while this process is still alive: see `firstAlive`. */
+  /** Releases the lock. The lock file is removed before the liveness socket is closed, as `firstAlive` requires. */
   async release(): Promise<void> {
     if (!held.has(nameOf(this.#claim))) return;
     if (this.isHeld()) await unlink(this.#path).catch(() => {});
@@ -148,8 +147,8 @@ export class DirectoryLock {
 }
 
 /**
- * The id of the living process that holds a directory, or null. It takes no lock, so the answer may
- * be out of date at once.
+ * Returns the PID of the live process that holds a directory's lock, or null. This does not take the lock, so the
+ * result may already be stale.
  *
  * @param path the path of the lock's file
  */
@@ -165,7 +164,7 @@ function describe({ pid, started }: Claim): string {
   return `process ${pid}${isVisible ? '' : ' of another container'}`;
 }
 
-/** The claims that were not withdrawn. */
+/** Parses the lock file into claims (attempts to take the lock), omitting those that were withdrawn. */
 function parseClaims(text: string): Claim[] {
   const lines = text.split('\n');
   const isWithdrawn = (line: string): boolean => lines.includes(`${withdrawnPrefix}${line}`);
@@ -181,7 +180,7 @@ function nameOf({ pid, started, number }: Claim): string {
   return `${pid} ${started} ${number}`;
 }
 
-/** Starts with a line break, because a full disk may have cut off the line before. */
+/** Encodes a lock file line. It starts with a newline, in case a full disk truncated the previous line. */
 function lineOf(claim: Claim): Buffer {
   return Buffer.from(`\n${nameOf(claim)}\n`);
 }
@@ -191,9 +190,8 @@ function socketOf(path: string, { number }: Claim): string {
 }
 
 /**
- * Appends a claim, and returns the first one whose process is alive: our own, unless another
- * process holds the lock. Null when the file was removed meanwhile, or when the claim was not
- * written in one piece and so is not valid.
+ * Appends our claim to the lock file, and returns the first claim whose process is alive. That is ours unless another
+ * process holds the lock. Returns null if the file was removed in the meantime, or if our append was torn.
  */
 async function firstAlive(
   path: string,
@@ -215,8 +213,8 @@ async function firstAlive(
 }
 
 /**
- * If claims of dead processes precede the holder's, replaces the file by one with only its claim.
- * Returns where the claim is.
+ * Cleans up after the lock is acquired: if the lock file starts with lines from dead processes, replaces it with a file
+ * that has only our line. Returns the byte offset of our line.
  */
 async function takeOver(path: string, claim: Claim, text: string): Promise<number> {
   const claims = parseClaims(text);
@@ -233,7 +231,7 @@ async function takeOver(path: string, claim: Claim, text: string): Promise<numbe
       return 0;
     }
   } catch {
-    // The disk is full. The claims of dead processes do no harm.
+    // The cleanup fails if the disk is full. That is harmless, because lines from dead processes are ignored.
     await unlink(draft).catch(() => {});
   }
   return text.indexOf(lineOf(claim).toString());
@@ -257,9 +255,9 @@ async function isAlive(path: string, claim: Claim): Promise<boolean> {
   return (await isListening(socketOf(path, claim))) ?? isRunning(claim);
 }
 
-/** Whether a process is running, as far as this one can see. Used for claims without a socket. */
+/** Checks by PID and start time whether a lock claimant is running. Used if it has no liveness socket. */
 function isRunning({ pid, started }: Claim): boolean {
-  // For this process, only `held` counts.
+  // A claim by this process is stale here, because the caller has already looked for it in `held`.
   if (pid === process.pid && started === (startTimeOf(pid) ?? '')) return false;
   const now = startTimeOf(pid);
   return now === null ? isProcess(pid) && started === '' : now === started;

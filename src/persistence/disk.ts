@@ -2,9 +2,8 @@
  * The file system interface of a file store: one flat directory. node-disk.ts is the real implementation. The simulated
  * one loses, tears and corrupts writes as a real disk may.
  *
- * A write is not durable by itself. `persist` and `sync` make the contents of a file durable, and
- * `syncNames` makes created, renamed and removed names durable. Until then, a crash may undo any
- * part of it.
+ * A write is not durable by itself. `persist` and `sync` make a file's contents durable, and `syncNames` (a directory
+ * fsync) makes file creations, renames and removals durable. A crash may undo any change that has not been synced.
  *
  * Every failure is an Error with the file system's message. A failure must never look like a
  * success.
@@ -13,22 +12,22 @@
 import { systemCodeOf } from '../common/system-remedy.ts';
 import type { FileDamage } from './file-damage.ts';
 
-/** One flat directory, in which a file store or an engine keeps its files. `nodeDisk` gives a real one. */
+/** A flat directory that holds the files of a log store or storage engine. `nodeDisk` is the real implementation. */
 export interface Disk {
   /** The path of the directory, for messages. */
   readonly path: string;
-  /** The path of a file that may lie in another directory, for messages. Optional. */
+  /** Returns a file's full path for error messages. Needed only if some files are stored outside `path`. */
   pathOf?(name: string): string;
-  /** Whether writes need no sync. A store then does not wait to group them. Default: false. */
+  /** True if this disk skips fsync, in which case the log store does not delay writes to batch them. Default: false. */
   readonly neverSyncs?: boolean;
   /**
    * Creates the directory if necessary, and locks it for this process.
    *
-   * @throws Error naming the process that holds it
+   * @throws Error if another process holds the lock; the message names that process
    */
   acquire(): Promise<void>;
   /**
-   * Checks the lock, and repairs it if that is safe. Optional.
+   * Verifies that this process still holds the directory lock, and repairs the lock file if that is safe. Optional.
    *
    * @returns the corruption that was repaired since the last call, or null
    * @throws Error when the directory does not belong to this process any more
@@ -42,7 +41,7 @@ export interface Disk {
   read(name: string, offset?: number, length?: number): Promise<Uint8Array>;
   /** Opens a file for writing. Creates it if it does not exist. */
   open(name: string): Promise<DiskFile>;
-  /** Opens a file that is read often. Optional: `read` opens it each time. */
+  /** Opens a file for repeated reads. If this is not implemented, callers use `read`, which reopens the file. */
   openToRead?(name: string): Promise<ReadableFile>;
   /** Renames a file in one step. Replaces any file that had the new name. */
   rename(from: string, to: string): Promise<void>;
@@ -61,11 +60,11 @@ export type DiskReading = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
 export const pathIn = (disk: DiskReading, name: string): string =>
   disk.pathOf?.(name) ?? `${disk.path}/${name}`;
 
-/** Whether lack of space or of inodes has caused an error. EDQUOT: the quota of the user or the directory is used up. */
+/** Whether an error was caused by a full disk (ENOSPC: no space or inodes) or an exhausted quota (EDQUOT). */
 export const isDiskFull = (error: unknown): boolean =>
   ['ENOSPC', 'EDQUOT'].includes(systemCodeOf(error) ?? '');
 
-/** Opens a file for many reads, also on a disk that can only read by name. */
+/** Opens a file for repeated reads. Falls back to `disk.read` if the disk does not implement `openToRead`. */
 export async function openToRead(disk: Disk, name: string): Promise<ReadableFile> {
   if (disk.openToRead !== undefined) return disk.openToRead(name);
   await disk.read(name, 0, 0);
@@ -75,8 +74,8 @@ export async function openToRead(disk: Disk, name: string): Promise<ReadableFile
 /** A file that is open for reading. */
 export interface ReadableFile {
   /**
-   * Reads `length` bytes from `offset` on; fewer at the end of the file. The result may be a part of
-   * `into`, which has room for them.
+   * Reads `length` bytes at `offset`, or fewer at the end of the file. If the buffer `into` is given, it must be large
+   * enough, and the result may be a view of it.
    */
   read(offset: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
   /**

@@ -33,26 +33,26 @@ export interface SegmentInfo {
   /** The number of records that recovery reads from this segment. */
   readonly records: number;
   readonly numbers: Range | null;
-  /** The indices of its entries, including those that were truncated later. */
+  /** The index range of the segment's log entries, including entries that were truncated later. */
   readonly indices: Range | null;
-  /** Whether its last record says that the log continues in the next segment. */
+  /** Whether the segment ends with a `segmentEnd` record, meaning that the log continues in the next segment. */
   readonly hasEndRecord: boolean;
   /** The number of further records that were found after the corruption. */
   readonly found: number;
-  /** Null if recovery stops before this segment. */
+  /** How the segment ends (complete, open or damaged), or null if recovery stops before reaching it. */
   readonly ending: SegmentEnding | null;
 }
 
 export interface SnapshotInfo {
   readonly file: string;
   readonly fileBytes: number;
-  /** Null when the file is not a complete snapshot of this store. */
+  /** The snapshot's metadata, or null if the file is incomplete, corrupt, or belongs to another store. */
   readonly reference: SnapshotReference | null;
 }
 
 export interface Examination {
   readonly contents: DirectoryContents;
-  /** Null when the identity cannot be read. */
+  /** The store's ID, node and cluster, or null if they cannot be read. */
   readonly identity: Identity | null;
   readonly segments: readonly SegmentInfo[];
   readonly snapshots: readonly SnapshotInfo[];
@@ -65,7 +65,7 @@ export interface Examination {
   readonly findings: readonly Damage[];
   /** Where the log becomes unreadable; null when all of it can be read. */
   readonly point: CorruptionPoint | null;
-  /** The records found after that point. */
+  /** The intact records found after the corruption, or null if the log is not corrupt. */
   readonly later: LaterRecords | null;
 }
 
@@ -126,7 +126,10 @@ export async function examineIdentity(
   }
 }
 
-/** Each segment starts with the store's identity. Its checksums, seeded with the id, confirm it. */
+/**
+ * Recovers the store's identity from the first record of a segment. Record checksums are seeded with the store ID, so a
+ * valid checksum confirms the identity.
+ */
 async function identityInLog(
   disk: DiskReading,
   names: readonly string[],
@@ -218,7 +221,7 @@ async function examineLog(
   };
 }
 
-/** Where the log would have to continue after the records that could be read. */
+/** Finds the segment and offset at which the readable part of a corrupt log ends. */
 function corruptionPoint(
   log: LogReadResult,
   damage: Damage,
@@ -226,7 +229,7 @@ function corruptionPoint(
 ): CorruptionPoint {
   const number = log.chainEnd?.number ?? 0;
   for (const { number: segment, ending } of log.segments) {
-    // The log continues here, whatever later segments contain.
+    // The readable log ends in the first segment that is still open, regardless of what later segments contain.
     const isOpen = ending.kind === 'open' && segmentName(segment) !== damage.file;
     if (isOpen) return { segment, offset: ending.offset, number, hardState };
   }
@@ -242,7 +245,7 @@ function tornTailOf({ number, ending }: SegmentReadResult): StoreRepair | null {
 
 type SegmentTally = Pick<SegmentInfo, 'records' | 'numbers' | 'indices' | 'found' | 'hasEndRecord'>;
 
-/** Counts what was read in each segment. */
+/** Accumulates record counts and index ranges for each segment. */
 class Tallies {
   readonly #tallies = new Map<number, SegmentTally>();
 

@@ -1,8 +1,7 @@
 /**
- * A disk that refuses all operations after `syncNames` has failed once. A later sync that succeeds
- * does not make up for the failed one, and it is unknown which names were lost. The segment that is
- * written next may be among them. (Rebello and others, "Can Applications Recover from fsync
- * Failures?", 2020)
+ * Wraps a disk so that all writes fail once a directory fsync (`syncNames`) has failed. After a failed fsync it is
+ * unknown which directory entries were lost, and a later successful fsync does not restore them. The next WAL segment
+ * could be one of the lost files. (Rebello and others, "Can Applications Recover from fsync Failures?", 2020)
  */
 
 import { type Disk, type DiskFile, pathIn } from './disk.ts';
@@ -41,7 +40,7 @@ export function failStopDisk(disk: Disk): Disk {
       await disk.syncNames().catch((error) => {
         failure ??= error as Error;
       });
-      // Another sync may have failed meanwhile, so this one may have lost names too.
+      // Check again, because this directory fsync cannot be trusted if a concurrent one has failed.
       check();
     },
   };

@@ -15,8 +15,8 @@ export interface FileDamage {
 const isDamage = (problem?: string): boolean => problem === 'damaged' || problem === 'missing';
 
 /**
- * The corruption that an error or one of its causes reports, or null. Log store and engine errors use the
- * same fields for it.
+ * Extracts the description of file corruption from an error or its causes, or returns null. Works for errors from both
+ * the log store and the storage engine.
  */
 export function damageOf(error: unknown): FileDamage | null {
   if (!isError(error)) return null;
@@ -30,7 +30,7 @@ export const damageText = ({ where, what }: FileDamage): string => `${where} is 
 export const missingText = 'the file is missing';
 export const changedText = 'it has changed since it was written';
 
-/** The beginning of an error's message. */
+/** Formats the first part of a storage error message: the file and what is wrong with it. */
 export const problemText = (problem: string, where: string, what: string): string =>
   isDamage(problem) ? damageText({ where, what }) : `${where}: ${what}`;
 
@@ -38,7 +38,7 @@ export const problemText = (problem: string, where: string, what: string): strin
 export interface ScrubStep {
   /** The number of bytes read in this step. */
   readonly bytes: number;
-  /** The corruption of a file that this step has rewritten from memory. */
+  /** Set if this step found a corrupt file and rewrote it from memory. Describes the corruption. */
   readonly repaired?: FileDamage;
 }
 
@@ -56,7 +56,7 @@ export function classifyReadError(path: string, error: unknown, damaged: Damaged
   return isDiskError(error) ? new ReadFailure(path, error as Error) : error;
 }
 
-/** Reads are retried generously, because giving up restarts the replica and may cost an election. */
+/** How often a failed read is attempted. This is generous: giving up restarts the replica and may force an election. */
 const readAttempts = 8;
 
 /** Reads a file that must exist, and retries after I/O errors. @throws see `classifyReadError` */

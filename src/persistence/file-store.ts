@@ -36,10 +36,10 @@ type Done = (failure: Error | null) => void;
 
 type LogTask<Command> = LogWrite<Command> & { readonly done: Done };
 
-/** Work in the queue. */
+/** A queued store operation: a log write, a snapshot chunk write, or a snapshot read. */
 type Task<Command> =
   | LogTask<Command>
-  /** A write with a part of a snapshot. */
+  /** A write that includes a chunk of a snapshot received from the leader. */
   | {
       readonly kind: 'part';
       readonly write: StoreWrite<Command>;
@@ -61,8 +61,8 @@ const maxSegmentBytes = 1024 ** 3;
  * A file-backed log store: a write-ahead log in segments, and snapshots. docs/internals/log-on-disk.md describes each
  * file, the order in which things become durable, and what to do when a store does not open.
  *
- * Writes that arrive during a sync go into the next one together. After the first failure, every
- * write fails until the store is opened again.
+ * Writes that arrive during an fsync are batched into the next fsync. After the first failure, every write fails until
+ * the store is reopened.
  */
 export class FileStore<Command> implements LogStore<Command> {
   readonly #options: FileStoreOptions<Command>;
@@ -73,7 +73,7 @@ export class FileStore<Command> implements LogStore<Command> {
   #isBusy = false;
   #failure: Error | null = null;
   #onIdle: (() => void) | null = null;
-  /** This node's snapshots that are being written. */
+  /** The locally created snapshots that are still being written to disk. */
   readonly #saves = new Set<Promise<void>>();
 
   /** @throws TypeError when an option is misspelt */
@@ -140,8 +140,8 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   /**
-   * Reads all files of the store from the disk while it is in use, about `stepBytes` in each step. A damaged
-   * `store.json` is written again. End the loop before you close the store.
+   * Verifies all files of the open store by reading them back from disk, about `stepBytes` per iteration. A corrupt
+   * `store.json` is rewritten. Stop iterating before you close the store.
    *
    * @throws StoreRefusal at the first corruption in any other file, or the file system's own error
    */
@@ -168,7 +168,7 @@ export class FileStore<Command> implements LogStore<Command> {
     };
     const save = snapshots.save(meta, parts).then(
       (snapshot) => this.#queue({ kind: 'snapshotSaved', snapshot, done: adopt }),
-      // The log is complete without this snapshot. The core tries again later.
+      // A failed snapshot save is not fatal: the log still has the entries, and the Raft core retries later.
       (failure) => done(failure as Error),
     );
     this.#saves.add(save);
@@ -191,7 +191,7 @@ export class FileStore<Command> implements LogStore<Command> {
     this.#queue({ kind: 'read', read });
   }
 
-  /** See `LogStore`. */
+  /** Opens the snapshot at `index` for reading. See `LogStore.openSnapshot`. */
   openSnapshot(index: LogIndex): Promise<OpenSnapshot | null> {
     const { snapshots } = this.#opened();
     return new Promise((resolve) => {
@@ -205,7 +205,7 @@ export class FileStore<Command> implements LogStore<Command> {
     log.compact(Math.min(index, covered) as LogIndex);
   }
 
-  /** Writes what is queued, and releases the directory. Later writes fail. */
+  /** Finishes all queued writes, then releases the directory lock. Later writes fail. */
   async close(): Promise<void> {
     await Promise.all(this.#saves);
     if (this.#isBusy || this.#tasks.length > 0) {
@@ -232,7 +232,7 @@ export class FileStore<Command> implements LogStore<Command> {
     this.#tasks.push(task);
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // All writes of the current turn go into one sync.
+    // Defer the work, so that all writes in this event loop iteration share one fsync.
     this.#scheduleWork();
   }
 
@@ -261,7 +261,7 @@ export class FileStore<Command> implements LogStore<Command> {
     this.#onIdle?.();
   }
 
-  /** Whether a newer snapshot has arrived from the leader while this one was being saved. */
+  /** Whether `task` records a local snapshot that a newer one superseded during the save. If so, discards its file. */
   #isOutdated(task: Task<Command>): boolean {
     if (task.kind !== 'snapshotSaved') return false;
     const { log, snapshots } = this.#opened();
@@ -293,7 +293,7 @@ export class FileStore<Command> implements LogStore<Command> {
     });
   }
 
-  /** Writes a part of a snapshot, before the log refers to the snapshot that it may complete. */
+  /** Writes a received snapshot chunk before its log records, so the log never references an incomplete snapshot. */
   #writePart({ write, chunk, done }: Extract<Task<Command>, { kind: 'part' }>): void {
     const { log, snapshots } = this.#opened();
     this.#tasks.shift();
@@ -317,8 +317,7 @@ export class FileStore<Command> implements LogStore<Command> {
       const damage = damageOf(failure);
       if (damage !== null) this.#options.onDamage?.(damage);
       done(failure === null ? null : this.#fail(failure));
-      // The clients that were waiting may write again now. Those writes go into the next sync
-      // together.
+      // The completion callbacks may trigger more writes. Defer the next batch, so that they share one fsync.
       this.#scheduleWork();
     });
   }

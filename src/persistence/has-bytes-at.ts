@@ -1,8 +1,8 @@
-/** Checks whether a file is still the one that was written. */
+/** Detects that a file was removed or replaced, by checking for known bytes at a known offset. */
 
 import { closeSync, openSync, readSync } from 'node:fs';
 
-/** The error codes of a file system for a file that no longer exists. Not ESTALE, which may be transient. */
+/** The error codes which mean that a file no longer exists. ESTALE is excluded, because it may be transient. */
 const goneCodes = ['ENOENT', 'ENOTDIR'];
 
 /**

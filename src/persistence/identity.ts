@@ -1,18 +1,18 @@
-/** The identity of a store: its format, its owner, and its own id. */
+/** A log store's identity file, which records the format version, the owning node and cluster, and a random ID. */
 
 import { writeAndClose } from './closing.ts';
 import { crc32c } from './crc32c.ts';
 import type { Disk, DiskReading } from './disk.ts';
 import { readRequiredFile, StoreRefusal } from './refusal.ts';
 
-/** The format that docs/internals/log-on-disk.md describes. */
+/** The version of the on-disk format, which is described in docs/internals/log-on-disk.md. */
 export const formatVersion = 1;
 
 export const identityFile = 'store.json';
 
 export interface Identity {
   readonly format: number;
-  /** The random id of the store. A segment of another store does not match it. */
+  /** The store's random ID, used to detect segment files that come from another store. */
   readonly store: string;
   /** The node that owns the store. */
   readonly node: string;
@@ -20,7 +20,7 @@ export interface Identity {
   readonly cluster: string;
 }
 
-/** Names the owner in a message: the node, and its cluster if that has a name. */
+/** Describes a store's owner for error messages: the node ID, plus the cluster name if there is one. */
 export function ownerOf({ node, cluster }: Pick<Identity, 'node' | 'cluster'>): string {
   return cluster === '' ? node : `${node} of the cluster ${cluster}`;
 }
@@ -33,13 +33,13 @@ export function seedOf({ store }: Identity): number {
 /** The temporary name of the identity file while the store is being created. */
 export const identityDraft: string = `${identityFile}.tmp`;
 
-/** Marks the directory as a store that is being created. */
+/** Writes the identity file under its temporary name, which marks the store as still being created. */
 export async function draftIdentity(disk: Disk, identity: Identity): Promise<void> {
   await writeAndClose(disk, identityDraft, encodeIdentity(identity));
   await disk.syncNames();
 }
 
-/** Marks the store as complete. */
+/** Renames the identity file to its final name, which marks the store as fully created. */
 export async function publishIdentity(disk: Disk): Promise<void> {
   await disk.rename(identityDraft, identityFile);
   await disk.syncNames();
@@ -56,7 +56,7 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
     throw new StoreRefusal('damaged', where, 'it is not JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
-  // If the checksum matches the known format, the version number is corrupt rather than newer.
+  // If the checksum is valid for the current format version, a higher number is corruption, not a newer format.
   const isKnown = checksum === checksumOf({ ...value, format: formatVersion } as Identity);
   if (typeof format === 'number' && format > formatVersion && !isKnown) {
     const what = `it has format ${format}, but this version only supports formats up to ${formatVersion}`;

@@ -2,8 +2,8 @@
  * Finds intact records after a corrupt region of the log. Recovery does not use them, because earlier records are lost.
  * But they show how much is lost, and some of them contain terms, votes and snapshots.
  *
- * Header and body have their own checksums, and the header's is seeded with the store's id. So a
- * match is a record of this store, and not part of a command.
+ * A record's header and body have separate checksums, and the header's is seeded with the store ID. Bytes that pass
+ * both checks are therefore a real record of this store, not command data that happens to look like one.
  */
 
 import type { HardState } from '../raft/index.ts';
@@ -22,12 +22,12 @@ export interface Range {
 }
 
 export interface LaterRecords {
-  /** The number of records that were found. */
+  /** The number of intact records found after the corruption. */
   readonly found: number;
-  /** The number of missing records between them, according to their numbers. */
+  /** The number of lost records, derived from gaps in the record sequence numbers. */
   readonly lost: number;
   readonly numbers: Range | null;
-  /** The indices of the entries among them. */
+  /** The index range of the log entries found after the corruption. */
   readonly indices: Range | null;
   /** The newest known term and vote, from these records or from those before the corruption. */
   readonly hardState: HardState;
@@ -71,7 +71,7 @@ export async function findLaterRecords(
 }
 
 interface FoundRecord {
-  /** Null when the body is not valid. */
+  /** The decoded record, or null if its body cannot be decoded. */
   readonly record: LogRecord<OpaqueCommand> | null;
   readonly offset: number;
   readonly end: number;
@@ -120,14 +120,14 @@ class Tally {
 
   note(record: LogRecord<OpaqueCommand> | null, number: number): void {
     if (number > this.lastNumber + 1) {
-      // If nothing was read before, the log may have started with any number.
+      // Count the gap only if an earlier record was read, because a compacted log can start at any sequence number.
       if (this.lastNumber > 0) this.#lost += number - this.lastNumber - 1;
       this.#lastLostNumber = number - 1;
     }
     this.#found++;
     this.#firstNumber ??= number;
     this.lastNumber = number;
-    // After a record that ends a segment, there must have been another segment.
+    // A `segmentEnd` record implies a following segment, so it cannot be the end of the log.
     this.isEndKnown = record !== null && record.kind !== 'segmentEnd';
     if (record?.kind === 'entry') this.#indices = extendRange(this.#indices, record.entry.index);
     const hardState =
@@ -154,7 +154,7 @@ class Tally {
   }
 }
 
-/** The newer of two states. Terms only grow, and a vote is given once in each term. */
+/** Returns the newer of two hard states: the one with the higher term or, in the same term, the one with a vote. */
 function newer(one: HardState, other: HardState): HardState {
   if (one.currentTerm !== other.currentTerm) {
     return one.currentTerm > other.currentTerm ? one : other;

@@ -1,10 +1,10 @@
 /**
- * A Unix socket beside a file, on which a process listens as long as it lives. Every process on the
- * same host can see that, in any namespace: the kernel finds the listener by the socket's inode,
- * and refuses connections as soon as the process has ended for any reason. A stopped (SIGSTOP)
- * process still counts as alive, because the kernel accepts connections for it.
+ * A Unix socket next to a lock file, which shows whether the lock's holder is alive. The holder listens on the socket,
+ * and the kernel refuses connections as soon as that process exits for any reason. This works from any namespace on the
+ * host, because the kernel finds the listener by inode. A process stopped with SIGSTOP still counts as alive, because
+ * the kernel accepts connections on its behalf.
  *
- * On Windows, Node.js has named pipes instead, which are not files. An empty file then stands for the socket.
+ * On Windows, Node.js uses named pipes, which are not files. An empty marker file is created at the socket's path.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -36,7 +36,7 @@ export class LivenessSocket {
         }),
     );
     server.unref();
-    // Only the repair of a lock needs the file, so a full disk does not matter.
+    // On Windows, create a marker file. It is only needed to repair a lock, so ignore errors such as a full disk.
     if (isOpen === true && isWindows()) await writeFile(path, '').catch(() => {});
     return isOpen === true ? new LivenessSocket(path, server) : null;
   }
@@ -47,7 +47,7 @@ export class LivenessSocket {
   }
 }
 
-/** Whether a process listens on the socket. Null when there is no socket, so that it is unknown. */
+/** Whether a process is listening on the socket. Null if that cannot be determined, as when the socket is missing. */
 export function isListening(path: string): Promise<boolean | null> {
   return withShortPath(
     path,
@@ -58,11 +58,11 @@ export function isListening(path: string): Promise<boolean | null> {
           resolve(true);
         });
         connection.on('error', ({ code }: NodeJS.ErrnoException) => {
-          // A pipe disappears with its process. A busy pipe, or another user's, fails with a different code.
+          // A named pipe disappears when its process exits. Any error other than ENOENT means that the process is
+          // alive.
           if (isWindows()) resolve(code !== 'ENOENT');
           else if (code === 'ECONNREFUSED') resolve(false);
-          // EAGAIN: the queue of connections is full, because the process is stopped. It is still
-          // alive.
+          // EAGAIN means that the accept queue is full: the process is paused, but still alive.
           else resolve(code === 'EAGAIN' ? true : null);
         });
       }),
@@ -73,10 +73,10 @@ export async function removeSocket(path: string): Promise<void> {
   await unlink(path).catch(() => {});
 }
 
-/** The longest socket address on every system, in bytes. (unix(7): 108 with the final zero) */
+/** The longest Unix socket path that works on every platform, in bytes. (Linux allows 107; see unix(7).) */
 const maxPathBytes = 103;
 
-/** Gives `action` a path to the same file that fits into an address; null when there is none. */
+/** Calls `action` with an alias of `path` that is short enough for a Unix socket. Null if no alias can be made. */
 async function withShortPath<Result>(
   path: string,
   action: (short: string) => Promise<Result>,
@@ -97,7 +97,7 @@ async function withSymlink<Result>(
   path: string,
   action: (short: string) => Promise<Result>,
 ): Promise<Result | null> {
-  // Not in TMPDIR, which may be too long itself.
+  // Use /tmp rather than TMPDIR, whose path may itself be too long for a socket address.
   const link = `/tmp/raftwright-${randomUUID()}`;
   try {
     await symlink(await realpath(dirname(path)), link);
@@ -111,7 +111,7 @@ async function withSymlink<Result>(
   }
 }
 
-/** The name of the pipe. It is the same for all paths to a directory, and differs for a copy. */
+/** Derives a Windows pipe name from the directory's inode, so aliases of a directory share it but copies do not. */
 function pipeFor(path: string): string {
   const { ino } = statSync(dirname(path), { bigint: true });
   return `\\\\.\\pipe\\raftwright-${ino}-${basename(path)}`;

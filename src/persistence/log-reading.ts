@@ -27,13 +27,13 @@ export interface SegmentReadResult {
   readonly number: number;
   readonly fileBytes: number;
   readonly ending: SegmentEnding;
-  /** The last write to the segment, which may be only in the page cache. */
+  /** The offset and data of the last write to the segment, which may have reached only the page cache. */
   readonly lastWrite: { readonly from: number; readonly bytes: Uint8Array };
 }
 
 export type LogReadResult = {
   readonly segments: readonly SegmentReadResult[];
-  /** The last record; null when there is none. */
+  /** The sequence number and checksum of the last readable record, or null if there is none. */
   readonly chainEnd: ChainEnd | null;
 } & (
   | {
@@ -41,17 +41,17 @@ export type LogReadResult = {
       /** The segment for the next write. */
       readonly current: SegmentReadResult;
     }
-  /** The first corruption. Nothing was read after it. */
+  /** The first corruption found in the log. Reading stops there. */
   | { readonly damage: Damage; readonly current: null }
 );
 
-/** Called for each record, in order. If it throws, the record counts as damaged. */
+/** Called for each log record, in order. If the callback throws, the record is treated as corrupt. */
 export type OnRecord<Command> = (record: LogRecord<Command>, place: RecordPlace) => void;
 
 export interface RecordPlace {
   readonly segment: number;
   readonly offset: number;
-  /** The number of the record in the log, from 1. */
+  /** The record's sequence number in the log, starting at 1. */
   readonly number: number;
 }
 
@@ -96,10 +96,10 @@ export async function readLog<Command>(
     const lastWrite = { from: last.from, bytes: Buffer.from(bytes.subarray(last.from, last.to)) };
     const reading = { number, fileBytes: bytes.length, ending, lastWrite };
     segments.push(reading);
-    // A blank segment is prepared after the one before it.
+    // An empty preallocated segment always follows a used one, so if it is the only file, its predecessor was lost.
     if (number > 1 && numbers.length === 1 && isBlank(ending)) return broken(missing(number - 1));
     const damage = damageOf(reading, scan.chainEnd !== null, current);
-    // A segment that is out of place does not continue the records before it.
+    // Do not advance the end of the readable log into a segment that should not have records at all.
     if (damage === null || ending.kind === 'damaged') chainEnd = scan.chainEnd;
     if (damage !== null) return broken({ ...damage, file });
     if (ending.kind === 'open') current ??= reading;
@@ -109,10 +109,10 @@ export async function readLog<Command>(
 }
 
 /**
- * Distinguishes a truncated segment from one whose last write is torn. A crash never shortens a file.
+ * Detects that a segment file was truncated. This differs from a torn write, because a crash never shortens a file.
  *
  * @param filledBytes the preallocated length of the file, according to its first record
- * @param hasNext whether a later segment exists. The next segment is prepared only when this one has a durable record
+ * @param hasNext whether a later segment exists, which proves that this segment once had a durable record
  */
 function detectTruncation(
   ending: SegmentEnding,
@@ -124,7 +124,7 @@ function detectTruncation(
   const { offset, tornBytes } = ending;
   if (offset === 0 && hasNext)
     return { kind: 'damaged', offset, problem: 'its beginning is missing' };
-  // If zeros follow the last record, only unused space is lost.
+  // If zeros still follow the last record, the truncation removed only unused space.
   const isLossless = tornBytes === 0 && offset < fileBytes;
   if (fileBytes >= filledBytes || isLossless) return ending;
   return {
@@ -142,7 +142,7 @@ function missing(segment: number): Damage {
   return { problem: 'missing', file: segmentName(segment), offset: null, what };
 }
 
-/** @throws Error when a record is at a place where its kind is not allowed */
+/** @throws Error unless a valid `segmentStart` record is at offset 0 of the segment, and nowhere else */
 function checkPlace(
   record: LogRecord<unknown>,
   offset: number,
@@ -162,8 +162,8 @@ function checkStart(start: SegmentStart, segment: number, { store, node }: Ident
 }
 
 /**
- * Describes what is wrong with a segment at its place in the log, or returns null. One prepared,
- * blank segment may follow the current one.
+ * Checks that a segment is valid at its position in the log, and returns the problem or null. Only an empty,
+ * preallocated segment may follow the segment that is being written.
  */
 function damageOf(
   { ending }: SegmentReadResult,
@@ -177,8 +177,8 @@ function damageOf(
     return { problem, offset: 0, what };
   }
   if (!hasBegun) {
-    // A directory becomes a store only after its first segment has a first record, and old segments
-    // are removed only after a later one has.
+    // The oldest segment always has a start record: a new store writes one before it is complete, and compaction
+    // removes a segment only after the next segment has one.
     return { problem, offset: 0, what: 'its beginning is missing' };
   }
   return null;

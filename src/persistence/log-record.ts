@@ -1,7 +1,7 @@
 /**
- * The kinds of records in a log. Term and vote, truncations and entries are those of
- * `PersistEffect`; the others are the store's own. docs/internals/log-on-disk.md describes the bodies byte by
- * byte.
+ * Encodes and decodes the record types of the write-ahead log. Hard state, truncation and entry records come from a
+ * `PersistEffect`; the other types are the store's own bookkeeping. docs/internals/log-on-disk.md gives the byte
+ * layouts.
  */
 
 import type { Entry, HardState, LogIndex, Membership, SnapshotMeta, Term } from '../raft/index.ts';
@@ -15,8 +15,8 @@ export interface CommandFormat<Command> {
   /**
    * Converts bytes to a command.
    *
-   * @param bytes do not change, but are part of a larger buffer, which they keep in memory
-   * @throws Error when they are not what `encode` returned
+   * @param bytes an immutable view into a larger buffer. Retaining the view keeps that whole buffer in memory
+   * @throws Error if the bytes were not produced by `encode`
    */
   decode(bytes: Uint8Array): Command;
 }
@@ -34,7 +34,7 @@ export interface SnapshotReference {
   readonly checksum: number;
 }
 
-/** The first record of each segment. It replaces older segments, except for their entries. */
+/** The first record of each segment. It repeats all state except the entries, so older segments can be deleted. */
 export interface SegmentStart {
   readonly format: number;
   /** The store's id and owner. */
@@ -42,7 +42,7 @@ export interface SegmentStart {
   readonly node: string;
   readonly cluster: string;
   readonly segment: number;
-  /** The minimum length of the file, before any record was written. Earlier versions and repairs omit it. */
+  /** The preallocated length of the segment file. Absent in segments written by a repair or by an older version. */
   readonly fileBytes?: number;
   readonly hardState: HardState;
   /** The last index in the segments before this one; 0 when they have no entries left. */
@@ -55,7 +55,7 @@ export type LogRecord<Command> =
   | { readonly kind: 'hardState'; readonly hardState: HardState }
   | { readonly kind: 'entry'; readonly entry: Entry<Command> }
   | { readonly kind: 'truncate'; readonly from: LogIndex }
-  /** This node has taken a snapshot. The entries stay. */
+  /** Records a locally created snapshot. The existing log entries are kept. */
   | { readonly kind: 'snapshotSaved'; readonly snapshot: SnapshotReference }
   /** A snapshot from the leader replaces all entries. */
   | { readonly kind: 'snapshotInstalled'; readonly snapshot: SnapshotReference }
@@ -74,7 +74,7 @@ const codes = {
   segmentEnd: 9,
 } as const;
 
-/** The size of an index and a term. */
+/** The encoded size of an entry's index and term together, in bytes. */
 const positionBytes = 16;
 
 export function addSegmentStart(batch: RecordBatch, start: SegmentStart): void {
@@ -96,7 +96,10 @@ export function addSnapshot(
   addJson(batch, codes[kind], snapshot);
 }
 
-/** Adds the parts of a write, in order. `installed` is the snapshot that the write completes. */
+/**
+ * Appends the records for one store write to the batch. `installed` is the received snapshot that the write's chunk
+ * completes, if any.
+ */
 export function addWrite<Command>(
   batch: RecordBatch,
   write: StoreWrite<Command>,
@@ -157,7 +160,7 @@ function addJson(batch: RecordBatch, code: number, value: unknown): void {
 }
 
 /**
- * Reads a record's body, whose checksum is correct.
+ * Decodes a record body. The caller must already have verified its checksum.
  *
  * @throws Error when the body is invalid despite its checksum
  */

@@ -1,32 +1,32 @@
 /**
- * The interface of stores, which keep a replica's durable data. conformance.ts tests whether a
- * store fulfils it.
+ * The `LogStore` interface, through which a replica persists its term, vote, log and snapshots. conformance.ts tests
+ * implementations against it.
  *
- * Neither side changes data that it has passed to the other, so both may keep it without a copy.
+ * Neither the replica nor the store mutates data after passing it to the other, so neither needs to copy it.
  */
 
 import type { Entry, HardState, LogIndex, PersistEffect, SnapshotMeta } from '../raft/index.ts';
 
 /**
- * One write. Its parts are written in this order: term and vote, part of a snapshot, truncation,
- * entries. See PersistEffect.
+ * One write to a log store. Its fields are persisted in this order: term and vote, snapshot chunk, truncation, entries.
+ * See `PersistEffect`.
  */
 export type StoreWrite<Command> = Pick<
   PersistEffect<Command>,
   'hardState' | 'snapshotChunk' | 'truncateFrom' | 'entries'
 >;
 
-/** Everything that a store holds when a node starts. */
+/** The persisted state that a node loads from its log store at startup. */
 export interface StoredState<Command> {
   /** The newest term and vote. */
   readonly hardState: HardState;
   /** The newest complete snapshot. */
   readonly snapshot: { readonly meta: SnapshotMeta; readonly data: Uint8Array } | null;
-  /** Entries without gaps. Some, all or none of those that the snapshot covers may be there. */
+  /** The log entries, with consecutive indices. They may include entries that the snapshot already covers. */
   readonly entries: readonly Entry<Command>[];
 }
 
-/** Everything that a store holds when a node starts, except the snapshot's data. */
+/** Like `StoredState`, but with only the snapshot's metadata instead of its data. */
 export interface StoredLog<Command> extends Omit<StoredState<Command>, 'snapshot'> {
   readonly snapshot: SnapshotMeta | null;
 }
@@ -34,13 +34,13 @@ export interface StoredLog<Command> extends Omit<StoredState<Command>, 'snapshot
 /** A snapshot that stays readable until it is closed, even after a newer one has replaced it. */
 export interface OpenSnapshot {
   readonly bytes: number;
-  /** Reads `maxBytes` bytes from `offset` on; fewer only at the end. Rejects when that fails. */
+  /** Reads `maxBytes` bytes at `offset`, or fewer at the end of the snapshot. Rejects if the read fails. */
   read(offset: number, maxBytes: number): Promise<Uint8Array>;
   /** Releases the snapshot. */
   close(): void;
 }
 
-/** A part of a snapshot. */
+/** A chunk of snapshot data, as returned by `LogStore.readSnapshot`. */
 export interface SnapshotPart {
   readonly data: Uint8Array;
   /** Whether this is the last part of the snapshot. */
@@ -48,37 +48,36 @@ export interface SnapshotPart {
 }
 
 /**
- * Keeps a replica's durable data. `storeConformance` tests whether a store fulfils this contract.
- * Neither side changes data that it has passed to the other.
+ * Persists a replica's term, vote, log and snapshots. Use `storeConformance` to test an implementation. Neither the
+ * replica nor the store may mutate data after passing it to the other.
  */
 export interface LogStore<Command> {
   /**
-   * Returns everything that is durable. For a new store this is the initial state: term 0, no vote,
-   * no snapshot, no entries. It is called first, and once in each run of a node.
+   * Loads the persisted state. A new store returns term 0, with no vote, snapshot or entries. The replica calls this
+   * once at startup, before any other method.
    *
    * After a crash, the result contains every acknowledged write. It may also contain a prefix of the unacknowledged
    * writes, which may end within a write. Chunks of an incomplete snapshot are dropped.
    */
   load(): Promise<StoredState<Command>>;
   /**
-   * Makes a write durable. Writes are carried out in the order of the calls, and `done` is called
-   * once for each, in the same order, at once or later. After a failure, every later write fails
-   * too. The next load may find a failed write, or a part of it, as after a crash.
+   * Makes a write durable. Writes take effect in call order, and `done` is called once for each, in the same order,
+   * either synchronously or later. After a failure, every later write fails too. As after a crash, the next `load` may
+   * return all, part or none of a failed write.
    */
   write(write: StoreWrite<Command>, done: (failure: Error | null) => void): void;
   /**
-   * Makes a snapshot of this node durable, in place of older ones. Its entries were written and
-   * acknowledged before, and the entries after its index stay. If the store already has a newer
-   * snapshot, nothing changes, and that is not a failure. After a failure, the previous snapshot
-   * can still be read, and the next load may return either.
+   * Persists a locally created snapshot, replacing older snapshots. The entries that it covers are already durable, and
+   * later entries must be kept. If the store already has a newer snapshot, the call succeeds without changing anything.
+   * If the save fails, the previous snapshot stays readable, and the next `load` may return either snapshot.
    *
-   * Other writes need not wait for this, and `done` may be called in any order with theirs.
+   * Log writes need not wait for the save, and their callbacks may run before or after `done`.
    */
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array, done: (failure: Error | null) => void): void;
   /**
-   * Reads a part of the snapshot that ends at `index`: `maxBytes` bytes from `offset` on, fewer
-   * only at its end, and none after it. `maxBytes` may be infinite. Null when the newest complete
-   * snapshot is another one, or cannot be read.
+   * Reads up to `maxBytes` bytes at `offset` from the snapshot whose last index is `index`. The result is shorter only
+   * at the end of the snapshot, and `maxBytes` may be infinite. `done` receives null if that snapshot is not the newest
+   * complete one, or cannot be read.
    *
    * A read sees every write that was acknowledged before it, and none that was submitted after it.
    */
@@ -89,15 +88,15 @@ export interface LogStore<Command> {
     done: (part: SnapshotPart | null) => void,
   ): void;
   /**
-   * Like `load`, for snapshots that should not be in memory as a whole. A store implements this,
-   * `openSnapshot` and `saveSnapshotParts`, or none of them.
+   * Like `load`, but omits the snapshot's data, so that large snapshots can be streamed. A store must implement either
+   * all or none of `loadLog`, `openSnapshot` and `saveSnapshotParts`.
    */
   loadLog?(): Promise<StoredLog<Command>>;
-  /** Opens the newest complete snapshot; null when it does not end at `index`. */
+  /** Opens the newest complete snapshot for reading. Resolves to null if its last index is not `index`. */
   openSnapshot?(index: LogIndex): Promise<OpenSnapshot | null>;
   /**
-   * Like `saveSnapshot`, but creates the parts one by one, each after the one before is written. If
-   * creating a part throws, the save fails and nothing changes.
+   * Like `saveSnapshot`, but streams the data: each chunk is pulled from `parts` only after the previous one is
+   * written. If the iterator throws, the save fails and nothing changes.
    */
   saveSnapshotParts?(
     meta: SnapshotMeta,

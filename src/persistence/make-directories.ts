@@ -21,7 +21,7 @@ export function makeDirectories(path: string): string | null {
   }
 }
 
-/** Creates a directory. False when it exists: another process may have created it meanwhile. */
+/** Creates one directory. Returns false if it already exists, for example because another process just created it. */
 function makeDirectory(path: string): boolean {
   try {
     mkdirSync(path);

@@ -3,8 +3,8 @@ import type { LogStore, SnapshotPart, StoredState, StoreWrite } from './log-stor
 import { StoredContents } from './stored-contents.ts';
 
 /**
- * A store in memory. Its contents survive the replica but not the process. After a restart, the
- * node must not come back under its old name, because it has forgotten its votes and its log.
+ * An in-memory log store. Its contents survive a replica restart, but not a process restart. After a process restart,
+ * the node must not rejoin under its old ID, because it has lost its vote and its log.
  */
 export class MemoryStore<Command> implements LogStore<Command> {
   readonly #contents = new StoredContents<Command>();

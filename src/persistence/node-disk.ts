@@ -1,4 +1,4 @@
-/** A directory of the real file system, through node:fs. */
+/** Implements `Disk` on the real file system, using node:fs. */
 
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -15,7 +15,7 @@ import { WriteVerifier } from './write-verifier.ts';
 
 const lockFile = 'lock';
 
-/** The id of the process that uses a directory as a store, or null. */
+/** Returns the PID of the process that holds the lock on a data directory, or null. */
 export function lockHolderOf(path: string): Promise<number | null> {
   return lockHolder(join(path, lockFile));
 }
@@ -23,8 +23,8 @@ export function lockHolderOf(path: string): Promise<number | null> {
 /** Called after each write that was made durable, for metrics. Times are in milliseconds. */
 export interface DiskObserver {
   /**
-   * `bytes` were made durable. `writeMs` is the time of the write, and `syncMs` of the sync. If one
-   * call does both, `writeMs` is 0.
+   * Called when a write of `bytes` bytes is durable, with the durations of the write and the fsync. With O_DSYNC, one
+   * system call does both, and `writeMs` is 0.
    */
   onPersisted?(bytes: number, writeMs: number, syncMs: number): void;
 }
@@ -39,7 +39,7 @@ export interface NodeDiskOptions {
 }
 
 /**
- * A directory of the real file system. Failures reject with the file system's own error.
+ * Creates a `Disk` for a directory on the real file system. Its methods reject with the underlying system error.
  *
  * @param path the path of the directory, which `acquire` creates together with missing parents. A relative
  * path is resolved now, so it stays the same when the process changes its working directory
@@ -108,7 +108,7 @@ export async function createDirectory(path: string): Promise<void> {
   }
 }
 
-/** Node.js does not read or write 2 GiB or more at once. */
+/** The maximum size of one read or write call. Node.js rejects calls of 2 GiB or more. */
 const maxOperationBytes = 1024 ** 3;
 
 async function readPart(path: string, offset: number, length?: number): Promise<Uint8Array> {
@@ -147,12 +147,12 @@ function openFile(path: string, flags: number): Promise<number> {
   });
 }
 
-/** File systems whose durable writes are known to be as safe as `fdatasync`: ext4, XFS, Btrfs. (statfs(2)) */
+/** The statfs(2) types of file systems on which O_DSYNC is known to be as safe as `fdatasync`: ext4, XFS, Btrfs. */
 const fileSystems = [0xef53, 0x58465342, 0x9123683e];
 
 /**
- * Opens a file so that each write returns only when it is durable. (open(2), O_DSYNC) Null where this is
- * not known to work: some network and user-space file systems leave it to their server.
+ * Opens a file with O_DSYNC, so that each write returns only once it is durable. Returns null on file systems where
+ * O_DSYNC is not known to be reliable, such as network and FUSE file systems, where it depends on the server.
  */
 async function openForDurableWrites(path: string): Promise<number | null> {
   try {
@@ -182,7 +182,7 @@ class NodeReader implements ReadableFile {
       try {
         return fs.readSync(this.#fd, into, 0, length, offset);
       } catch {
-        // `read` reports the failure.
+        // Ignore the error here. The caller falls back to the asynchronous `read`, which reports it.
         return 0;
       }
     });
@@ -193,7 +193,7 @@ class NodeReader implements ReadableFile {
     return this.#pooledReads.run(this.#readNow, offset, length, into);
   }
 
-  /** The file may have been closed while the read was queued, and its descriptor may have been reused. */
+  /** Runs a queued read, unless the file was closed in the meantime: its descriptor may already have been reused. */
   readonly #readNow: Read = (offset, length, into) =>
     this.#closing === null
       ? readAll(this.#fd, offset, length, into)
@@ -205,7 +205,7 @@ class NodeReader implements ReadableFile {
   }
 }
 
-/** Reads fewer bytes only at the end of the file. */
+/** Reads `length` bytes, continuing after short reads. Returns fewer only at the end of the file. */
 function readAll(
   fd: number,
   offset: number,
@@ -228,7 +228,7 @@ function readAll(
 
 interface NodeFileSetup {
   readonly fd: number;
-  /** From `openForDurableWrites`. */
+  /** A second descriptor for the file, opened with O_DSYNC, or null if O_DSYNC is not used. */
   readonly durableFd: number | null;
   readonly mayBlock: boolean;
   readonly observer: DiskObserver;
@@ -317,12 +317,12 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** Must be called only once, because the OS reuses the descriptors of closed files. */
+/** Closes file descriptors. Never close one twice, because the OS may have reused its number for another file. */
 async function closeAll(fds: readonly number[]): Promise<void> {
   await Promise.all(fds.map((fd) => finished((done) => fs.close(fd, done))));
 }
 
-/** Writes all data. A single write may be cut short, and is then continued. */
+/** Writes all of `data` synchronously, continuing after short writes. */
 export function writeAllSync(fd: number, data: Uint8Array, position: number): void {
   for (let written = 0; written < data.length; ) {
     const maxBytes = Math.min(data.length - written, maxOperationBytes);
@@ -352,7 +352,7 @@ function nothingWritten(): Error {
 /** An fsync counts as quick up to this duration, in milliseconds, including the thread pool overhead. */
 const quickMs = 1;
 
-/** After this many quick syncs in a row, the next one is expected to be quick. */
+/** After this many consecutive fast fsyncs, small writes are synced on the main thread instead of the thread pool. */
 const neededInRow = 8;
 
 /** Writes larger than this many bytes always use the thread pool. */

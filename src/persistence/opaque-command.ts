@@ -1,4 +1,4 @@
-/** Commands for tools that read a store without knowing the format of its commands. */
+/** A command decoder for inspection tools that do not know the command format. It keeps only a length and a prefix. */
 
 import type { CommandDecoder } from './log-record.ts';
 

@@ -39,20 +39,20 @@ export interface StoreRepair {
 
 /** The options of a file store: its directory, its owner, and the format of commands. */
 export interface FileStoreOptions<Command> {
-  /** The directory: `nodeDisk`, or your own disk. */
+  /** The directory that holds the store's files: `nodeDisk(path)`, or your own `Disk` implementation. */
   readonly disk: Disk;
-  /** The node that owns the store. The directory of another node is refused. */
+  /** The ID of the node that owns the store. Loading fails if the directory was created by a different node. */
   readonly node: string;
   /**
-   * Identifies the cluster, for example by the names of its first members. The store's term, vote
-   * and log are valid only there, so the directory of another cluster is refused. Default: empty.
+   * Identifies the cluster, for example by the names of its initial members. Loading fails if the directory was created
+   * for a different cluster, because a term, vote and log are valid only within one cluster. Default: empty.
    */
   readonly cluster?: string;
   /** Converts commands to bytes and back. Later versions must be able to decode existing logs. */
   readonly format: CommandFormat<Command>;
-  /** The size of a segment of the log, unless one write is larger. Default: 8 MiB. */
+  /** The size of each WAL segment file. A single larger write can exceed it. Default: 8 MiB. */
   readonly segmentBytes?: number;
-  /** A smaller size for segments while the disk has little space. Called before each write. Default: none. */
+  /** Returns a temporary cap on the segment size while disk space is low. Called before each write. Optional. */
   readonly segmentLimit?: () => number;
   /** Creates the id of a new store. Default: 16 random bytes, in hexadecimal digits. */
   readonly createId?: () => string;
@@ -62,18 +62,22 @@ export interface FileStoreOptions<Command> {
   readonly onDamage?: (damage: FileDamage) => void;
 }
 
-/** The options with their defaults. */
+/** `FileStoreOptions` after defaults have been applied. */
 type OpeningOptions<Command> = Required<FileStoreOptions<Command>>;
 
 export interface OpenedStore<Command> {
   readonly state: StoredLog<Command>;
   readonly log: SegmentedLog<Command>;
   readonly snapshots: SnapshotFiles;
-  /** See `FileStore.scrub`. */
+  /** Verifies the store's files incrementally. See `FileStore.scrub`. */
   readonly scrub: (stepBytes: number) => AsyncIterable<ScrubStep>;
 }
 
-/** @throws StoreRefusal, or the file system's own error; the directory is then released */
+/**
+ * Locks and opens a store.
+ *
+ * @throws StoreRefusal or a file system error, after releasing the lock
+ */
 export async function openStore<Command>(
   options: OpeningOptions<Command>,
 ): Promise<OpenedStore<Command>> {
@@ -97,12 +101,12 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
   if (reading.kind === 'damaged') throw refusalOf(reading.damage, disk);
   const { log: logReading, replay, current } = reading;
 
-  // Everything was checked. Only now may files change.
+  // Validation has passed. Recovery modifies files only from here on, so a corrupt store is left untouched.
   const sizes = new SegmentSizes();
   for (const { number, fileBytes } of logReading.segments) sizes.note(number, fileBytes);
   const file = await openCurrentSegment(options, logReading, current, sizes);
   const left = await closingOnFailure([file], async () => {
-    // Old snapshots can be removed only now that the record which refers to the current one is durable.
+    // Remove old snapshots only now, after the log record that references the current snapshot has been fsynced.
     await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
     return await disk.list();
   });
@@ -140,7 +144,7 @@ function checkOwner(
   throw new StoreRefusal('otherNode', wanted.disk.path, what, wanted.disk.path);
 }
 
-/** The names of files that a store was writing: its identity, a snapshot, or a repair. */
+/** Matches the temporary files left by an interrupted write of the identity file, a snapshot or a repair. */
 const draftName = /^(store\.json|[0-9]{10,}\.snapshot|.*\.repair)\.tmp$/;
 
 /** Removes unfinished files, and snapshots that the log does not refer to. */
@@ -152,7 +156,7 @@ async function removeUnusedFiles(disk: Disk, snapshotFile: string | null): Promi
   if (strays.length > 0) await disk.syncNames();
 }
 
-/** Cuts off a torn tail, and makes what was read durable, because the log now depends on it. */
+/** Opens the active segment for appending. First discards any torn write, and makes the recovered records durable. */
 async function openCurrentSegment<Command>(
   options: OpeningOptions<Command>,
   { segments }: LogReadResult,
@@ -184,9 +188,10 @@ async function openCurrentSegment<Command>(
 }
 
 /**
- * Writes the last write again, because it may be only in the page cache. If a sync has failed for an earlier process,
- * another sync would not bring the data to the disk, but another write does. (Rebello and others, "Can Applications
- * Recover from fsync Failures?", 2020) The bytes are not read again, because the system may drop such data at any time.
+ * Rewrites and fsyncs a segment's last write, which may exist only in the page cache. If an fsync failed in the
+ * previous process, a new fsync alone would not flush that data; it must be written again. (Rebello and others, "Can
+ * Applications Recover from fsync Failures?", 2020) This uses the bytes saved during recovery instead of rereading
+ * them, because the kernel may evict such pages at any time.
  */
 async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReadResult): Promise<void> {
   await file.write(lastWrite.bytes, lastWrite.from);
@@ -194,9 +199,9 @@ async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReadResult): Pr
 }
 
 /**
- * Overwrites a torn tail with zeros, in an order that keeps it recognisable as torn if a crash
- * interrupts this. The last byte of the first record's header is zeroed before its first byte, and
- * missing data after it stays missing. See segment-scan.ts.
+ * Overwrites a torn write with zeros. If a crash interrupts this, the remains must still look torn rather than corrupt
+ * (see segment-scan.ts). Everything from the last byte of the torn record's header onward is therefore zeroed first,
+ * and the start of that header last.
  */
 async function zeroTornTail(file: DiskFile, from: number, to: number): Promise<void> {
   const lastOfHeader = from + headerBytes - 1;
@@ -205,8 +210,8 @@ async function zeroTornTail(file: DiskFile, from: number, to: number): Promise<v
 }
 
 /**
- * Makes the directory a store. It writes a draft of the identity file, then the first segment, then
- * the identity file itself. Until that exists, no write can have been acknowledged.
+ * Creates a new store: writes the identity file under a temporary name, creates the first segment, and then renames the
+ * identity file. No write is acknowledged before that rename, so an interrupted creation can safely be redone.
  */
 async function create<Command>(
   options: OpeningOptions<Command>,
@@ -215,7 +220,7 @@ async function create<Command>(
   const { disk, node, cluster, createId } = options;
   const segmentBytes = segmentBytesOf(options);
   if (contentsOf(names) === 'withoutIdentity') throw refusalOf(missingIdentity, disk);
-  // Remove what an interrupted attempt has left.
+  // Remove any files left by an earlier, interrupted attempt to create the store.
   for (const name of [segmentName(1), identityDraft]) {
     if (names.includes(name)) await disk.remove(name);
   }

@@ -2,7 +2,7 @@
 
 import type { DiskReading } from './disk.ts';
 
-/** A planned change. The old file is kept under another name. */
+/** A file change that a repair plans to make. The repair keeps the original file under a backup name. */
 export type Change =
   /** Replaces or creates the file. */
   | { readonly kind: 'write'; readonly file: string; readonly bytes: Uint8Array }

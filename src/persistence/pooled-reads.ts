@@ -1,21 +1,21 @@
 /**
- * Reads that may go to the disk, and so use the thread pool of Node.js.
+ * Schedules file reads that may miss the page cache, and therefore run in the Node.js thread pool.
  *
- * The pool has four threads and one queue, which the log's writes share. So the number of concurrent reads is limited.
+ * The number of concurrent reads is limited, because WAL writes share the pool's four threads and its single queue.
  *
- * The system reads ahead only for sequential reads. Scattered reads would bring a file into its cache block by block.
- * So a region that gets several reads in a short time is read as a whole, like the "random read-ahead" of InnoDB. That
- * is rare if the reads spread over many gigabytes, which the cache could not hold anyway.
+ * The kernel prefetches only for sequential reads, so random reads would fill the page cache one block at a time. This
+ * module prefetches a whole 256 KiB region once it gets several reads in a short time, like InnoDB's "random
+ * read-ahead". Prefetching rarely triggers when reads are spread over many gigabytes, which would not fit in the cache.
  */
 
 const maxRunning = 16;
 
 const regionBytes = 256 * 1024;
 
-/** A region is read ahead when it gets this many reads within one period. */
+/** A file region is prefetched when it gets this many reads within a window of `periodReads` reads. */
 const hotReads = 3;
 
-/** The length of a period, counted in reads of all regions. */
+/** The per-region read counts are reset after this many reads in total. */
 const periodReads = 4096;
 
 export type Read = (offset: number, length: number, into?: Uint8Array) => Promise<Uint8Array>;
@@ -23,13 +23,13 @@ export type Read = (offset: number, length: number, into?: Uint8Array) => Promis
 export class PooledReads {
   #running = 0;
   readonly #waiting: (() => void)[] = [];
-  /** The reads of this period: for each file and region, and in all. */
+  /** The number of recent reads, by file and region. */
   readonly #counts = new Map<Read, Map<number, number>>();
   #reads = 0;
   /** A scratch buffer shared by all read-aheads, which only serve to fill the page cache. */
   #discarded: Uint8Array | null = null;
 
-  /** @param read the same function for all reads of a file */
+  /** Runs a read within the concurrency limit. `read` identifies the file, so pass the same function each time. */
   async run(read: Read, offset: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     if (this.#running < maxRunning) this.#running++;
     else await new Promise<void>((begin) => this.#waiting.push(begin));
@@ -48,7 +48,7 @@ export class PooledReads {
     }
   }
 
-  /** Counts a read. Returns how many its region has had in this period. */
+  /** Counts a read, and returns how often its file region has been read since the counts were last reset. */
   #count(file: Read, region: number): number {
     if (this.#reads++ % periodReads === 0) this.#counts.clear();
     const regions = this.#counts.get(file) ?? new Map<number, number>();

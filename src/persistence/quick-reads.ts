@@ -12,7 +12,10 @@ const quickMs = 0.2;
 /** The fraction of the main thread's time that slow reads may take. */
 const slowShare = 0.05;
 
-/** The burst allowance for slow reads. On a busy machine, a read also seems slow when the process is preempted. */
+/**
+ * How long slow reads may block the main thread in one burst. Some allowance is needed, because on a busy host even a
+ * cached read looks slow when the process is preempted.
+ */
 const burstMs = 50;
 
 /** Reads larger than this many bytes always use the thread pool. */
@@ -20,14 +23,14 @@ const maxQuickBytes = 64 * 1024;
 
 export class QuickReads {
   readonly #now: () => number;
-  /** The time at which the slow reads so far are back within `slowShare`. */
+  /** The time at which the blocking caused by past slow reads will have averaged out to `slowShare`. */
   #budgetRestoredAtMs = 0;
 
   constructor(now: () => number = () => performance.now()) {
     this.#now = now;
   }
 
-  /** Calls `read`, or returns null if it may be slow. */
+  /** Runs `read` synchronously. Returns null instead if the read is large, or if recent reads have been too slow. */
   attempt<Result>(bytes: number, read: () => Result): Result | null {
     const startMs = this.#now();
     if (bytes > maxQuickBytes || this.#budgetRestoredAtMs - startMs > burstMs / slowShare)

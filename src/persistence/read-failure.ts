@@ -1,10 +1,10 @@
-/** A failed read call. No data was returned, so the file may be intact, and a retry may work. */
+/** Represents an I/O error on read. Unlike with corruption, the file may be intact, and a retry may succeed. */
 
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
 
-/** Error codes for limits, permissions and wrong paths. They say nothing about the file or its disk. */
+/** Error codes caused by resource limits, permissions or wrong paths, which do not indicate a failing disk. */
 const configurationErrorCodes: readonly string[] = [
   'EMFILE',
   'ENFILE',

@@ -11,10 +11,9 @@
  * 30  …    the body, and after it one byte more: 0x5a
  * ```
  *
- * Numbers are little-endian. Each record contains the checksum of the one before, so it confirms
- * the whole log up to it. The first and last byte of a header and the last byte of a record are
- * never 0. So bytes that a torn write has not reached, which are still 0, differ from bytes that
- * have changed: see segment-scan.ts.
+ * Numbers are little-endian. Each record contains the previous record's checksum, which chains the whole log together.
+ * The first and last byte of a header and the last byte of a record are never 0. Because segments are preallocated with
+ * zeros, a 0 in one of these positions indicates a torn write rather than corruption: see segment-scan.ts.
  */
 
 import { crc32c } from './crc32c.ts';
@@ -26,7 +25,7 @@ export const overheadBytes: number = headerBytes + 1;
 const headerMark = 0xa5;
 export const endMark = 0x5a;
 
-/** The end of a chain of records, where the next one continues. */
+/** The sequence number and checksum of the log's last record, which the next record links to. */
 export interface ChainEnd {
   /** The number of the last record; 0 before the first. */
   readonly number: number;
@@ -44,7 +43,7 @@ export interface RecordHeader {
   readonly checksum: number;
 }
 
-/** Writes records into memory, one after the other, for one write to a segment. */
+/** Encodes consecutive records into one buffer, so that they can be appended to a segment with a single write. */
 export class RecordBatch {
   #buffer: Buffer = Buffer.allocUnsafe(64 * 1024);
   #length = 0;
@@ -59,13 +58,13 @@ export class RecordBatch {
     this.#seed = seed;
   }
 
-  /** Starts a new batch. @param durableBytes how much of the segment is durable */
+  /** Starts a new batch that follows the record `end`. `durableBytes` is the segment's fsynced length so far. */
   begin(end: ChainEnd, durableBytes: number): void {
     this.#end = end;
     this.#number = end.number;
     this.#checksum = end.checksum;
     this.#durableBytes = durableBytes;
-    // Do not keep the memory of large writes after they have ended.
+    // Shrink the buffer if it grew for a large write and the previous batch used only a small part of it.
     const isTooLarge = this.#buffer.length > Math.max(4 * 1024 * 1024, 16 * this.#length);
     if (isTooLarge) this.#buffer = Buffer.allocUnsafe(64 * 1024);
     this.#length = 0;
@@ -80,7 +79,7 @@ export class RecordBatch {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** The end of the chain after these records. */
+  /** The sequence number and checksum of the log's last record once this batch is appended. */
   get end(): ChainEnd {
     return this.#number === this.#end.number
       ? this.#end
@@ -138,7 +137,7 @@ export function unverifiedHeader(bytes: Buffer, offset: number): RecordHeader {
   };
 }
 
-/** Whether body and end mark match the header. */
+/** Whether a record's body matches the checksum in its header, and is followed by the end marker byte. */
 export function isBodyIntact(bytes: Buffer, offset: number, header: RecordHeader): boolean {
   const start = offset + headerBytes;
   const end = start + header.length;
@@ -155,6 +154,6 @@ export function writeU64(buffer: Buffer, offset: number, value: number): void {
 export function readU64(bytes: Buffer, offset: number): number {
   const low = bytes.readUInt32LE(offset);
   const high = bytes.readUInt32LE(offset + 4);
-  // The product would box even a small number: see `unboxed` in raft/types.ts.
+  // Skip the multiplication for small values: V8 would store its result as a heap number (see raft/types.ts).
   return high === 0 ? low : low + high * 2 ** 32;
 }

@@ -19,7 +19,7 @@ export type StoreProblem =
   | 'inUse'
   /** The directory, or a file in it, was replaced while this process used it. */
   | 'replaced'
-  /** The file system lacks something that a store needs. */
+  /** The file system lacks a required feature, such as fsync on directories. */
   | 'unsuitable'
   /** The file system has failed. */
   | 'failed';
@@ -29,14 +29,14 @@ export type StoreProblem =
  * operator can do. Programs can use `problem`.
  */
 export class StoreRefusal extends Error {
-  /** The kind of problem, for programs. */
+  /** A machine-readable category for the error. */
   readonly problem: StoreProblem;
-  /** The directory, or a file in it. */
+  /** The path of the affected directory or file. */
   readonly where: string;
   /** What is wrong, as a sentence without its full stop. */
   readonly what: string;
 
-  /** @param cause the error of the system, if there is one. The advice depends on its code */
+  /** @param cause the underlying system error, if any. Its code selects the recovery advice in the message */
   constructor(
     problem: StoreProblem,
     where: string,
@@ -79,7 +79,7 @@ export function readRequiredFile(
   return withReadErrors(disk, name, () => disk.read(name, offset, length));
 }
 
-/** Like `readRequiredFile`, for any way to open or read the file. */
+/** Runs a custom file operation with the same retries and error handling as `readRequiredFile`. */
 export function withReadErrors<Result>(
   disk: DiskReading,
   name: string,

@@ -20,10 +20,10 @@ import { readStore } from './store-reading.ts';
 export type RepairPlan =
   | { readonly kind: 'notNeeded' }
   | { readonly kind: 'possible'; readonly repairSteps: readonly RepairStep[] }
-  /** `why` is a sentence without its full stop. */
+  /** The store cannot be repaired. `why` gives the reason, without a final full stop. */
   | { readonly kind: 'impossible'; readonly why: string };
 
-/** A disk that needs more repair steps than this must be replaced. */
+/** Planning gives up after this many repair steps, because a disk with that much corruption should be replaced. */
 const maxRepairSteps = 16;
 
 /** @throws Error if a file system call fails */
@@ -44,7 +44,7 @@ export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
   }
 }
 
-/** The first step of the repair, or why none is possible. */
+/** Plans the next repair step, or returns the reason why the store cannot be repaired. */
 async function stepFor(disk: DiskReading, examination: Examination): Promise<RepairStep | string> {
   const { identity, findings, point } = examination;
   const [finding] = findings;
@@ -71,9 +71,8 @@ async function stepFor(disk: DiskReading, examination: Examination): Promise<Rep
 }
 
 /**
- * Detects that the end of the log is missing, although the log looks complete. A snapshot is
- * removed only after the log refers to a newer one. So if the log's snapshot is missing and a newer
- * one exists, the log once continued.
+ * Detects a log that looks complete but has lost its tail. A snapshot is deleted only after a log record references a
+ * newer one. If the referenced snapshot is missing and a newer one exists, that later record must have been lost.
  */
 function findLostEnd({ examination }: RepairContext): CorruptionPoint | null {
   const { replay, log, snapshots } = examination;
@@ -86,7 +85,7 @@ function findLostEnd({ examination }: RepairContext): CorruptionPoint | null {
   return { segment, offset: ending.offset, number: log.chainEnd?.number ?? 0, hardState };
 }
 
-/** Whether all segments can be read, and entries before them are missing. */
+/** Whether all existing segments are readable, but entries are missing between the snapshot and the oldest segment. */
 const hasGap = ({ point, replay }: Examination): boolean =>
   point === null && Boolean(replay?.gap());
 
@@ -101,7 +100,7 @@ function explainUnrepairable({ examination }: RepairContext): string {
 const newerRecord =
   'the record there is intact, but cannot be decoded; a newer version may have written it';
 
-/** Whether there is an intact record that still cannot be used. */
+/** Whether the record at `point` has valid checksums but an unknown format, which suggests a newer writer. */
 async function isIntactAt(
   { disk, identity }: RepairContext,
   point: CorruptionPoint,
@@ -121,7 +120,7 @@ async function isIntactAt(
   }
 }
 
-/** Clears data after the record that ends a segment, because nothing is ever written there. */
+/** Plans zeroing any garbage after a segment's end record. This loses nothing, as no data is ever written there. */
 async function clearAfterEnd({ disk, examination }: RepairContext): Promise<RepairStep | null> {
   const { point, segments } = examination;
   const segment = segments.find(({ number }) => number === point?.segment);
@@ -133,9 +132,8 @@ async function clearAfterEnd({ disk, examination }: RepairContext): Promise<Repa
 }
 
 /**
- * Quarantines old segments. Each segment starts with term, vote and the newest snapshot. So if a
- * segment and the later ones have all entries that the snapshot does not cover, the earlier
- * segments are not needed.
+ * Plans dropping corrupt old segments without data loss. Each segment begins with a copy of the term, vote and snapshot
+ * reference, so old segments are redundant if the remaining ones contain every entry after the snapshot.
  */
 async function quarantineOldSegments(found: RepairContext): Promise<RepairStep | null> {
   const { disk, identity, examination } = found;
@@ -149,7 +147,7 @@ async function quarantineOldSegments(found: RepairContext): Promise<RepairStep |
       .map(({ file }): Change => ({ kind: 'setAside', file }));
     const reading = await readStore(plannedDisk(disk, changes), identity, opaqueCommands);
     if (reading.kind === 'sound') return { kind: 'oldSegments', changes, loss: null };
-    // If entries are missing already, fewer segments cannot help.
+    // Retry only if a later segment is also corrupt. If entries are missing, dropping more segments cannot help.
     lastQuarantined = segmentNumbers([reading.log.damage?.file ?? '']).find(
       (number) => number > last,
     );
@@ -157,7 +155,10 @@ async function quarantineOldSegments(found: RepairContext): Promise<RepairStep |
   return null;
 }
 
-/** If the log begins with the first entry, it needs no snapshot. A new segment can record that. */
+/**
+ * Plans dropping a corrupt snapshot, which is possible if the log still starts at index 1. The repair adds a new
+ * segment whose start record references no snapshot.
+ */
 async function dropSnapshot({
   disk,
   examination,
@@ -185,7 +186,7 @@ async function dropSnapshot({
   }
   addSegmentStart(batch, { ...identity, segment, hardState, lastIndex, snapshot: null });
   const bytes = zeroPadded([batch.bytes], fileBytes);
-  // Write the next segment first, and then the end of this one, which refers to it.
+  // Write the new segment first, because the old segment's end record implies that the next segment exists.
   changes.unshift({ kind: 'write', file: segmentName(segment), bytes });
   const isThere = examination.snapshots.some((snapshot) => snapshot.file === file);
   if (isThere) changes.push({ kind: 'setAside', file });

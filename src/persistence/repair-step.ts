@@ -12,7 +12,7 @@ export interface RepairStep {
   readonly kind: 'identity' | 'afterEnd' | 'oldSegments' | 'withoutSnapshot' | 'cut';
   /** The changes, in the order in which they are applied. An interrupted repair can be run again. */
   readonly changes: readonly Change[];
-  /** Null when nothing is lost. */
+  /** The data that this step discards, or null if the step is lossless. */
   readonly loss: Loss | null;
 }
 
@@ -20,27 +20,27 @@ export interface Loss {
   /** The position at which the log is truncated. */
   readonly segment: number;
   readonly offset: number;
-  /** The last record and the last entry that are kept, in the log or the snapshot; 0 for none. */
+  /** The last record number and the last entry index (in the log or snapshot) that survive the repair; 0 if none. */
   readonly lastNumber: number;
   readonly lastIndex: number;
-  /** The readable entries after the corruption, which are lost too. */
+  /** The index range of intact entries after the corruption, which the truncation also discards. */
   readonly entries: Range | null;
   /** The term and vote with which the node will start. */
   readonly hardState: HardState;
   /** True if `hardState` is certainly the latest, because no lost record can contain a newer term or vote. */
   readonly isTermKnown: boolean;
-  /** The snapshot that is used because it contains more than the rest of the log. */
+  /** A snapshot that the repair adopts because it is newer than the one the truncated log references, or null. */
   readonly snapshot: SnapshotReference | null;
 }
 
-/** The information from which a step is planned. */
+/** The inputs for planning a repair step. */
 export interface RepairContext {
   readonly disk: DiskReading;
   readonly examination: Examination;
   readonly identity: Identity;
 }
 
-/** The parts, followed by zeros up to a length. */
+/** Concatenates buffers, and pads the result with zeros to at least `length` bytes. */
 export function zeroPadded(parts: readonly Uint8Array[], length: number): Buffer {
   const bytes = Buffer.concat(parts);
   return Buffer.concat([bytes, Buffer.alloc(Math.max(0, length - bytes.length))]);

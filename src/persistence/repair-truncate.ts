@@ -24,7 +24,7 @@ import { readStore } from './store-reading.ts';
 /** The contents of the log up to the truncation point. */
 interface RetainedLog {
   readonly replay: Replay<OpaqueCommand>;
-  /** Null when nothing is left of the log. */
+  /** The last record that survives the truncation, or null if no record does. */
   readonly chainEnd: ChainEnd | null;
   /** The retained bytes of the truncated segment. */
   readonly bytes: Uint8Array;
@@ -33,9 +33,9 @@ interface RetainedLog {
 /** The records that the repair appends after the truncation point. */
 interface AppendedRecords {
   readonly hardState: HardState;
-  /** A snapshot that contains more than the log does. */
+  /** A snapshot on disk that is newer than the one the truncated log references, or null. */
   readonly snapshot: SnapshotReference | null;
-  /** Whether the remaining entries belong to that snapshot. */
+  /** Whether the surviving entries are consistent with `snapshot`, and can therefore be kept. */
   readonly keepsEntries: boolean;
 }
 
@@ -66,8 +66,8 @@ export async function planTruncation(
     [bytes, recordsFor(found, point, kept, added), Buffer.alloc(1)],
     length,
   );
-  // Write this first. Until the later segments are gone, startup rejects the store, so nothing is
-  // lost.
+  // Rewrite the truncated segment before removing later segments. If the repair is interrupted in between, startup
+  // still rejects the store, instead of silently losing data.
   const writes: Change[] =
     oldBytes?.equals(newBytes) === true ? [] : [{ kind: 'write', file, bytes: newBytes }];
   const changes = [...writes, ...quarantines, ...unusedSnapshots(found, kept, added)];
@@ -95,7 +95,7 @@ function missingRecords({ examination }: RepairContext, { replay }: RetainedLog)
   const isNewer = (newest?.meta.index ?? 0) > (replay.snapshot?.meta.index ?? 0);
   const snapshot = isNewer ? newest : null;
   const known = examination.later?.hardState ?? replay.hardState;
-  // Without the entry at which the snapshot ends, earlier entries may belong to another history.
+  // Keep the entries only if they include the snapshot's last index and term. Otherwise they may conflict with it.
   const keepsEntries =
     snapshot === null ||
     replay.entries.some(

@@ -36,7 +36,7 @@ export async function repairStore(
   return kept;
 }
 
-/** Makes one change. Returns the name under which the old file is kept; null when it was empty. */
+/** Applies one planned file change. Returns the name of the original's backup, or null if the original had no data. */
 async function applyChange(disk: Disk, change: Change): Promise<string | null> {
   const { file } = change;
   const names = await disk.list();
@@ -59,7 +59,7 @@ async function copyToQuarantine(
   file: string,
   bytes: Uint8Array,
 ): Promise<string> {
-  // An earlier attempt may already have kept the file.
+  // Reuse an identical backup, if an earlier interrupted repair has already made one.
   for (const name of names.filter((name) => name.startsWith(`${file}${quarantineSuffix}`))) {
     if (Buffer.from(await disk.read(name)).equals(bytes)) return name;
   }
@@ -70,7 +70,7 @@ async function copyToQuarantine(
 
 /** Replaces a whole file in one step, and makes it durable. */
 async function replace(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
-  // Not the name of the identity draft, which marks a store that is being created.
+  // The `.repair` infix avoids the name `store.json.tmp`, which startup treats as a partly created store.
   const temporary = `${name}.repair${temporarySuffix}`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
   await writeAndClose(disk, temporary, bytes);

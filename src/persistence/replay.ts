@@ -12,7 +12,11 @@ export class Replay<Command> {
   /** Index of the last entry, which may have been in a segment that was removed. */
   lastIndex: LogIndex = 0 as LogIndex;
 
-  /** @throws Error when the record does not fit the records before it */
+  /**
+   * Applies one log record to the state.
+   *
+   * @throws Error if the record is inconsistent with earlier records
+   */
   apply(record: LogRecord<Command>): void {
     switch (record.kind) {
       case 'segmentStart':
@@ -42,8 +46,8 @@ export class Replay<Command> {
   #append(entry: Entry<Command>): void {
     const last = this.entries.at(-1);
     if (last !== undefined && entry.index !== last.index + 1) {
-      // A node's own snapshot may be ahead of its log. After a restart, the log continues from
-      // there.
+      // A gap is valid in one case: a local snapshot was ahead of the persisted log, and after a restart the node
+      // resumed appending right after the snapshot's index.
       const snapshotIndex = this.snapshot?.meta.index ?? 0;
       const isAfterSnapshot = entry.index === snapshotIndex + 1 && last.index < snapshotIndex;
       if (!isAfterSnapshot) throw new Error(`entry ${entry.index} follows entry ${last.index}`);
@@ -63,7 +67,7 @@ export class Replay<Command> {
     this.marks.truncate(from);
   }
 
-  /** Describes the entries that are missing after the snapshot, or returns null. */
+  /** Describes any gap between the snapshot and the first log entry, or returns null if there is none. */
   gap(): string | null {
     const first = this.entries[0]?.index ?? this.lastIndex + 1;
     const snapshotIndex = this.snapshot?.meta.index ?? 0;
@@ -72,7 +76,7 @@ export class Replay<Command> {
   }
 }
 
-/** @param from 0 when a snapshot replaces all entries */
+/** The last log index after truncating from index `from`. A `from` of 0 means that a snapshot replaced all entries. */
 export function lastIndexAfterTruncation(last: LogIndex, from: LogIndex): LogIndex {
   return Math.max(0, Math.min(last, from - 1)) as LogIndex;
 }

@@ -1,4 +1,7 @@
-/** Scrubs the files of an open store. The end of the log is known, so corruption is never mistaken for a torn write. */
+/**
+ * Verifies the files of an open store in the background (a scrub). Unlike crash recovery, this knows where the log
+ * ends, so it never mistakes corruption for a torn write.
+ */
 
 import type { Disk } from './disk.ts';
 import type { ScrubStep } from './file-damage.ts';
@@ -16,7 +19,7 @@ interface OpenStore {
   readonly snapshots: SnapshotFiles;
 }
 
-/** See `FileStore.scrub`. */
+/** Verifies the lock, segments, snapshots and identity file, one step at a time. See `FileStore.scrub`. */
 export async function* scrubStore(
   { disk, identity, log, snapshots }: OpenStore,
   stepBytes: number,
@@ -37,6 +40,6 @@ export async function* scrubStore(
     after = check.chainEnd;
   }
   yield* snapshots.scrub(stepBytes);
-  // The identity file comes last, so that nothing is written into a directory that was emptied or replaced.
+  // Check the identity file last. That check may rewrite it, which must not happen in a wiped or replaced directory.
   yield await scrubSmallFile(disk, identityFile, encodeIdentity(identity));
 }

@@ -1,4 +1,4 @@
-/** Checks a segment incrementally while the log writes to it: its records, the zeros after them, and its length. */
+/** Incrementally verifies a WAL segment that may be in use: its records, its zero-filled tail, and its length. */
 
 import { crc32c } from './crc32c.ts';
 import { type Disk, openToRead, pathIn } from './disk.ts';
@@ -13,15 +13,15 @@ import type { SegmentExtent } from './segmented-log.ts';
 interface CheckedSegment {
   readonly disk: Disk;
   readonly segment: number;
-  /** The segment's current extent, or null once the log no longer needs it. */
+  /** Returns how much of the segment has been written so far, or null once the segment has been compacted away. */
   readonly extent: () => SegmentExtent | null;
-  /** The checksum of the store's id. */
+  /** The seed for record header checksums, derived from the store ID. */
   readonly seed: number;
-  /** The record before the first one; null when it is not known. */
+  /** The last record of the previous segment, or null if unknown. */
   readonly after: ChainEnd | null;
 }
 
-/** A record whose header was read. Its body may be longer than a step. */
+/** A partly verified record: its header has been read, but its body may span several reads. */
 interface OpenRecord {
   readonly header: RecordHeader;
   readonly offset: number;
@@ -29,7 +29,7 @@ interface OpenRecord {
   checksum: number;
 }
 
-/** Reads from the next byte to check. The bytes are valid until the next call. */
+/** Reads from the segment at the current verification offset. The returned buffer is reused by the next call. */
 type Read = (length: number) => Promise<Buffer>;
 
 const zeros = Buffer.alloc(64 * 1024);
@@ -47,7 +47,7 @@ export class SegmentCheck {
     this.#last = segment.after;
   }
 
-  /** The record that has ended the segment, or null. */
+  /** The segment's end record, or null if verification has not reached one. */
   get chainEnd(): ChainEnd | null {
     return this.#isComplete ? this.#last : null;
   }
@@ -95,7 +95,7 @@ export class SegmentCheck {
     }
   }
 
-  /** Checks the bytes from `#offset` on, except for an incomplete header at the end. */
+  /** Verifies a chunk that was read at `#offset`. An incomplete header at its end is left for the next read. */
   #check(bytes: Buffer): void {
     const start = this.#offset;
     while (!this.#isComplete) {
@@ -136,7 +136,7 @@ export class SegmentCheck {
     for (;;) {
       const start = this.#offset;
       const bytes = await read(stepBytes);
-      // The log may have written here since the check began. The next pass checks those records.
+      // Skip any range that the log has written since this check began. The next scrub verifies those records.
       const now = this.#target.extent();
       if (now === null || (now.durableBytes === null && !this.#isComplete)) return;
       const changed = firstNonZero(bytes, Math.max(0, now.touchedBytes - start));

@@ -1,4 +1,4 @@
-/** The names of segments, and their preparation: segments are filled with zeros before use. */
+/** Names WAL segment files, and preallocates them by filling them with zeros. */
 
 import { closingOnFailure } from './closing.ts';
 import { bytesPerSync, type Disk, type DiskFile, isDiskFull } from './disk.ts';
@@ -18,15 +18,15 @@ export function segmentNumbers(names: readonly string[]): number[] {
 }
 
 /**
- * The write size for preallocation. Since Linux 6.16, ext4 caches a large write as one folio, and each later write and
- * fsync there iterates over all its blocks. With smaller writes, preallocation would take too many turns of a busy
- * event loop.
+ * The zero buffer for preallocation. Its size is a compromise. Since Linux 6.16, ext4 caches a large write as one
+ * folio, and every later write or fsync in that folio iterates over all its blocks. Smaller writes would make
+ * preallocation take too many iterations of a busy event loop.
  */
 const zeros = Buffer.alloc(256 * 1024);
 
 /**
- * Fills a part of a file with zeros and makes them durable. Later writes need no new blocks, which
- * makes each sync cheaper. And bytes that a write has not reached can be recognised.
+ * Preallocates a file range by writing zeros and fsyncing. Later writes then allocate no blocks, which makes each fsync
+ * cheaper, and recovery can recognize unwritten bytes because they are still zero.
  */
 export async function fillWithZeros(file: DiskFile, from: number, to: number): Promise<void> {
   for (let at = from; at < to; at += zeros.length) {
@@ -38,10 +38,10 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number): P
 }
 
 /**
- * Like `fillWithZeros`, but accepts a full disk. A later write will report that. A sync may have failed, so the caller
- * must write all data again that was not durable before.
+ * Like `fillWithZeros`, but ignores a full disk, which a later write will report. The ignored error may have come from
+ * an fsync, so the caller must rewrite any data in the file that was not yet durable.
  *
- * @returns the minimum length of the file
+ * @returns the length that the file is guaranteed to have: `to`, or `from` if the disk is full
  */
 export async function fillIfPossible(file: DiskFile, from: number, to: number): Promise<number> {
   try {
@@ -56,11 +56,11 @@ export async function fillIfPossible(file: DiskFile, from: number, to: number): 
 
 export interface BlankSegment {
   readonly file: DiskFile;
-  /** The minimum length of the file. */
+  /** The length that was successfully preallocated. The file may be longer. */
   readonly fileBytes: number;
 }
 
-/** Creates a blank segment of this size, or as large as the disk allows. */
+/** Creates a segment file and preallocates `bytes` zeros, or as many as fit on the disk. */
 export async function prepareSegment(
   disk: Disk,
   number: number,

@@ -7,12 +7,12 @@
  * reported as durable, so it may be cut off. Everything else that cannot be read is *corruption*, and
  * is never cut off silently:
  *
- * - data before a record which says that this data was already durable;
+ * - an unreadable record, if a later record's header shows that it had already been fsynced;
  * - a record whose bytes are all there but have changed. (If a whole sector of the very last write
  *   decays to zeros, it looks like a torn tail. No file format can tell the difference.)
  *
  * (Alagappan and others, "Protocol-Aware Recovery for Consensus-Based Storage", 2018, describes
- * what happens when the two are confused.)
+ * the consequences of confusing torn writes with corruption.)
  */
 
 import {
@@ -42,11 +42,13 @@ export interface SegmentScan {
 }
 
 export interface ScanOptions {
-  /** The checksum of the store's id. */
+  /** The seed for record header checksums, derived from the store ID. */
   readonly seed: number;
-  /** The record before the first one; null when it is not known. */
+  /** The last record of the previous segment, or null if unknown. */
   readonly after: ChainEnd | null;
-  /** Handles a record. Returns true for the segment's last one. If it throws, that is corruption. */
+  /**
+   * Called for each record. Returns true if the record ends the segment. If it throws, the record counts as corrupt.
+   */
   readonly onRecord: (code: number, body: Buffer, offset: number, header: RecordHeader) => boolean;
 }
 
@@ -88,7 +90,10 @@ function endingAfter(bytes: Buffer, offset: number): SegmentEnding {
   return { kind: 'damaged', offset, problem: 'unexpected data after the end of the segment' };
 }
 
-/** Decides why no record can be read at `offset`. `header` is given if it is intact. */
+/**
+ * Classifies the unreadable data at `offset` as unused space, a torn write or corruption. `header` is the record header
+ * there, if it is intact.
+ */
 function endingAt(
   bytes: Buffer,
   offset: number,
@@ -116,9 +121,9 @@ function endingAt(
 }
 
 /**
- * Whether a write may have missed a part of these bytes: their end, or a sector that is all zeros.
- * None of these sectors was written as zeros. If `hasStart`, the bytes begin with a byte that is
- * not 0, so their part of the first sector counts too.
+ * Whether a byte range looks like a torn write: its last byte is zero, or it includes an all-zero sector. The data as
+ * written is assumed to contain no such sector. `hasStart` means that the range's first byte is never written as zero,
+ * so a zeroed partial sector at the start also counts.
  */
 function isPartlyUnwritten(bytes: Buffer, start: number, end: number, hasStart: boolean): boolean {
   if (end > bytes.length || bytes[end - 1] === 0) return true;
@@ -130,7 +135,7 @@ function isPartlyUnwritten(bytes: Buffer, start: number, end: number, hasStart: 
   return false;
 }
 
-/** The number of a later record which says that the data at `offset` was durable, or null. */
+/** Finds a later record whose header proves that `offset` had been fsynced. Returns its sequence number, or null. */
 function findLaterSync(bytes: Buffer, offset: number, last: number, seed: number): number | null {
   for (let at = offset + 1; at <= last; at++) {
     const header = readHeader(bytes, at, seed);
@@ -151,7 +156,7 @@ const blank = Buffer.alloc(4096);
 
 /** The position of the last byte from `offset` on that is not 0, or -1. */
 export function lastNonZero(bytes: Buffer, offset: number): number {
-  // Most of a new segment is blank, and a comparison is much faster than a loop over bytes.
+  // Most of a new segment is zeros, and comparing whole blocks is much faster than looping over bytes.
   for (let end = bytes.length; end > offset; end -= blank.length) {
     const start = Math.max(offset, end - blank.length);
     if (bytes.compare(blank, 0, end - start, start, end) === 0) continue;

@@ -1,8 +1,8 @@
-/** Tracks the disk space of a log's segments without asking the disk. */
+/** Tracks the sizes of WAL segments in memory, so that disk usage can be reported without file system calls. */
 
 /** The disk space that a log uses. */
 export interface LogUsage {
-  /** The number of files, including those prepared for later writes. */
+  /** The number of segment files, including preallocated ones. */
   readonly segments: number;
   /** The segments' total size in bytes, including space that is not written yet. */
   readonly bytes: number;
@@ -21,7 +21,7 @@ export class SegmentSizes {
     return [...this.#bytes.keys()].sort((a, b) => a - b);
   }
 
-  /** The minimum size of a segment. */
+  /** The known size of a segment file, which is a lower bound on its actual size. */
   of(segment: number): number {
     return this.#bytes.get(segment) ?? 0;
   }

@@ -1,10 +1,9 @@
 /**
- * The write-ahead log. It writes records to the current segment, one group at a time, and continues
- * in the next segment when one is full.
+ * The write-ahead log. It appends batches of records to the current segment file, and rolls over to a new segment when
+ * the current one is full.
  *
- * A full segment ends with an end record, which is durable before anything is written to the next
- * segment. So a missing segment is noticed. The next segment is prepared while the current one is
- * used.
+ * A full segment is closed with an end record, which is fsynced before anything is written to the next segment. This
+ * lets recovery detect that the last segment file is missing. The next segment is preallocated in the background.
  */
 
 import type { HardState, LogIndex } from '../raft/index.ts';
@@ -30,7 +29,7 @@ export type LogWrite<Command> =
   | {
       readonly kind: 'write';
       readonly write: StoreWrite<Command>;
-      /** The snapshot that this write completes, or null. */
+      /** The received snapshot whose last chunk is in this write, or null. */
       readonly installed: SnapshotReference | null;
     }
   | { readonly kind: 'snapshotSaved'; readonly snapshot: SnapshotReference };
@@ -53,21 +52,21 @@ export interface LogOptions<Command> {
   readonly disk: Disk;
   readonly identity: Identity;
   readonly format: CommandFormat<Command>;
-  /** The size of a segment, unless one write is larger. */
+  /** The size of each segment file. A single larger write can exceed it. */
   readonly segmentBytes: number;
   readonly segmentLimit: () => number;
 }
 
-/** The size that a segment should have at this moment. */
+/** The current target size for segments: `segmentBytes`, capped by `segmentLimit()` when disk space is low. */
 export const segmentBytesOf = (
   options: Pick<LogOptions<never>, 'segmentBytes' | 'segmentLimit'>,
 ): number => Math.min(options.segmentBytes, options.segmentLimit());
 
-/** What a segment must hold at this moment. Positions are in bytes. */
+/** The byte offsets that a background integrity check needs in order to verify a segment while it is in use. */
 export interface SegmentExtent {
-  /** The end of the durable records. Null if the segment is complete, with its end record. */
+  /** The offset at which the fsynced records end. Null if the segment is full and closed with an end record. */
   readonly durableBytes: number | null;
-  /** No write has begun at or after this offset. */
+  /** The offset from which the file must still be all zeros, because no write has been started there. */
   readonly touchedBytes: number;
   /** The minimum length of the file. */
   readonly fileBytes: number;
@@ -83,9 +82,9 @@ export class SegmentedLog<Command> {
   #segment: number;
   #file: DiskFile;
   #offset: number;
-  /** The end of the last write to the current segment, which may be under way. */
+  /** The end offset of the latest write to the current segment, including a write that is still in progress. */
   #touched: number;
-  /** The segments up to this one are removed, or will be. */
+  /** The highest segment number that compaction has removed or scheduled for removal. */
   #lastObsolete = 0;
   #chainEnd: ChainEnd;
   #hardState: HardState;
@@ -93,7 +92,7 @@ export class SegmentedLog<Command> {
   #snapshot: SnapshotReference | null;
   /** The next segment, which is being prepared or is ready. */
   #next: Promise<DiskFile> | null = null;
-  /** The sizes for which the current segment and the next one were prepared. */
+  /** The preallocation sizes requested for the current segment and the next segment. */
   #plannedBytes: number;
   #nextBytes = 0;
   /** The chain of pending segment removals. Resolves to false once one has failed. */
@@ -130,7 +129,7 @@ export class SegmentedLog<Command> {
     return this.#sizes.segments;
   }
 
-  /** Null for a segment that is not needed any more. */
+  /** Returns how much of a segment has been written, or null if compaction has made the segment obsolete. */
   extentOf(segment: number): SegmentExtent | null {
     if (segment <= this.#lastObsolete) return null;
     const fileBytes = this.#sizes.of(segment);
@@ -146,7 +145,7 @@ export class SegmentedLog<Command> {
     try {
       batch = this.#encode(writes, isFirst);
     } catch (error) {
-      // A command that cannot be encoded cannot be made durable.
+      // If encoding a command throws, report it as a failed write.
       return done(error as Error);
     }
     // Leave room for the record that ends the segment.
@@ -159,7 +158,7 @@ export class SegmentedLog<Command> {
     });
   }
 
-  /** Closes the log, once all work apart from `append` is done. */
+  /** Waits for background removals and preallocation, then closes the files. It does not wait for `append`. */
   async close(): Promise<void> {
     await this.#removals;
     const next = await this.#next?.catch(() => null);
@@ -201,7 +200,9 @@ export class SegmentedLog<Command> {
     });
   }
 
-  /** The segment's first record is durable, so earlier segments may be removed. */
+  /**
+   * Called once a new segment's first record is durable. Allows compacting earlier segments, and preallocates the next.
+   */
   #begin(): void {
     this.#marks.begin(this.#segment);
     this.#prepareNext();
@@ -237,7 +238,7 @@ export class SegmentedLog<Command> {
     addSegmentEnd(batch);
     this.#touched = this.#offset + batch.length;
     this.#prepareNext();
-    // The next segment must exist before this one refers to it.
+    // Wait for the next segment file, because an end record without a following segment looks like data loss.
     void this.#next?.then(
       (next) =>
         this.#file.persist(batch.bytes, this.#offset, (failure) => {
@@ -268,7 +269,7 @@ export class SegmentedLog<Command> {
         return file;
       },
     );
-    // `#completeSegment` reports the failure. The preparation is not tried again.
+    // Suppress the unhandled rejection. A failed preallocation is not retried; `#completeSegment` reports it.
     this.#next.catch(() => {});
   }
 
@@ -281,9 +282,8 @@ export class SegmentedLog<Command> {
   }
 
   /**
-   * Removes the oldest segment first, and makes each removal durable before the next, so that no
-   * crash leaves a gap. A segment that cannot be removed only uses space. The next startup finds it
-   * again.
+   * Removes a segment after all earlier removals are durable, so that a crash cannot leave a gap between segments. A
+   * failed removal only wastes space, and the segment is rediscovered at the next startup.
    */
   async #remove(segment: number, before: Promise<boolean>): Promise<boolean> {
     const { disk } = this.#options;

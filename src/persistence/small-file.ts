@@ -6,7 +6,7 @@ import { changedText, damageOf, type FileDamage, type ScrubStep } from './file-d
 import { readRequiredFile } from './refusal.ts';
 
 /**
- * How a file differs from what was written, or null.
+ * Compares a file with its expected contents. Returns a description of the corruption, or null if they match.
  *
  * @throws the file system's error, unless it indicates corruption
  */
@@ -26,7 +26,7 @@ export async function differenceOf(
   }
 }
 
-/** Writes a file of the log store's directory again if it differs. Nothing else may write it meanwhile. */
+/** Rewrites a file if it differs from its expected contents. No other code may write the file concurrently. */
 export async function scrubSmallFile(
   disk: Disk,
   name: string,
@@ -35,7 +35,7 @@ export async function scrubSmallFile(
   const bytes = written.length;
   const repaired = await differenceOf(disk, name, written);
   if (repaired === null) return { bytes };
-  // Startup removes temporary files of this name. It would mistake `store.json.tmp` for an unfinished store.
+  // Use `.repair.tmp`, which startup cleans up. A plain `store.json.tmp` would look like a partly created store.
   await replaceSmallFile(disk, name, written, `${name}.repair.tmp`);
   return { bytes, repaired };
 }
@@ -54,7 +54,11 @@ export async function replaceSmallFile(
   await disk.syncNames();
 }
 
-/** @throws Error when the directory does not belong to this process any more. Its files may then change at any time */
+/**
+ * Verifies the directory lock during a scrub.
+ *
+ * @throws Error if this process no longer holds the lock
+ */
 export function scrubLock(disk: Disk): ScrubStep {
   const repaired = disk.checkLock?.() ?? null;
   return repaired === null ? { bytes: 0 } : { bytes: 0, repaired };

@@ -34,7 +34,7 @@ interface Footer {
   readonly checksums: readonly number[];
 }
 
-/** Writes a snapshot part by part. It is valid once it is finished and the log refers to it. */
+/** Writes a snapshot file in chunks. The snapshot takes effect only after `finish`, once a log record references it. */
 export class SnapshotWriter {
   readonly #file: DiskFile;
   readonly #checksums: number[] = [];
@@ -137,7 +137,7 @@ export class SnapshotReader {
   }
 }
 
-/** The footer, if these bytes are a complete one and nothing else. */
+/** Validates the bytes that follow a snapshot's data. Returns the footer's JSON, or null if they are not a footer. */
 function footerIn(end: Buffer): Buffer | null {
   const tail = end.subarray(-tailBytes);
   const json = end.subarray(0, -tailBytes);
@@ -149,7 +149,7 @@ function footerIn(end: Buffer): Buffer | null {
   return isWhole ? json : null;
 }
 
-/** The length of a file, which may not fit into memory. */
+/** Determines a file's length by reading it in chunks, because the whole file may not fit in memory. */
 export async function lengthOf(disk: DiskReading, file: string): Promise<number> {
   for (let length = 0; ; length += partBytes) {
     const part = await disk.read(file, length, partBytes);
@@ -157,7 +157,7 @@ export async function lengthOf(disk: DiskReading, file: string): Promise<number>
   }
 }
 
-/** Identifies a file without the log; null when it is not a complete snapshot of this store. */
+/** Verifies a snapshot file and reads its metadata, without using the log. Null if it is corrupt or another store's. */
 export async function findSnapshot(
   disk: DiskReading,
   file: string,

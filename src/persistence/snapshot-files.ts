@@ -1,7 +1,7 @@
 /**
- * The snapshots of a store: the current one, one that is being received, and this node's own that
- * are being saved. Each is written to a temporary file, made durable, and renamed. But it is valid
- * only once the log refers to it, and until then the previous one stays.
+ * Manages a store's snapshot files: the current snapshot, one being received from the leader, and local ones being
+ * saved. Each is written to a temporary file, fsynced and renamed. A new snapshot takes effect only when a log record
+ * references it, and the previous snapshot is kept until then.
  */
 
 import { messageOf } from '../common/message-of.ts';
@@ -17,7 +17,7 @@ export const temporarySuffix = '.tmp';
 
 interface Current {
   readonly reference: SnapshotReference;
-  /** Opened at the first read. */
+  /** The snapshot's reader, opened lazily on the first read. */
   reader: Promise<SnapshotReader> | null;
   reads: number;
 }
@@ -28,7 +28,7 @@ export class SnapshotFiles {
   readonly #onDamage: (damage: FileDamage) => void;
   #nextNumber: number;
   #current: Current | null;
-  /** The replaced snapshots that are still open. A restore may wait long before it reads one. */
+  /** Superseded snapshots whose files are kept because they are still open, for example by a pending restore. */
   readonly #held = new Set<Current>();
   #receiving: { readonly writer: SnapshotWriter; readonly file: string } | null = null;
 
@@ -47,7 +47,7 @@ export class SnapshotFiles {
     this.#nextNumber = Math.max(0, ...names.map(numberOf)) + 1;
   }
 
-  /** Makes a snapshot of this node durable. The caller must then add it to the log. */
+  /** Writes and fsyncs a local snapshot file. The caller must then append a log record that references it. */
   async save(meta: SnapshotMeta, parts: Iterable<Uint8Array>): Promise<SnapshotReference> {
     const file = this.#nextName();
     const writer = await this.#create(file);
@@ -65,7 +65,7 @@ export class SnapshotFiles {
     }
   }
 
-  /** Writes a part of a leader's snapshot. The last part makes it durable. */
+  /** Writes a chunk of the leader's snapshot. After the last chunk, fsyncs the file and returns its reference. */
   async receive(chunk: SnapshotChunk): Promise<SnapshotReference | null> {
     if (chunk.offset === 0) await this.#startReceiving();
     const receiving = this.#receiving;
@@ -75,12 +75,12 @@ export class SnapshotFiles {
     await receiving.writer.append(chunk.data);
     if (!chunk.isLast) return null;
     const reference = await this.#finish(receiving.writer, receiving.file, chunk.snapshot);
-    // After a failure, `close` drops the file.
+    // Clear this only on success, so that after a failure `close` still deletes the temporary file.
     this.#receiving = null;
     return reference;
   }
 
-  /** The log now refers to this snapshot, so it replaces the previous one. */
+  /** Makes a snapshot current once the log references it. The previous one is deleted when it has no more readers. */
   adopt(reference: SnapshotReference | null): void {
     const previous = this.#current;
     if (reference === null || reference.file === previous?.reference.file) return;
@@ -96,7 +96,7 @@ export class SnapshotFiles {
   }
 
   /**
-   * Reads a part of the current snapshot; null when that does not end at `index`.
+   * Reads a chunk of the current snapshot. Returns null if the snapshot's last index is not `index`.
    *
    * @throws StoreRefusal when the file has changed since it was written
    */
@@ -112,8 +112,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Opens the current snapshot, and keeps its file until it is closed; null when it does not end at
-   * `index`. Reading rejects with a StoreRefusal when the file has changed since it was written.
+   * Opens the current snapshot, or returns null if its last index is not `index`. The file is not deleted while it is
+   * open. Reads reject with a StoreRefusal if the file is corrupt.
    */
   open(index: number): OpenSnapshot | null {
     const current = this.#current;
@@ -129,7 +129,7 @@ export class SnapshotFiles {
           const reader = await current.reader;
           return await reader.read(offset, maxBytes);
         } catch (error) {
-          // The next read may succeed.
+          // Discard the cached reader, so that the next read reopens the file and can succeed.
           current.reader = null;
           if (isSystemError(error)) throw error;
           const refusal = damagedSnapshot(this.#disk, reference, error as Error);
@@ -146,7 +146,7 @@ export class SnapshotFiles {
     };
   }
 
-  /** Reads the whole file of each snapshot, for as long as it is in use. */
+  /** Verifies the checksums of the current snapshot, and of superseded snapshots that are still open. */
   async *scrub(stepBytes: number): AsyncIterable<ScrubStep> {
     for (const snapshot of [this.#current, ...this.#held])
       if (snapshot !== null) yield* this.#scrubFile(snapshot, stepBytes);

@@ -20,7 +20,7 @@ import { damagedSnapshot } from './snapshot-files.ts';
 
 export type DirectoryContents =
   | 'store'
-  /** No store. Startup creates one. */
+  /** The directory contains no store, so startup creates one. */
   | 'nothing'
   /** The creation of a store was interrupted. Startup begins it again. */
   | 'unfinished'
@@ -78,7 +78,7 @@ export async function readStore<Command>(
   const { current } = log;
   if (current === null) return damaged(log.damage);
   const gap = replay.gap();
-  // The oldest segments are gone.
+  // A gap after the snapshot means that old segments were lost. Report the one just before the oldest that exists.
   const before = segmentName(Math.max(1, (log.segments[0]?.number ?? 1) - 1));
   if (gap !== null) return damaged({ problem: 'missing', file: before, offset: null, what: gap });
   const { snapshot: reference } = replay;

@@ -1,4 +1,4 @@
-/** A model in memory of what a store holds, and how writes change it: see `LogStore`. */
+/** An in-memory model of a log store's contents, which implements the write semantics of `LogStore`. */
 
 import type {
   Entry,
@@ -13,9 +13,9 @@ import type { SnapshotPart, StoredState, StoreWrite } from './log-store.ts';
 export class StoredContents<Command> implements StoredState<Command> {
   hardState: HardState = { currentTerm: 0 as Term, votedFor: null };
   snapshot: StoredState<Command>['snapshot'] = null;
-  /** Entries without gaps. */
+  /** The log entries, with consecutive indices. */
   entries: Entry<Command>[] = [];
-  /** The parts of a snapshot that is being received. */
+  /** The chunks of a snapshot that is being received. */
   #parts: Uint8Array[] = [];
 
   copy(): StoredContents<Command> {
@@ -31,7 +31,7 @@ export class StoredContents<Command> implements StoredState<Command> {
     return this.entries.at(-1)?.index ?? this.snapshot?.meta.index ?? 0;
   }
 
-  /** The size of the received parts of an incomplete snapshot, in bytes. */
+  /** The size of the received chunks of an incomplete snapshot, in bytes. */
   get receivedBytes(): number {
     return this.#parts.reduce((sum, part) => sum + part.length, 0);
   }
@@ -43,7 +43,7 @@ export class StoredContents<Command> implements StoredState<Command> {
     if (truncateFrom !== null) this.entries.splice(this.#countBefore(truncateFrom));
     for (const entry of entries) {
       const last = this.entries.at(-1);
-      // A snapshot may be ahead of the log, which then starts after it.
+      // A gap means that a snapshot was ahead of the log. Drop the old entries, and continue after the snapshot.
       if (last !== undefined && last.index !== entry.index - 1) this.entries.length = 0;
       this.entries.push(entry);
     }
@@ -58,12 +58,12 @@ export class StoredContents<Command> implements StoredState<Command> {
     this.entries.length = 0;
   }
 
-  /** Stores a snapshot of this node, unless there is a newer one. */
+  /** Stores a locally created snapshot, unless the current snapshot is at least as new. */
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array): void {
     if (meta.index > (this.snapshot?.meta.index ?? 0)) this.snapshot = { meta, data };
   }
 
-  /** Reads a part of a snapshot; null when that is no longer the current one. */
+  /** Reads a chunk of the current snapshot. Returns null if the snapshot's last index is not `index`. */
   readSnapshot(index: LogIndex, offset: number, maxBytes: number): SnapshotPart | null {
     if (this.snapshot?.meta.index !== index) return null;
     const { data } = this.snapshot;
@@ -76,7 +76,7 @@ export class StoredContents<Command> implements StoredState<Command> {
     this.entries.splice(0, this.#countBefore(index + 1));
   }
 
-  /** Simulates a restart: the parts of an incomplete snapshot are dropped. */
+  /** Simulates a restart: the chunks of an incomplete snapshot are dropped. */
   restart(): void {
     this.#parts = [];
   }
@@ -86,7 +86,7 @@ export class StoredContents<Command> implements StoredState<Command> {
   }
 }
 
-/** The parts of a write, in order. A crash may leave any prefix of them. */
+/** Splits a write into its atomic steps, in order. After a crash, any prefix of these steps may be durable. */
 export function partsOf<Command>(write: StoreWrite<Command>): StoreWrite<Command>[] {
   const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
   const { hardState, snapshotChunk, truncateFrom, entries } = write;

@@ -1,6 +1,6 @@
 /**
- * A directory whose writes survive the process, but not the machine. The kernel has the data as soon as the call
- * returns, so a killed process loses nothing, and no sync is needed.
+ * A `Disk` that skips fsync. Its writes survive a process kill, because the kernel has the data as soon as the write
+ * call returns, but they may be lost in a host crash or power failure.
  */
 
 import { constants } from 'node:fs';
@@ -10,8 +10,7 @@ import type { Disk, DiskFile } from './disk.ts';
 import { nodeDisk, writeAllSync } from './node-disk.ts';
 
 /**
- * A disk that never syncs. Use it only for data that nothing reads after a crash of the machine, such as that of a test
- * run.
+ * Creates a disk that never fsyncs. Use it only for data that need not survive a host crash, such as test data.
  */
 export function unsyncedDisk(path: string): Disk {
   const flags = constants.O_RDWR | constants.O_CREAT;

@@ -7,7 +7,7 @@ import { isWindows } from '../common/is-windows.ts';
 const isOnWindows = (error: unknown, codes: readonly string[]): boolean =>
   isWindows() && codes.includes((error as NodeJS.ErrnoException).code ?? '');
 
-/** How to open a file or a directory for a sync. Windows needs the right to write, and POSIX refuses that for a directory. */
+/** The open flags for an fsync. Windows requires write access, whereas POSIX forbids it for directories. */
 export const syncFlags = (): string => (isWindows() ? 'r+' : 'r');
 
 /**
@@ -19,10 +19,10 @@ export function ignoreUnsupportedSync(error: unknown): void {
   if (!isOnWindows(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;
 }
 
-/** Windows does not replace a file while it is open, for example in a scrub or a virus scanner. */
+/** The errors with which Windows rejects a rename while the file is open, for example in a virus scanner. */
 const busyCodes = ['EPERM', 'EACCES', 'EBUSY'];
 
-/** The pauses between the attempts of a rename, in milliseconds. */
+/** The backoff delays between rename retries, in milliseconds. */
 const pausesMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
 
 /** Renames a file. On Windows, retries for some seconds until readers have closed the files. */
@@ -38,7 +38,7 @@ export async function rename(from: string, to: string): Promise<void> {
   await fs.promises.rename(from, to);
 }
 
-/** Like `rename`, but blocks, so readers in this thread cannot close their files meanwhile. */
+/** The synchronous version of `rename`. Its retries block, so they cannot help if this thread has the file open. */
 export function renameSync(from: string, to: string): void {
   for (const pauseMs of pausesMs) {
     try {

@@ -1,7 +1,7 @@
 /**
- * Checks, before a write is acknowledged, whether earlier writes to the file may be lost. This
- * happens if a process that the lock cannot exclude has taken the directory, or if the directory or
- * the file was deleted or replaced by a copy.
+ * Verifies, before each write is acknowledged, that earlier writes to the file have not been lost. They can be lost if
+ * a process on another host has taken over the directory, or if the directory or file was deleted or replaced by a
+ * copy.
  *
  * A process that takes a directory first replaces the lock file, and then reads the log. So the
  * next owner sees every write that was durable while the lock was still held.
@@ -12,7 +12,10 @@ import type { DirectoryLock } from './directory-lock.ts';
 import { hasBytesAt } from './has-bytes-at.ts';
 import { StoreRefusal } from './refusal.ts';
 
-/** Enough to recognise the write: the last byte of a record is never 0, but missing data is. */
+/**
+ * How many trailing bytes of the previous write are compared. A few suffice, because a record never ends in a zero
+ * byte, whereas lost data reads as zeros.
+ */
 const maxEndBytes = 64;
 
 export class WriteVerifier {
@@ -22,7 +25,7 @@ export class WriteVerifier {
   /** The last bytes of the previous write. */
   #last: { readonly bytes: Buffer; readonly position: number } | null = null;
 
-  /** @param lock returns null when the directory was not acquired */
+  /** @param lock returns the directory's lock, or null if the directory is not locked */
   constructor(directory: string, name: string, lock: () => DirectoryLock | null) {
     this.#directory = directory;
     this.#file = join(directory, name);
@@ -30,7 +33,7 @@ export class WriteVerifier {
   }
 
   /**
-   * Called when a write is durable.
+   * Checks that the lock is still held and the previous write is still in the file. Call it after each durable write.
    *
    * @throws StoreRefusal when the write must not be acknowledged
    */
@@ -38,12 +41,12 @@ export class WriteVerifier {
     this.#lock()?.check();
     const bytes = Buffer.from(data.subarray(-maxEndBytes));
     const written = { bytes, position: position + data.length - bytes.length };
-    // The file may have been deleted before the first write.
+    // With no previous write, check the current one, because the file may have been deleted since it was opened.
     const last = this.#last ?? written;
     if (!hasBytesAt(this.#file, last.position, last.bytes)) {
       const what = 'data that this process wrote earlier is missing';
       const refusal = new StoreRefusal('replaced', this.#file, what, this.#directory);
-      // This process still owns the directory, so the file has lost data.
+      // The lock is still ours, so no other process took the directory. Also report the missing data as corruption.
       refusal.cause = new StoreRefusal('damaged', this.#file, what, this.#directory);
       throw refusal;
     }

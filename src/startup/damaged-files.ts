@@ -1,7 +1,7 @@
 /**
- * The corrupt files that a node has quarantined for self-healing. Each healing gets a folder, such as
- * `damaged/2-2026-03-01T120000Z`, with the layout of the original directory. The folder names also record how often the
- * node has healed.
+ * Manages quarantined files. To self-heal, a node moves its corrupt files aside and gets a fresh copy from its peers.
+ * Each such *healing* gets a folder, such as `damaged/2-2026-03-01T120000Z`, with the layout of the original directory.
+ * The folder names also record how often and when the node has healed.
  */
 
 import { basename, dirname, join } from 'node:path';
@@ -9,15 +9,15 @@ import { type RepairApproval, stateFile, writeState } from '../identity/index.ts
 import { writeAndClose } from '../persistence/closing.ts';
 import { type Folders, realFolders } from './folders.ts';
 
-/** The folder for damaged files, in each directory of a node. */
+/** The name of the subdirectory to which corrupt files are moved, within each of a node's directories. */
 export const damagedFolder = 'damaged';
 
-/** The limit on self-healing per day. A disk that corrupts data more often must be replaced. */
+/** How often a node may recover from corruption automatically in one day. A disk that fails more must be replaced. */
 export const healingsPerDay = 3;
 
 const dayMs = 24 * 3600_000;
 
-/** The file that describes the corruption. It is written last, so a folder without it is unfinished. */
+/** The file in a quarantine folder that describes the corruption. Written last, it marks the folder as complete. */
 const noteFile = 'damage.txt';
 
 interface Healing {
@@ -34,7 +34,7 @@ export class DamagedFiles {
 
   /**
    * @param home the directory with the node's cluster.json
-   * @param others more directories with files of the node. They may be on other file systems
+   * @param others the node's other directories, which may be on different file systems
    */
   constructor(home: string, others: readonly string[] = [], folders: Folders = realFolders) {
     this.#folders = folders;
@@ -42,13 +42,13 @@ export class DamagedFiles {
     this.#directories = [home, ...others];
   }
 
-  /** Lists past healings, oldest first. */
+  /** Lists the quarantine folders of past recoveries from corruption, oldest first. */
   async #healings(): Promise<Healing[]> {
     const healings: Healing[] = [];
     for (const name of await this.#folders.namesIn(join(this.#home, damagedFolder))) {
       const [, number, day, ...time] = /^(\d+)-([\d-]{10})T(\d\d)(\d\d)(\d\d)Z$/.exec(name) ?? [];
       if (number === undefined) continue;
-      // The clock may have been set back.
+      // Use the absolute difference, because the timestamp is in the future if the clock has been set back.
       const ageMs = Math.abs(this.#folders.timeOfDayMs() - Date.parse(`${day}T${time.join(':')}Z`));
       const names = await this.#folders.namesIn(join(this.#home, damagedFolder, name));
       const isFinished = names.includes(noteFile);
@@ -57,22 +57,23 @@ export class DamagedFiles {
     return healings.sort((a, b) => a.number - b.number);
   }
 
-  /** False after `healingsPerDay` healings within 24 hours. */
+  /** Whether the node may self-heal again: false if it has done so `healingsPerDay` times in the last 24 hours. */
   async mayHeal(): Promise<boolean> {
-    // If the folder cannot be read, `setAside` fails too, and says why.
+    // Ignore read errors here. `setAside` will hit the same error and report it.
     const healings = await this.#healings().catch(() => []);
     const recent = healings.filter((it) => it.isRecent && it.isFinished);
     return recent.length < healingsPerDay;
   }
 
   /**
-   * Quarantines files, and leaves a cluster.json with which the node rejoins. Returns the new folder of the
-   * home directory. The caller must hold the lock of that directory.
+   * Moves corrupt files into a quarantine folder, and writes a cluster.json that makes the node rejoin. Returns the
+   * quarantine folder in the node's main directory. The caller must hold that directory's lock.
    *
-   * After a crash, the next startup finds that files are missing, and the next healing completes the same folder.
+   * If this is interrupted, the next startup detects the missing files, and the retry reuses the same quarantine
+   * folder.
    *
-   * @param paths files or folders in the node's directories. store.json must be the first, because the rest of a
-   * log must never be mistaken for a complete one
+   * @param paths the files or folders to move. store.json must come first, so that a partly moved log is never mistaken
+   * for a complete one
    */
   async setAside(paths: readonly string[], { damage, cluster }: RepairApproval): Promise<string> {
     const last = (await this.#healings()).at(-1);
@@ -89,8 +90,8 @@ export class DamagedFiles {
   }
 
   /**
-   * Deletes the files of all healings except the newest `kept`, and returns whether there were any. Call it only while
-   * the node is admitted to its cluster: a majority has then committed that it needs none of these files.
+   * Deletes the files in all but the newest `kept` quarantine folders, and returns whether any were deleted. Call it
+   * only while the cluster accepts the node as a member, which proves that a majority no longer needs these files.
    *
    * @param kept 1, or 0 if the disk is short of space
    */
@@ -103,7 +104,7 @@ export class DamagedFiles {
         const files = (await this.#folders.namesIn(folder)).filter((file) => file !== noteFile);
         for (const file of files) await this.#folders.remove(join(folder, file));
         hasDeleted ||= files.length > 0;
-        // The note of a recent healing stays, because it counts towards `healingsPerDay`.
+        // Keep a recent quarantine folder and its damage.txt, because it still counts towards `healingsPerDay`.
         if (!isRecent || directory !== this.#home) await this.#folders.remove(folder);
       }
     }
@@ -116,7 +117,7 @@ export class DamagedFiles {
     if (!(await this.#folders.namesIn(directory)).includes(file)) return;
     const folder = join(directory, damagedFolder, healing);
     await this.#folders.create(folder);
-    // A start after an interrupted attempt may have created the file again.
+    // Pick an unused name: after an interrupted quarantine, a restart may have recreated an already moved file.
     const taken = await this.#folders.namesIn(folder);
     let name = file;
     while (taken.includes(name)) name += '.later';

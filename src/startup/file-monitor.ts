@@ -25,9 +25,9 @@ export interface FileMonitorOptions
     Pick<RepairConditions, 'isSupported' | 'mayRejoin'> {
   readonly diskOf: (folder: string) => Disk;
   readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteAllExcept'>;
-  /** Called when the peers approve the repair. It must stop the incarnation, so that its files can be quarantined. */
+  /** Called when the peers approve this node's repair. It must stop the replica, so its files can be quarantined. */
   readonly onApproval: (consent: RepairApproval) => void;
-  /** Called when the files of earlier healings have been deleted. */
+  /** Called after old quarantined files have been deleted. */
   readonly onCleanedUp?: () => void;
 }
 
@@ -35,7 +35,7 @@ export interface MonitoredNode {
   readonly guard: Guard;
   readonly replica: Pick<Replica<never, never, never>, 'status' | 'transferLeadership'>;
   readonly checks: readonly FileCheck[];
-  /** Called after each check of the conditions, before the node reacts to them. */
+  /** Called on each periodic file health check, before the node transfers leadership or requests a repair. */
   readonly onPoll: () => void;
   /** Returns corruption that checksums cannot detect. */
   readonly otherDamage?: () => FileDamage | null;
@@ -48,7 +48,7 @@ export class FileMonitor {
   unreadable: ReadFailure | null = null;
   readonly #options: FileMonitorOptions;
   #watched: MonitoredNode | null = null;
-  /** The first corruption since the files were last intact. */
+  /** The first corruption found since the last scrub in which all files were intact, or null. */
   #damage: FileDamage | null = null;
   /** When corruption was last seen; null if it never was. */
   #damageSeenMs: number | null = null;
@@ -82,7 +82,7 @@ export class FileMonitor {
     this.#publishState();
   }
 
-  /** Resolves when no file is in use any more. */
+  /** Stops monitoring, and resolves once the monitor has finished all file access. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#stopPolling();
@@ -96,7 +96,7 @@ export class FileMonitor {
     if (this.#damage !== null) return;
     this.#damage = damage;
     this.#publishState();
-    // Check now, because the next regular pass could be an hour away.
+    // Start a full scrub now, because the next scheduled one could be an hour away.
     void this.scrub.checkNow();
   }
 
@@ -131,19 +131,20 @@ export class FileMonitor {
     return { damage, prospect, petition: { obstacle: guard.obstacle, waitedMs } };
   }
 
-  /** The next step of the life cycle after the replica has halted. */
+  /** Decides how to recover after the replica has halted: wait for the disk, request a repair, restart, or stop. */
   stepAfter(cause: unknown): Step {
     const failure = readFailureOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
     if (this.#damage !== null) return { kind: 'petition', damage: this.#damage };
     if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
-    // The engine reports a failed merge at the next write. A scrub may have found all files intact by then.
+    // The storage engine reports corruption from a failed merge only at the next write. If a scrub has found all files
+    // intact since then, a restart is enough.
     return { kind: this.#damageSeenMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }
 
   /**
-   * Notifies the peers immediately, because a check for a peer's repair request may be about to complete. The node's
-   * own reaction is deferred.
+   * Publishes this node's file health. The peers are informed immediately, because this node may be about to approve a
+   * peer's repair on the assumption that its own files are intact. Its own recovery actions are deferred.
    */
   #publishState(): void {
     const watched = this.#watched;
@@ -167,7 +168,7 @@ export class FileMonitor {
     const { damaged } = this;
     if (damaged === null) {
       if (guard.standing.kind !== 'admitted') return;
-      // After a failure, the next startup tries again.
+      // Delete old quarantined files once. If that fails, it is retried after the next startup.
       this.#cleanup ??= files.deleteAllExcept(1).then(
         (wereAny) => wereAny && onCleanedUp?.(),
         () => {},

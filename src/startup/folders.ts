@@ -1,4 +1,4 @@
-/** The file system and the time of day that self-healing uses. The simulator replaces them. */
+/** The file system and clock operations used to quarantine corrupt files. The simulator substitutes its own. */
 
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { timeOfDayMs } from '../common/time-of-day.ts';
@@ -13,9 +13,9 @@ export interface Folders {
   create(folder: string): Promise<unknown>;
   /** Moves a file or a folder atomically. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file, or a folder with all that is in it. Does nothing if there is none. */
+  /** Removes a file or a directory tree. Does nothing if the path does not exist. */
   remove(path: string): Promise<void>;
-  /** The files of a folder. */
+  /** Returns a `Disk` for reading and writing the files in a folder. */
   disk(folder: string): Disk;
   timeOfDayMs(): number;
 }

@@ -32,44 +32,46 @@ export type Step =
   | { readonly kind: 'start' }
   | { readonly kind: 'reread'; readonly failure: ReadFailure }
   | { readonly kind: 'awaitSpace'; readonly error: unknown }
-  /** `error` is set if a start has failed. */
+  /** Asks the peers to approve repairing this node. `error` is set if the corruption made startup fail. */
   | { readonly kind: 'petition'; readonly damage: FileDamage; readonly error?: unknown }
   | { readonly kind: 'setAside'; readonly consent: RepairApproval }
   | { readonly kind: 'stop' };
 
-/** Describes a node whose log cannot be loaded. The membership is in the log, so `voters` is a guess. */
+/** A node that needs a repair because its log cannot be loaded. `voters` is a guess, as the log has the membership. */
 export interface RepairRequester extends RepairConditions {
   /** The cluster's name on the network. */
   readonly name: string;
   readonly remains: SurvivingIdentity;
-  /** A random id of this run. */
+  /** A random ID that distinguishes this start of the node from earlier ones. */
   readonly run: string;
-  /** Resolves to null if the node has no network. */
+  /** Opens the network for contacting the peers. Resolves to null if the node has none. */
   network(): Promise<Network | null>;
 }
 
 export interface LifeCycleOptions {
   readonly clock: Clock;
   readonly diskOf: (folder: string) => Disk;
-  /** Starts an incarnation, calls `onStarted`, and resolves when all of it is closed again. */
+  /**
+   * Starts the replica and calls `onStarted`. Resolves to the next step once the replica and its resources are closed.
+   */
   readonly incarnate: (onStarted: () => void) => Promise<Step>;
-  /** Null for a node that cannot heal, because it has no directory. */
+  /** Gathers the information for a repair request. Resolves to null if the node has no data directory to repair. */
   readonly repairRequester: () => Promise<RepairRequester | null>;
   readonly setAside: (consent: RepairApproval) => Promise<void>;
-  /** Called before a repair request, and periodically while it is pending. */
+  /** Reports the corruption status before the node asks its peers for a repair, and periodically while it waits. */
   readonly onDamaged: (damaged: DamageStatus) => void;
-  /** Awaited before each repair request that could be approved. */
+  /** Called and awaited just before the node asks its peers to approve a repair. */
   readonly onRepairRequest?: (() => Promise<void>) | undefined;
   readonly onUnreadable: (failure: ReadFailure) => void;
   /** Decides what happens when a step fails because the disk is full. Default: `run` rejects. */
   readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
-  /** The error of a node that cannot heal, with the remedy. */
+  /** Creates the error, including recovery advice, for a corrupt node that cannot repair itself. */
   readonly refusal: (damage: FileDamage, prospect: Repairability, error: unknown) => Error;
 }
 
 const start = { kind: 'start' } as const;
 
-/** The backoff between starts on a full disk. It doubles, and resets if the last pause began over `resetAfter` ago. */
+/** The exponential backoff between restarts on a full disk. It resets after `resetAfter` ms without a new backoff. */
 const backoffMs = { min: 250, max: 8000, resetAfter: 60_000 };
 
 export class LifeCycle {
@@ -78,7 +80,7 @@ export class LifeCycle {
   isStopped = false;
   /** Interrupts the current wait. */
   #interrupt = (): void => {};
-  /** The file that could not be read, until a start has succeeded. */
+  /** The path of the last file that could not be read. Cleared once the replica starts successfully. */
   #unreadable: string | null = null;
   #lastPause = { atMs: Number.NEGATIVE_INFINITY, ms: 0 };
 
@@ -86,7 +88,7 @@ export class LifeCycle {
     this.#options = options;
   }
 
-  /** Resolves when the node has stopped. Rejects when it cannot start, or cannot heal. */
+  /** Runs the node, restarting it after recoverable failures, until it stops. Rejects if it cannot start or recover. */
   async run(): Promise<void> {
     for (let step: Step = start; step.kind !== 'stop' && !this.isStopped; ) {
       const { kind }: Step = step;
@@ -94,7 +96,7 @@ export class LifeCycle {
     }
   }
 
-  /** Prevents further steps. The caller stops the incarnation, if one runs. */
+  /** Prevents further restarts and interrupts any wait. The caller must stop the running replica itself. */
   stop(): void {
     this.isStopped = true;
     this.#interrupt();
@@ -147,9 +149,9 @@ export class LifeCycle {
     if (damage !== null && failed === 'start') return { kind: 'petition', damage, error };
     if (isDiskFull(error) && failed !== 'awaitSpace') return { kind: 'awaitSpace', error };
     const failure = readFailureOf(error);
-    // The first start fails instead, because its caller waits for an answer.
+    // Wait for the file only if the node has run before. On the first start, fail, because the caller is waiting.
     if (failure !== null && this.#hasRun) return { kind: 'reread', failure };
-    // A disk that has failed one read may fail any call.
+    // After a read failure, treat any further system error as the same disk outage, and keep waiting.
     if (this.#unreadable === null || systemCodeOf(error) === null) throw error;
     return { kind: 'reread', failure: new ReadFailure(this.#unreadable, error as Error) };
   }

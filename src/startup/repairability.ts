@@ -6,18 +6,18 @@ import type { FileDamage } from '../persistence/file-damage.ts';
 
 export type Repairability =
   | 'heals'
-  /** The node is not allowed to rejoin. */
+  /** The node is not configured to rejoin the cluster automatically. */
   | 'noOption'
   | 'tooOften'
   /** There is no other voter. */
   | 'alone'
   /** The other voters do not form a quorum. */
   | 'noMajority'
-  /** Like `alone` or `noMajority`, but the node can start without the damaged file. */
+  /** The other voters lack a quorum, but the node can start without the corrupt file. */
   | 'dispensable'
   /** The transport or the state machine's files do not support self-healing. */
   | 'unsupported'
-  /** The files no longer identify their node. */
+  /** The node's identity cannot be determined from the remaining files. */
   | 'unknown';
 
 export interface RepairConditions {
@@ -26,7 +26,7 @@ export interface RepairConditions {
   readonly isSupported: boolean;
   readonly isIdentified: boolean;
   readonly mayRejoin: boolean;
-  /** See `DamagedFiles.mayHeal`. */
+  /** Whether the node is still within its daily limit of automatic repairs. See `DamagedFiles.mayHeal`. */
   readonly mayHeal: boolean;
 }
 

@@ -8,11 +8,11 @@ import { damageOf, type FileDamage, type ScrubStep } from '../persistence/file-d
 import type { Clock } from '../replica/index.ts';
 
 export interface ScrubPace {
-  /** About how many bytes one step reads. */
+  /** The approximate number of bytes that the scrub reads at a time. */
   readonly scrubStepBytes: number;
-  /** The rate limit of a background pass. */
+  /** The maximum read rate of a background scrub. */
   readonly scrubBytesPerSecond: number;
-  /** The minimum pause between two background passes. The first pass begins after a tenth of it. */
+  /** The minimum pause between two background scrubs. The first scrub starts after a tenth of this time. */
   readonly scrubPauseMs: number;
 }
 
@@ -22,40 +22,40 @@ const defaultScrubPace: ScrubPace = {
   scrubPauseMs: 10_000,
 };
 
-/** Reads some files, and throws at the first corruption. */
+/** Verifies a set of files, reading about `stepBytes` per iteration. Throws on the first corruption. */
 export type FileCheck = (stepBytes: number) => AsyncIterable<ScrubStep>;
 
 export interface ScrubOptions {
   readonly clock: Clock;
-  /** Default: the process-wide background I/O budget. */
+  /** The scheduler that limits the scrub's use of the thread pool. Defaults to the process-wide one. */
   readonly budget?: BackgroundIo;
   readonly pace?: ScrubPace;
-  /** Called in each pass that finds corruption. */
+  /** Called whenever a scrub finds corruption. */
   readonly onDamage: (damage: FileDamage) => void;
-  /** A damaged file was written again from memory. */
+  /** Called when the scrub has repaired a corrupt file by rewriting it from memory. */
   readonly onRepaired: (damage: FileDamage) => void;
-  /** A pass has found all files intact. */
+  /** Called when a scrub has found all files intact, with the time at which that scrub began. */
   readonly onIntact?: (beganMs: number) => void;
-  /** A pass has failed for a reason other than corruption, such as an I/O error. */
+  /** Called when a scrub fails for a reason other than corruption, such as an I/O error. */
   readonly onFailure: (error: unknown) => void;
 }
 
 /**
- * In a background pass, the pause after a step is this multiple of its duration, so a busy or slow machine scrubs less.
+ * After each read, a background scrub sleeps this many times as long as the read took, so a slow host scrubs less.
  */
 const stepPauseFactor = 9;
 
-/** The cap on a step's measured duration. A longer step has mostly waited for other work. */
+/** Caps the read duration used to compute the scrub's sleep. A longer read was mostly queued behind other work. */
 const maxStepMs = 20;
 
-/** The pause after a pass is this multiple of the pass's duration at the rate limit, but at most an hour. */
+/** The pause between scrubs is this multiple of the time one scrub takes at the rate limit, up to an hour. */
 const passPauseFactor = 3;
 const maxPauseMs = 3600_000;
 
 export class Scrub {
   readonly #options: ScrubOptions;
   readonly #pace: ScrubPace;
-  /** The callers of `checkNow` that wait for the next pass. */
+  /** The callers of `checkNow` that are waiting for the next scrub to finish. */
   readonly #callers: (() => void)[] = [];
   #running: Promise<void> | null = null;
   #isStopped = false;
@@ -69,17 +69,17 @@ export class Scrub {
     this.#pace = options.pace ?? defaultScrubPace;
   }
 
-  /** How many bytes all passes have read. */
+  /** The total number of bytes read by all scrubs. */
   get readBytes(): number {
     return this.#readBytes;
   }
 
-  /** How many passes have found all files intact. */
+  /** The number of completed scrubs that found all files intact. */
   get passes(): number {
     return this.#passes;
   }
 
-  /** The end time of the last pass that found all files intact. Null before the first. */
+  /** When the last scrub that found all files intact finished, or null if none has yet. */
   get lastPassMs(): number | null {
     return this.#lastPassMs;
   }
@@ -87,15 +87,15 @@ export class Scrub {
   /**
    * Starts scrubbing. Call it once all files are open.
    *
-   * @param checks a pass runs them in this order, and ends at the first error
+   * @param checks the file checks that each scrub runs in order, stopping at the first error
    */
   begin(checks: readonly FileCheck[]): void {
     this.#running ??= this.#run(checks);
   }
 
   /**
-   * Starts a new pass at full speed, and resolves once it has ended and reported its result. A failed pass is repeated,
-   * so this never resolves with unread files. After `stop`, it does not resolve at all.
+   * Starts an unthrottled scrub, and resolves once it has either verified all files or reported corruption. A scrub
+   * that fails for any other reason is retried. After `stop`, the promise never resolves.
    */
   checkNow(): Promise<void> {
     return new Promise((resolve) => {
@@ -104,7 +104,7 @@ export class Scrub {
     });
   }
 
-  /** Resolves when no file is in use. Call it before the files are closed. */
+  /** Stops scrubbing, and resolves once no read is in progress. Call it before closing the files. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#wake();
@@ -132,7 +132,7 @@ export class Scrub {
     }
   }
 
-  /** @returns whether the pass has read all files, or found corruption */
+  /** Runs one scrub. Returns true if it was conclusive, that is, it verified all files or found corruption. */
   async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
     const { clock, budget = backgroundIo, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
@@ -144,7 +144,7 @@ export class Scrub {
         for await (const { bytes, repaired } of budget.steps(check(scrubStepBytes))) {
           this.#readBytes += bytes;
           if (repaired !== undefined) onRepaired(repaired);
-          // Small files share a step.
+          // Sleep only after `scrubStepBytes` have been read in total, not after every small file.
           const stepBytes = this.#readBytes - lastPause.atBytes;
           if (!isQuick && !isOver() && stepBytes >= scrubStepBytes) {
             const tookMs = Math.min(clock.now() - lastPause.atMs, maxStepMs);
@@ -171,7 +171,7 @@ export class Scrub {
     return (1000 * bytes) / this.#pace.scrubBytesPerSecond;
   }
 
-  /** Pauses. `checkNow` and `stop` end the pause early. */
+  /** Sleeps for `ms`, or until `checkNow` or `stop` is called. */
   async #pause(ms: number): Promise<void> {
     if (this.#isStopped) return;
     await new Promise<void>((resolve) => {

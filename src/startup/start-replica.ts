@@ -1,10 +1,10 @@
 /**
- * Starts a replica with its log store, its guard and its network. The library, the store and the simulators all start
- * here, so a simulation tests the order of these steps:
+ * Starts a replica with its log store, its network and its identity guard, which checks that the node belongs to the
+ * cluster. The library, the store and the simulators all use this function, so simulations cover this startup order:
  *
  * 1. The log store loads. It refuses a directory that belongs to another node.
  * 2. The identity guard reads the cluster identity from the directory.
- * 3. Only then does the network open. Before that, the others could mistake a wrongly started process for the node.
+ * 3. The network opens. If it opened earlier, peers could mistake a misconfigured process for the real node.
  * 4. The replica starts, and is attached to the guard, which uses it to replace members.
  */
 
@@ -35,7 +35,7 @@ export interface StartOptions<Command, Query, Result>
   readonly node: string;
   /** The initial members of the cluster. */
   readonly first: readonly string[];
-  /** Null for a node without a directory. */
+  /** The identity guard, which checks that this node belongs to the cluster. Null if there is no data directory. */
   readonly guard: Guard | null;
   readonly links: Omit<
     ConnectOptions<SessionCommand<Command>, SessionResult<Result>>,
@@ -43,13 +43,13 @@ export interface StartOptions<Command, Query, Result>
   >;
   /** False while the node should not receive priority-based leadership transfers. Default: true. */
   readonly mayLead?: () => boolean;
-  /** The network is open. The caller closes it, also if the start fails afterwards. */
+  /** Called once the peer connection is open. The caller must close it, even if startup fails later. */
   readonly onConnected?: (connection: ReplicaConnection<Command, Result>) => void;
   /** The replica has stopped. */
   readonly onStopped?: () => void;
 }
 
-/** @throws what the log store, the guard or the network throw when they cannot be used */
+/** @throws any startup error from the log store, the identity guard or the network */
 export async function startReplica<Command, Query, Result>(
   options: StartOptions<Command, Query, Result>,
 ): Promise<Replica<Command, Query, Result>> {
@@ -104,7 +104,7 @@ export async function startReplica<Command, Query, Result>(
     }),
     transport: {
       send(message) {
-        // Otherwise the leader would transfer leadership back to a damaged node that is preferred.
+        // Report priority 0 while unfit to lead, so that the leader does not transfer leadership back to this node.
         const isUnfit =
           message.kind === 'heartbeatResponse' && (guard?.damageOf(node) || !mayLead());
         connection?.transport.send(isUnfit ? { ...message, priority: 0 } : message);

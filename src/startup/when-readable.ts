@@ -7,10 +7,10 @@ import type { Cancel, Clock } from '../replica/index.ts';
 
 const stepBytes = 512 * 1024;
 
-/** The delay before an attempt. It grows by `perStep` for each step that the previous attempt read. */
+/** The delay before each retry: `min`, plus `perStep` for each chunk that the previous try read before failing. */
 const pauseMs = { min: 1000, perStep: 30 };
 
-/** Calls `done` once the whole file can be read, or no longer exists. For a directory, waits only the first delay. */
+/** Calls `done` once the whole file is readable or no longer exists. For a directory, calls it after one second. */
 export function whenReadable(
   path: string,
   { clock, diskOf }: { readonly clock: Clock; readonly diskOf: (folder: string) => Disk },

@@ -135,7 +135,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     flags: ['learner', 'peer-urls'],
     about: 'add a member; start it afterwards',
     async run(session, [first = ''], { json, learner: isLearner, peerURLs: given }) {
-      // Without the flag, the argument is the address.
+      // Without --peer-urls, the positional argument is the new member's peer URL instead of its name.
       const [name, peerURLs] = given.length > 0 ? [first, given] : ['NAME', [first]];
       if (given.length === 0 && !first.includes('://')) {
         throw new UsageError('member add needs --peer-urls, such as http://10.0.0.4:2380');

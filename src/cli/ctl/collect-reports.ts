@@ -25,7 +25,7 @@ import { ClosedByServer } from '../../store/client/connecting.ts';
 import { StoreError } from '../../store/client/index.ts';
 import { explanationOf, type Session } from './session.ts';
 
-/** Why an endpoint has given no report. */
+/** Describes why an endpoint did not return a health report. */
 export interface Failure {
   readonly endpoint: string;
   /**
@@ -37,15 +37,15 @@ export interface Failure {
 }
 
 export interface CollectedReports {
-  /** At most one report per member. */
+  /** The health reports, at most one per member. */
   readonly reports: readonly Report[];
   /** The failures of the endpoints that the user has named. */
   readonly failures: readonly Failure[];
-  /** The endpoints whose members belong to another cluster than that of the reports. */
+  /** The endpoints that belong to a different cluster than the members in `reports`. */
   readonly foreignEndpoints: readonly string[];
 }
 
-/** The response of a member without the doctor RPC: raftwright 0.2.0, or etcd. */
+/** The status and member list from a server that does not implement the doctor RPC (raftwright 0.2.0, or etcd). */
 interface BasicStatus {
   readonly status: StatusResponse;
   readonly members: readonly Member[];
@@ -53,20 +53,21 @@ interface BasicStatus {
 
 interface EndpointResponse {
   readonly endpoint: string;
-  /** The endpoint's own report is the first. */
+  /** The health reports of the member at this endpoint (first) and of its peers. */
   readonly reports: readonly Report[];
   readonly brief?: BasicStatus;
 }
 
 /**
- * The grace period for the other members after the first response, as a fraction of the command timeout: 2 s by
- * default. A member waits up to a second for its peers, and may first have to verify a password.
+ * How long to keep waiting for the other members after the first one has responded, as a fraction of the command
+ * timeout (2 s by default). A member can be this slow because it waits up to a second for its peers, and may first have
+ * to verify a password.
  */
 const graceShare = 0.4;
 
 /**
- * The grace time also includes this many round trips of the slowest link: for TCP, TLS, a login, the call, and the
- * member's calls to its peers.
+ * The wait for the remaining members is extended by this many round trips on the slowest link, to allow for the TCP and
+ * TLS handshakes, authentication, the doctor RPC, and the member's requests to its peers.
  */
 const graceRoundTrips = 6;
 
@@ -81,13 +82,14 @@ export async function collectReports(session: Session): Promise<CollectedReports
   const ended = new Promise<void>((resolve) => {
     end = resolve;
   });
-  // Round trips are known only once the connections are open.
+  // Add the allowance for network latency only when the timeout expires, because round-trip times are unknown until the
+  // connections are open.
   let cancel = after(session.timeoutMs, () => {
     cancel = after(session.distanceMs, end);
   });
   const queryEndpoint = async (urls: readonly string[]): Promise<void> => {
     const endpoint = urls.join();
-    // Sets the failure to report if the time runs out.
+    // Records the failure that is reported for this endpoint if the query times out at its current stage.
     const setTimeoutFailure = (kind: Failure['kind'], reason: string): void =>
       void failures.set(endpoint, { endpoint, kind, reason: `${endpoint}: ${reason}` });
     let isConnecting = false;
@@ -116,12 +118,12 @@ export async function collectReports(session: Session): Promise<CollectedReports
       failures.set(endpoint, {
         endpoint,
         kind,
-        // The error of a connection names its address.
+        // A connection error already includes the address, so it needs no prefix.
         reason: isConnecting ? reason : `${endpoint}: ${reason}`,
       });
     }
   };
-  /** Resolves at once if the member is being asked already. */
+  /** Queries the member at these URLs, unless a query to that member has already been started. */
   const queryOnce = async (urls: readonly string[]): Promise<void> => {
     if (queries.has(urls.join()) || urls.some((url) => queries.has(hostOf(url)))) return;
     const pending = queryEndpoint(urls);
@@ -137,7 +139,7 @@ export async function collectReports(session: Session): Promise<CollectedReports
   };
 }
 
-/** The longest round trip between members that an answer reports, in milliseconds. */
+/** The longest round-trip time between any two members in these health reports, in milliseconds. */
 export const maxRoundTripMs = ({ reports }: Pick<EndpointResponse, 'reports'>): number =>
   Math.max(0, ...reports.flatMap(({ links }) => links.map((link) => link.roundTripMicros / 1000)));
 
@@ -154,8 +156,8 @@ const isUnreachable = (error: unknown): boolean =>
   !(error instanceof ClosedByServer);
 
 /**
- * Queries one member, without retries. It also tries anonymously, because authentication needs a quorum and may be
- * disabled.
+ * Requests health reports from one member, without retries. The request is sent both with and without credentials,
+ * because authentication needs a quorum and may be disabled.
  *
  * @param onLogin called when the anonymous call fails, so that the result depends on authentication
  */
@@ -188,7 +190,7 @@ async function queryWithMetadata(
   }
 }
 
-/** The client addresses of the members without a report. */
+/** Returns the client URLs of each member whose health report has not been received yet. */
 function missingIn(answers: readonly EndpointResponse[]): (readonly string[])[] {
   const { reports } = mergeReports(answers);
   return reports
@@ -198,7 +200,10 @@ function missingIn(answers: readonly EndpointResponse[]): (readonly string[])[] 
     .filter((urls) => urls.length > 0);
 }
 
-/** Merges the responses, and keeps only the cluster with the most reports. */
+/**
+ * Merges the health reports from all endpoints. If they come from several clusters, keeps only the cluster that sent
+ * the most reports.
+ */
 function mergeReports(answers: readonly EndpointResponse[]): Omit<CollectedReports, 'failures'> {
   const full = answers.flatMap(({ reports }) => reports);
   const countOf = ({ cluster }: Report): number =>
@@ -207,7 +212,7 @@ function mergeReports(answers: readonly EndpointResponse[]): Omit<CollectedRepor
   const isOurs = ({ cluster }: Report): boolean => cluster === '' || cluster === best?.cluster;
   const ours = full.filter(isOurs);
   const briefs = answers.flatMap(({ brief }) => brief ?? []);
-  // A basic status only has member IDs. Only full reports map them to node names.
+  // A `BasicStatus` identifies members only by ID, so look up their node names in a full health report, if any.
   const known = (best ?? (briefs[0] && reportOf(briefs[0], [])))?.members ?? [];
   const isKnown = ({ status }: BasicStatus): boolean =>
     known.some(({ listed }) => listed?.ID === status.header?.memberId);

@@ -20,7 +20,7 @@ export interface CtlFlags {
 export interface CtlCommand {
   /** The command's name, of one or two words. */
   readonly name: string;
-  /** The names of its arguments. Those in brackets are optional. */
+  /** The command's argument names, as shown in the help. Names in brackets are optional. */
   readonly usage: string;
   /** The command's own flags, besides the common ones. */
   readonly flags: readonly string[];

@@ -19,14 +19,14 @@ import {
 import type { CtlCommand } from './commands.ts';
 import { print, printJson } from './output.ts';
 
-/** A diagnosis, or why there is none. */
+/** The output of `ctl doctor`: a diagnosis of the cluster, or the reason why no member could be queried. */
 interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'links' | 'findings' | 'facts'> {
   readonly verdict: keyof typeof doctorStatus;
   /** The number of further voter failures that the cluster can tolerate, or null if unknown. */
   readonly spareVoters: number | null;
 }
 
-/** An election should end within this time, in milliseconds. */
+/** How long to wait for a leader election to finish before querying the members again, in milliseconds. */
 const electionMs = 1000;
 
 /** On high-latency links an election also takes this many round trips: for the timeout, the pre-vote and the vote. */
@@ -60,7 +60,7 @@ function mayBeElecting({ reports }: CollectedReports): boolean {
 
 export function resultOf({ reports, failures, foreignEndpoints }: CollectedReports): Result {
   if (reports.length === 0) return withoutReports(failures);
-  // Members that are down, silent or drained already have a finding.
+  // The diagnosis already lists members that are down, unresponsive or drained. Do not report their endpoints again.
   const explained = clusterViewOf(reports)
     .members.filter(
       ({ state, report }) => state !== 'up' || report === undefined || report.isDrained,
@@ -90,7 +90,7 @@ export function resultOf({ reports, failures, foreignEndpoints }: CollectedRepor
   return { verdict, summary, spareVoters, members, links, findings, facts };
 }
 
-/** The diagnosis for each kind of failure when no member has reported. The first match applies. */
+/** The diagnosis to print when no member returns a health report, by kind of failure. The first match applies. */
 const failureDiagnoses = [
   {
     kind: 'refused',
@@ -131,7 +131,7 @@ const header = ['MEMBER', 'STATE', 'ROLE', 'VERSION', 'LAG', 'SYNC', 'SIZE', 'AD
 
 const labels = { broken: 'BROKEN', attention: 'ATTENTION', note: 'NOTE' } as const;
 
-/** @param width the width of the lines, in characters. Only the table and long words exceed it */
+/** Formats the diagnosis as text, wrapped at `width` characters. Only tables and long words exceed that width. */
 export function formatResult(result: Result, width: number): string {
   const { summary, members, links, findings, facts } = result;
   const paragraphs = [
@@ -160,7 +160,7 @@ function rowOf(member: MemberHealth): string[] {
   return cells.map((cell) => escapeControls(cell) || '-');
 }
 
-/** The round trip from the member of each row to that of each column. */
+/** Builds a matrix of round-trip times between members, with one row per sender and one column per receiver. */
 function roundTripRows({ members, links }: Result): string[][] {
   const names = members.map(({ name }) => name);
   const cellOf = (from: string, to: string): string => {

@@ -53,16 +53,16 @@ export class Session {
     return new Channel(parsed, this.timeoutMs, this.#auth, this.#isStrict);
   }
 
-  /** The extra time that a call gets for the round trips to the farthest server. */
+  /** The time added to each request's timeout to allow for round trips to the server with the highest latency. */
   get distanceMs(): number {
     return Math.max(0, ...[...this.#channels.values()].map(({ distanceMs }) => distanceMs));
   }
 
-  /** A channel to any of these servers. */
+  /** Returns a cached channel that connects to any one of the given endpoints. */
   channel(endpoints: readonly string[] = this.endpoints): Channel {
     const name = endpoints.join();
     const secure = endpoints.filter((endpoint) => /^(https|unixs):/.test(endpoint));
-    // A member may also have addresses without encryption.
+    // A member may advertise both TLS and plaintext URLs. If TLS flags were given, use only the TLS URLs.
     const usable = this.#tls !== undefined && secure.length > 0 ? secure : endpoints;
     const channel = this.#channels.get(name) ?? this.#open(usable);
     this.#channels.set(name, channel);
@@ -70,7 +70,7 @@ export class Session {
   }
 
   /**
-   * A call of etcd's API.
+   * Calls a unary RPC of the etcd API, and returns the encoded response.
    *
    * @param method such as `Maintenance/Status`
    * @throws StoreError
@@ -96,7 +96,7 @@ export class Session {
   }
 }
 
-/** Formats an error. Where the client library would name one of its options, this names the flag. */
+/** Formats an error for the command line. A missing-user error points to `--user` instead of a library option. */
 export const explanationOf = (error: unknown): string =>
   error instanceof UserMissing
     ? `${apiError('userEmpty').message}: specify a user with --user`

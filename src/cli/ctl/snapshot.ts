@@ -104,7 +104,7 @@ async function save(
 
 type OnBlob = (blob: Buffer, remainingBytes: number) => void;
 
-/** Calls `onBlob` for each blob. An exception in it, or the signal, ends the call. */
+/** Streams a backup from a member, and passes each chunk to `onBlob`. Stops if `onBlob` throws or `signal` aborts. */
 async function receive(session: Session, signal: AbortSignal, onBlob: OnBlob): Promise<void> {
   const channel = session.channel();
   let hasBegun = false;
@@ -119,7 +119,7 @@ async function receive(session: Session, signal: AbortSignal, onBlob: OnBlob): P
   }
 }
 
-/** Resolves to the error with which the member has ended the call, or null. */
+/** Makes one Snapshot RPC. Resolves to the gRPC error that ended the stream, or to null on success. */
 function receiveOnce(
   channel: Channel,
   signal: AbortSignal,

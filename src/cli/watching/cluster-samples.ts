@@ -1,5 +1,5 @@
 /**
- * Collects the samples of all nodes for the cluster page, over HTTP on the loopback interface. A node queries its peers
+ * Collects all nodes' metric samples for the cluster page, over HTTP on the loopback interface. A node queries its peers
  * only when the page requests data, and forwards their lines without parsing them.
  */
 
@@ -12,10 +12,10 @@ import { samplePath } from './sample-file.ts';
 
 export const samplesType = 'application/x-ndjson';
 
-/** The maximum size of one answer, for the samples of all nodes together. */
+/** The maximum total size of all nodes' metric samples in one `/cluster` response. */
 const answerBytesMax = 4 * 1024 * 1024;
 
-/** How long a page waits for one node. */
+/** How long a `/cluster` request waits for a node's samples before reporting the node as paused. */
 const nodeTimeoutMs = 1000;
 
 /** How long a request to an unresponsive node stays open. Meanwhile, the node gets no other request. */
@@ -26,7 +26,7 @@ export interface ClusterSamplesOptions {
   readonly nodes: readonly string[];
   /** Distinguishes this cluster from others with the same node names. */
   readonly run: string;
-  /** The folder of the run's samples, or null. */
+  /** The directory that contains the metric sample files of this test run, or null if none are written. */
   readonly folder: string | null;
   readonly own: RecentLines;
   readonly portOf: (node: string) => number | null;
@@ -51,14 +51,14 @@ export class ClusterSamples {
     this.#bytesMax = Math.floor(answerBytesMax / options.nodes.length);
   }
 
-  /** The body of `/samples`. Null if the query names another node or run. */
+  /** Returns this node's metric samples for `/samples`, or null if the query is for another node or test run. */
   localSamples(query: URLSearchParams): string | null {
     const { node, run, own } = this.#options;
     const isForThisNode = (query.get('node') ?? node) === node && (query.get('run') ?? run) === run;
     return isForThisNode ? own.after(Number(query.get('after')), this.#bytesMax) : null;
   }
 
-  /** The body of `/cluster`: see `ClusterHead`. Never rejects. */
+  /** Returns the body of `/cluster`: a `ClusterHead` line, followed by all nodes' metric samples. Never rejects. */
   async allSamples(query: URLSearchParams, nowMs: number): Promise<string> {
     const { node: servedBy, nodes, run, portOf } = this.#options;
     const known = (query.get('after') ?? '').split(',').map(Number);
@@ -78,8 +78,8 @@ export class ClusterSamples {
   }
 
   /**
-   * Only the file has the samples of a process that was killed or is paused. The first line may be
-   * incomplete.
+   * Reads a node's recent metric samples from its sample file, which is the only source if the node is killed or
+   * paused. The first line returned may be incomplete.
    */
   async #readFile(node: string, afterMs: number): Promise<string> {
     const { folder } = this.#options;
@@ -90,7 +90,7 @@ export class ClusterSamples {
         const { size } = await file.stat();
         const bytes = Buffer.alloc(Math.min(size, this.#bytesMax));
         await file.read(bytes, 0, bytes.length, size - bytes.length);
-        // After a failed write, the file is older than what the page has.
+        // If the node has failed to write to the file, the browser may already have newer samples than the file.
         if (newestTimeIn(bytes) <= afterMs) return '';
         const known = bytes.lastIndexOf(`"atMs":${afterMs},`);
         const start = known < 0 ? 0 : bytes.indexOf('\n', known) + 1;
@@ -124,7 +124,7 @@ export class ClusterSamples {
     });
   }
 
-  /** Never rejects. Any program may be listening at the port. */
+  /** Fetches a peer's metric samples, and never rejects. Validates the response, as any program may own the port. */
   async #fetch(url: string): Promise<Answer> {
     const options = { agent: this.#agent, signal: AbortSignal.timeout(requestTimeoutMs) };
     try {

@@ -1,4 +1,4 @@
-/** Sets up the samples of a node, and with `--metrics-port` its metrics and pages. */
+/** Sets up periodic metric sampling for a node and, with `--metrics-port`, its HTTP server for metrics and pages. */
 
 import { basename, join } from 'node:path';
 import { messageOf } from '../../common/message-of.ts';
@@ -15,12 +15,15 @@ import type { NodeFlags } from '../node-flags.ts';
 import type { SampledRun } from './node-site.ts';
 import { SampleFile } from './sample-file.ts';
 
-/** The observers to create a node with. */
+/** The observers that collect metrics from a node's message loop, workload and WAL. */
 export interface Metrics {
   readonly node: NodeObserver;
   readonly workload: WorkloadObserver;
   readonly wal: WalObserver;
-  /** Starts the HTTP server and the samples, after the replica has started. Returns at once, and logs failures. */
+  /**
+   * Starts the HTTP server and opens the sample file, in the background. Call it after the replica has started.
+   * Failures are logged.
+   */
   serve(node: MaelstromNode): void;
 }
 

@@ -27,8 +27,8 @@ export interface Target {
 }
 
 /**
- * Writes the node's file in one step, so that Prometheus never reads a part of it. Creates the
- * directory if necessary. Never throws: a failure is logged.
+ * Writes the node's Prometheus target file atomically, so that Prometheus never reads a partial file. Creates the
+ * directory if necessary. Failures are logged, not thrown.
  *
  * @returns a function that removes the file, unless another node has written it since
  */
@@ -58,7 +58,7 @@ export function writeTarget(
   };
 }
 
-/** Ignores failures: a file that cannot be removed could not be written either. */
+/** Removes a temporary file. Errors are ignored, because they mean that the file was never created. */
 function remove(file: string): void {
   try {
     rmSync(file, { force: true });

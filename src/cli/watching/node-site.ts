@@ -23,13 +23,16 @@ import { PortRegistry } from './port-registry.ts';
 import { RecentLines } from './recent-lines.ts';
 import { nowMs, StatusTracker } from './status-tracker.ts';
 
-/** The run that a node belongs to. Its name is empty outside a test. */
+/** The test run that a node belongs to, and where its metric samples are written. The name is empty outside a test. */
 export interface SampledRun extends Run {
-  /** The folder for samples, or null. */
+  /** The directory for metric sample files, or null if none are written. */
   readonly samples: string | null;
 }
 
-/** Each limit is enough for the five minutes of history that a page shows, in a small cluster. */
+/**
+ * Size limits for the buffers of recent samples and scrapes. In a small cluster, each buffer holds at least the five
+ * minutes of history that the live pages show.
+ */
 const keptSamplesLength = 1024 * 1024;
 const keptScrapesLength = 4 * 1024 * 1024;
 
@@ -61,7 +64,7 @@ export class NodeSite {
     this.#samples.add(atMs, line);
   }
 
-  /** If no port is free, this logs the reason and resolves. */
+  /** Starts the HTTP server. If no port is free, it logs the reason and the node runs without the server. */
   async listen(node: MaelstromNode, run: SampledRun): Promise<void> {
     this.#served = node;
     const { id, nodeIds } = node;
@@ -118,7 +121,7 @@ export class NodeSite {
     };
     const allSamples: Route = async ({ query, origin }) => ({
       ...linesReply(await cluster.allSamples(query, nowMs())),
-      // Allow cross-origin requests, because the page fails over to another node when its own is down.
+      // Allow cross-origin requests, because the cluster page queries another node if the node that served it is down.
       headers: loopbackOrigin.test(origin) ? { 'Access-Control-Allow-Origin': origin } : {},
     });
     return new Map([
@@ -132,7 +135,7 @@ export class NodeSite {
   }
 }
 
-/** Renders the page at the first request. */
+/** Creates a route that renders an HTML page on the first request and then caches it. */
 function pageRoute(render: () => string): Route {
   let reply: Reply | null = null;
   return () => (reply ??= htmlPage(render()));

@@ -1,6 +1,7 @@
 /**
- * The HTTP ports of a cluster's nodes. A node normally listens at the base port plus its position. That port may be
- * taken, so each node records its port in the run's temporary directory.
+ * Lets the nodes of a cluster find each other's HTTP ports. A node normally listens on the base port plus its index in
+ * the node list. Since that port may be in use, each node records its actual port in the test run's temporary
+ * directory.
  */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -36,7 +37,7 @@ export class PortRegistry {
     }
   }
 
-  /** Null if the port is unknown. */
+  /** Returns a node's HTTP port, or null if it is unknown. */
   portOf(node: string): number | null {
     if (node === this.#node.id) return this.#ownPort;
     const position = this.#node.nodeIds.indexOf(node);

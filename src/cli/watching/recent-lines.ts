@@ -15,7 +15,7 @@ export class RecentLines {
     while (this.#length > this.#lengthMax) this.#length -= this.#lines.shift()?.text.length ?? 0;
   }
 
-  /** The lines after a time, or the newest of them that fit. */
+  /** Returns the lines with a timestamp after `ms`, omitting the oldest if the total would exceed `lengthMax`. */
   after(ms: number, lengthMax: number = this.#lengthMax): string {
     const texts: string[] = [];
     let length = 0;

@@ -1,4 +1,4 @@
-/** The file of a node's samples. Each is written at once, because a test ends its nodes with SIGKILL. */
+/** Writes a node's metric samples to a file. Writes are unbuffered, because tests stop their nodes with SIGKILL. */
 
 import { appendFileSync, closeSync, fstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ export function samplePath(folder: string, node: string): string {
 export class SampleFile {
   #state: State = { kind: 'waiting', lines: [] };
 
-  /** Lines wait in memory until `open` or `discard` is called. */
+  /** Appends a line to the file. Lines are buffered in memory until `open` or `discard` is called. */
   append(line: string): void {
     const state = this.#state;
     if (state.kind === 'waiting') state.lines.push(line);
@@ -40,7 +40,7 @@ export class SampleFile {
       makeDirectories(folder);
       const descriptor = openSync(path, 'a');
       this.#state = { kind: 'open', descriptor, node };
-      // The last line of the previous process may be incomplete.
+      // Start on a new line, because the node's previous process may have been killed in the middle of a line.
       if (fstatSync(descriptor).size > 0) waiting.unshift('\n');
       appendFileSync(descriptor, waiting.join(''));
       node.log(`samples in ${path}`);

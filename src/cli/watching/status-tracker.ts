@@ -16,7 +16,7 @@ export class StatusTracker {
   readonly #roleChanges: LiveRoleChange[] = [];
   #forgotten = 0;
 
-  /** Remembers events, and passes them on to `observer`. */
+  /** Extends `observer` to record the replica and its role changes for `/status`. */
   wrapObserver<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
     return joinHooks(observer, {
       onLoaded: ({ role: { kind: role }, currentTerm: term }) =>
@@ -87,7 +87,7 @@ export function nowMs(): number {
   return Math.round(performance.timeOrigin + performance.now());
 }
 
-/** The nodes of the membership, and those that the node was started with. */
+/** Lists every node in the current Raft membership or in the initial node list, with its voting status and port. */
 function membersOf(
   { voters, outgoing, learners }: Record<'voters' | 'outgoing' | 'learners', readonly string[]>,
   nodeIds: readonly string[],

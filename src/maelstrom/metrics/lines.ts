@@ -12,7 +12,7 @@ const peerTypes = [...peerMessageKinds, ...packetTypes];
 
 /**
  * @param requests the types of the workload's requests
- * @param bufferedBytes the size of the output that was not read yet
+ * @param bufferedBytes returns the number of bytes waiting to be written to stdout
  */
 export function registerLines(
   registry: Registry,
@@ -51,7 +51,7 @@ export function registerLines(
   registry.collectGauge(
     {
       name: 'maelstrom_stdout_buffered_bytes',
-      help: 'Output that the reader of stdout has not read yet, in bytes. If it grows, the reader is too slow.',
+      help: 'Bytes buffered for stdout. Growth means that the process reading the output is too slow.',
       unit: 'bytes',
     },
     bufferedBytes,
@@ -64,7 +64,7 @@ export function registerLines(
   };
 }
 
-/** Finds a counter by its name in the protocol. The counters of `names` exist from the start. */
+/** Returns a function that looks up a counter by message type or error code. Counters for `names` start at 0. */
 function startAtZero(
   family: { labels(value: string): Counter },
   names: readonly string[],

@@ -28,7 +28,7 @@ export function registerLinkTraffic(registry: Registry): LinkTraffic {
   });
   const sentTo = new Map<string, Counter>();
   const receivedFrom = new Map<string, Counter>();
-  /** Lines that arrived before the cluster was known, because other nodes may start earlier. */
+  /** Bytes received per sender before the peer list is known. Other nodes may start sending before then. */
   let early: Map<string, number> | null = new Map();
   const noteEarly = (src: string, bytes: number): void => {
     if (early === null || (early.size >= maxEarlySenders && !early.has(src))) return;

@@ -1,4 +1,4 @@
-/** Metrics of client requests and of the workload's machine. */
+/** Metrics of client requests and of the workload's state machine. */
 
 import { exponentialBuckets } from '../../observe/metrics/histogram.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
@@ -11,7 +11,7 @@ const { timeout, temporarilyUnavailable, malformedRequest, crash } = errorCodes;
 /** The possible results of every operation: an error code, or null for success. */
 const commonCodes = [null, timeout, temporarilyUnavailable, malformedRequest, crash];
 
-/** The parts of a workload that are counted. */
+/** The parts of a workload definition that determine its metrics: request types, error codes and gauges. */
 export interface CountedWorkload<Machine> {
   readonly requests: { readonly [type: string]: Pick<RequestType<never, never, never>, 'codes'> };
   readonly gauges?: readonly MachineGauge<Machine>[];

@@ -1,6 +1,6 @@
 /**
- * Takes periodic samples of a node's state. The sampler is always on, so it keeps few counters and inspects the log
- * only once per batch. The Prometheus instruments track each proposal, which costs more.
+ * Takes periodic samples of a node's state for reports and live pages. The sampler is on by default, so it must be
+ * cheap: it keeps few counters and inspects the log once per batch, whereas the Prometheus metrics track each proposal.
  */
 
 import { type NodeSample, sampleIntervalMs, type TermRun } from '../../observe/samples/sample.ts';
@@ -15,9 +15,9 @@ const termsMax = 12;
 
 export interface SamplerOptions {
   readonly clock: Clock;
-  /** The clock's time 0, in milliseconds since 1970. */
+  /** The Unix time at which `clock.now()` was 0, in milliseconds. */
   readonly startedMs: number;
-  /** Must not throw. */
+  /** Called with each sample. Must not throw. */
   readonly onSample: (sample: NodeSample) => void;
 }
 
@@ -39,7 +39,7 @@ export class Sampler {
   #lines = 0;
   #core: RaftView | null = null;
   #role: Pick<NodeSample, 'role' | 'term' | 'leader'> = { role: 'follower', term: 0, leader: null };
-  /** The end of the log at the previous drain. */
+  /** The last log index and term when the Raft core's effects were last processed. */
   #lastIndex = 0;
   #lastTerm = 0;
   #batches: Batch[] = [];
@@ -70,7 +70,7 @@ export class Sampler {
     },
   };
 
-  /** Takes a last sample. */
+  /** Takes a final sample and stops the timer. */
   stop(): void {
     this.#cancelTimer();
     this.#sample({});
@@ -91,7 +91,7 @@ export class Sampler {
 
   #sampleLater(): void {
     const { clock, startedMs } = this.#options;
-    // A timer may fire a millisecond early.
+    // Wait until 2 ms after the next interval boundary, because a timer may fire a millisecond early.
     const waitMs = sampleIntervalMs - ((startedMs + clock.now()) % sampleIntervalMs) + 2;
     this.#cancelTimer = clock.after(waitMs, () => {
       this.#sample({});
@@ -103,7 +103,7 @@ export class Sampler {
     this.#roleChanges.add(reason);
     if (role !== 'leader') this.#batches = [];
     const before = this.#role;
-    // A pre-candidate without a majority repeats its campaign.
+    // Take no sample if nothing changed, as when a pre-candidate retries a failed pre-vote.
     if (role === before.role && term === before.term && leader === before.leader) return;
     this.#role = { role, term, leader };
     const core = this.#core;
@@ -189,12 +189,12 @@ function memoryInUse(): Pick<NodeSample, 'residentBytes' | 'heapBytes'> {
     const { rss, heapUsed } = process.memoryUsage();
     return { residentBytes: rss, heapBytes: heapUsed };
   } catch {
-    // On Linux, this needs /proc and a free file descriptor.
+    // On Linux, `process.memoryUsage` throws if /proc is missing or no file descriptor is free.
     return { residentBytes: 0, heapBytes: 0 };
   }
 }
 
-/** Terms never decrease in a log, so a binary search finds where each begins. */
+/** Returns the index range of each recent term in the log. Terms never decrease, which allows a binary search. */
 function termRunsOf({ entries, baseIndex }: RaftView['log']): TermRun[] {
   const runs: TermRun[] = [];
   for (let end = entries.length; end > 0 && runs.length < termsMax; ) {

@@ -2,7 +2,7 @@
 
 import { bucketEndMs, type Counts, type Durations } from '../../observe/samples/sample.ts';
 
-/** Totals by name. */
+/** A set of named counters. */
 export class Tally<Name extends string | number = string> {
   readonly #totals = new Map<Name, { total: number }>();
 
@@ -10,7 +10,7 @@ export class Tally<Name extends string | number = string> {
     if (!this.addIfKnown(name, amount)) this.#totals.set(name, { total: amount });
   }
 
-  /** Returns whether the name was added before. */
+  /** Adds `amount` to the named counter only if that counter already exists, and returns whether it does. */
   addIfKnown(name: Name, amount: number): boolean {
     const known = this.#totals.get(name);
     if (known !== undefined) known.total += amount;

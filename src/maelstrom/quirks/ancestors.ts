@@ -1,4 +1,4 @@
-/** Node.js knows only the ID of its parent. This reads more about its ancestors, from /proc or `ps`. */
+/** Reads information about ancestor processes from /proc or `ps`. Node.js itself exposes only the parent's PID. */
 
 import { readFileSync } from 'node:fs';
 import { isWindows } from '../../common/is-windows.ts';
@@ -12,7 +12,7 @@ export interface Ancestor {
 
 type Description = readonly [parentPid: number, command: string];
 
-/** Yields the parent first, and stops at a process that the system hides. */
+/** Yields this process's ancestors, starting with its parent. Stops at the first one that cannot be inspected. */
 export function* ancestors(): Iterable<Ancestor> {
   if (isWindows()) return;
   const describe = hasProc() ? fromProc : fromPs;
@@ -32,7 +32,7 @@ function fromProc(pid: number): Description {
   return [Number(parent), readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ')];
 }
 
-/** Uses only POSIX flags. */
+/** Reads a process's parent PID and command line with `ps`, using only POSIX flags. */
 function fromPs(pid: number): Description {
   const line = outputOf('ps', ['-o', 'ppid=', '-o', 'args=', '-p', `${pid}`]);
   const [, parent, command] = /(\d+) +(.*)/.exec(line) ?? [];
@@ -40,12 +40,12 @@ function fromPs(pid: number): Description {
   return [Number(parent), command];
 }
 
-/** The digits of a process's start time, which distinguish it from others with its ID; empty if it has ended. */
+/** Returns a process's start time as a string of digits, to detect PID reuse. Empty if the process has exited. */
 export function startTimeOf(pid: number): string {
   if (!hasProc()) return outputOf('ps', ['-o', 'lstart=', '-p', `${pid}`]).replace(/\D/g, '');
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // Field 22 in proc(5). Field 2 is in parentheses, and may contain spaces.
+    // The start time is field 22 (proc(5)). Count from the end of field 2, the program name, which may have spaces.
     return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
   } catch {
     return '';

@@ -3,7 +3,7 @@
  * `workload/lin_kv.clj`, which overrides the timeout)
  */
 
-/** The workloads whose clients leave the network after a timeout. */
+/** The workloads in which Maelstrom removes a client from its simulated network when a request times out. */
 const workloadsWithLeavingClients: ReadonlySet<string> = new Set([
   'broadcast',
   'echo',
@@ -22,23 +22,23 @@ const fixedTimeoutWorkloads: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The request timeout as a multiple of the one-way latency. A write at a follower takes four message delays, and a
- * lin-kv client waits for ten. The timeout stays below ten, because the node overestimates the latency.
+ * The request timeout as a multiple of the one-way network latency. A write sent to a follower takes 4 times the
+ * latency, and a lin-kv client times out after 10 times. The node uses 9 because it overestimates the latency.
  */
 const timeoutLatencies = 9;
 
-/** At this latency, a round trip takes the longest election timeout that a leader chooses. */
+/** Caps the latency estimate. At this one-way latency, a round trip equals the maximum adaptive election timeout. */
 const maxLatencyMs = 1000;
 
-/** Above this load, the CPUs are never idle. */
+/** The CPU utilization above which the host is considered saturated. */
 const starvedLoad = 0.98;
 
-/** Whether an answer after a timeout goes to a client that no longer exists. */
+/** Whether Maelstrom removes this workload's clients after a timeout, so that a late reply has no recipient. */
 export function hasLeavingClients(workload: string): boolean {
   return workloadsWithLeavingClients.has(workload);
 }
 
-/** How long clients wait, in milliseconds. An unknown workload is treated like lin-kv. */
+/** The request timeout of Maelstrom's clients, in milliseconds. An unknown workload is treated like lin-kv. */
 export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
   return fixedTimeoutWorkloads.has(workload) ? 5000 : Math.max(1000, 10 * meanLatencyMs);
 }
@@ -50,14 +50,14 @@ export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number)
 }
 
 /**
- * The request age in milliseconds beyond which replies are dropped. The client may have left, and
- * Maelstrom stops reading from a node that answers a client which no longer exists.
+ * The request age in milliseconds beyond which the node drops its reply. By then Maelstrom may have removed the
+ * timed-out client, and it stops reading from a node that replies to a removed client.
  *
  * @param cpuLoad the load of Maelstrom's host, from 0 to 1. Under CPU starvation, the request and the reply may be
  * queued in Maelstrom for seconds, which the node cannot observe.
  */
 export function replyCutoffMs(workload: string, cpuLoad = 0): number {
-  // Clients of lin-kv wait for a time that depends on the latency, but they never leave.
+  // Maelstrom never removes lin-kv clients after a timeout, so a late reply is harmless.
   if (!fixedTimeoutWorkloads.has(workload)) return Number.POSITIVE_INFINITY;
   return cpuLoad > starvedLoad ? 2500 : 4900;
 }

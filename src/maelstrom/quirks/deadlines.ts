@@ -1,7 +1,7 @@
 /**
  * Maelstrom does not tell a node how long its clients wait, but the node must know for two reasons:
  *
- * - An error that arrives in time can say that the operation did not happen. A client's own timeout cannot.
+ * - An error sent before the client times out can state that the operation failed. A timeout leaves that unknown.
  * - In some workloads, though not in lin-kv, a client leaves the network after a timeout. If a node
  *   then replies to it, Maelstrom stops reading that node's output. So late replies are dropped.
  */
@@ -12,14 +12,14 @@ import type { Handler, MaelstromNode } from '../node.ts';
 import { defaultRequestTimeoutMs, hasLeavingClients, replyCutoffMs } from './client-timeout.ts';
 import { PauseDetector } from './pause-detector.ts';
 
-/** See `ServeOptions`. */
+/** The options that determine request timeouts. `ServeOptions` documents each field. */
 export interface DeadlineOptions {
   readonly requestTimeoutMs: number | null;
   readonly isUnderMaelstrom: boolean;
   readonly clock?: Clock;
 }
 
-/** The time to write a reply after its request has timed out, in milliseconds. */
+/** The time allowed for writing the error reply after a request has timed out, in milliseconds. */
 const replyMs = 50;
 
 export class Deadlines {
@@ -38,17 +38,17 @@ export class Deadlines {
     );
   }
 
-  /** How long open requests may take after the input has ended. No peer can respond then, so latency does not count. */
+  /** How long to wait for pending requests after stdin closes. This ignores latency, since no peer can reply then. */
   get maxDrainMs(): number {
     return this.timeoutMs(0) + replyMs;
   }
 
-  /** Returns a wrapper for the node's handlers, which drops replies to clients that may have left. */
+  /** Returns a handler wrapper that drops a reply if Maelstrom may already have removed the timed-out client. */
   lateReplyFilter(node: MaelstromNode): (handler: Handler) => Handler {
     const workload = this.#workload;
     const { isUnderMaelstrom, clock = realClock } = this.#options;
     const limitMs = replyCutoffMs(workload);
-    // If the timeout is beyond the limit, the clients are not Maelstrom's.
+    // A configured timeout above the cutoff implies clients that wait longer than Maelstrom's, so drop nothing.
     if (limitMs === Number.POSITIVE_INFINITY || this.timeoutMs(0) >= limitMs)
       return (handler) => handler;
     const cpuLoad = isUnderMaelstrom ? cpuLoadFor(clock) : () => 0;
@@ -58,7 +58,7 @@ export class Deadlines {
     });
     node.onEnd(() => pauses?.stop());
     return (handler) => async (body, context) => {
-      // The node cannot tell for how long it was down.
+      // Ignore a request that was sent while the node was down, because its client may have timed out long ago.
       if (pauses !== null && context.isOlderThanInit) return undefined;
       const sentMs = pauses?.earliestSentMs() ?? clock.now();
       const reply = await handler(body, context);

@@ -19,36 +19,36 @@ export interface Launcher {
   readonly kind: 'maelstrom' | 'bench' | 'program' | 'script' | 'unknown';
 }
 
-/** The facts from which a process infers its launcher. */
+/** The facts used to identify the launcher, the ancestor process that starts and restarts the nodes of a test. */
 export interface Origin {
-  /** The parent comes first. Empty if the process table cannot be read. */
+  /** The ancestor processes, starting with the parent. Empty if the process table cannot be read. */
   readonly ancestors: Iterable<Ancestor>;
   readonly parentPid: number;
   readonly hasRunName: boolean;
-  /** A parent in Node.js passes a socket as stdin. A shell's `|` and `<` do not. */
+  /** Whether stdin is a socket, as it is when spawned by Node.js, but not with a shell's `|` or `<`. */
   readonly isInputSocket: () => boolean;
 }
 
-/** The path of a program may have spaces, but a flag ends it: `sh -c /bin/java …` is a shell. */
+/** Matches a `java` command line. The path may contain spaces but no flag, so `sh -c /bin/java …` does not match. */
 const java = /^(((?! -).)*\/)?java /;
 const harnessCommand = /^(((?! -).)*\/)?node(js)? (.*[/ ])?raftwright test /;
 const shell = /^-?(\S*\/)?(a|ba|da|fi|k|t?c|z)?sh( |$)/;
 
-/** A shell's command line without a script or `-c`. The terminals of IDEs pass a startup file. */
+/** Matches an interactive shell's command line: no script and no `-c`. IDE terminals may add a startup file. */
 const onlyFlags = /^\S+( -[a-bd-z]+| --[a-z-]+)*( --(rcfile|init-file|init-command) .*)?$/;
 
-/** `sh -c` without a pipe or a redirection of its input, as `shell: true` runs it. */
+/** Matches `sh -c COMMAND` with no pipe or input redirection, as started by `spawn` with `shell: true`. */
 const plainCommand = /^\S+ -c [^|<]*$/;
 
 const isScript = (command: string): boolean => shell.test(command) && !onlyFlags.test(command);
 
-/** Every Maelstrom test has `--bin`. Under Leiningen the arguments are hidden, but the project name is visible. */
+/** Matches Maelstrom's JVM arguments: `test … --bin`, or the project name, since Leiningen hides the arguments. */
 const maelstromArguments =
   / (test (.* )?--bin[ =]|-Dmaelstrom\.version=|maelstrom\.core\b|-jar (\S*\/)?maelstrom[^/ ]*\.jar)/;
 
 let found: Launcher | null | undefined;
 
-/** The launcher of this process, or null. Only the first call searches. */
+/** Returns the ancestor process that started this node, or null if it was started by hand. The result is cached. */
 export function findLauncher(): Launcher | null {
   if (found !== undefined) return found;
   found = launcherOf({
@@ -67,7 +67,7 @@ export function launcherOf(origin: Origin): Launcher | null {
     if (harnessCommand.test(command)) return { pid, kind: 'bench' };
     others.push({ pid, command });
   }
-  // A wrapper script is a new process at each start.
+  // Skip wrapper scripts: they get a new PID each time the node restarts, so they cannot identify the test run.
   const starter = others.find(({ command }) => !isScript(command));
   const pid = starter?.pid ?? origin.parentPid;
   if (origin.hasRunName) return { pid, kind: 'bench' };
@@ -79,7 +79,7 @@ export function launcherOf(origin: Origin): Launcher | null {
   return { pid, kind: isWrapper ? 'program' : 'script' };
 }
 
-/** Whether the launcher is known to follow Maelstrom's conventions. */
+/** Whether the node was started by Maelstrom, or by a test harness that follows Maelstrom's conventions. */
 export function isTestHarness(launcher: Launcher | null): boolean {
   return launcher?.kind === 'maelstrom' || launcher?.kind === 'bench';
 }

@@ -1,6 +1,6 @@
 /**
- * While a node is paused, requests wait in its pipe and in Maelstrom. They look new when they arrive,
- * although their clients may have left. So this detects pauses, to estimate the age of such requests.
+ * Detects that this process was paused, in order to estimate the true age of requests. During a pause, requests queue
+ * up in the stdin pipe and in Maelstrom. They look new when they arrive, but their clients may have timed out.
  */
 
 import type { Cancel, Clock } from '../../replica/index.ts';
@@ -8,17 +8,17 @@ import type { Cancel, Clock } from '../../replica/index.ts';
 /** The interval at which the process records that it is running. */
 const periodMs = 250;
 
-/** A gap longer than this counts as a pause. */
+/** If the process has not run for longer than this, it is considered to have been paused. */
 const minPauseMs = 1000;
 
-/** How long the waiting requests take to arrive, in milliseconds. */
+/** For this long after a pause, incoming requests are assumed to have been sent during the pause. In milliseconds. */
 const arrivalMs = 250;
 
 export class PauseDetector {
   readonly #clock: Clock;
   readonly stop: Cancel;
   #runningMs: number;
-  /** The last pause, while requests from it may still arrive. */
+  /** The most recent pause, or null once all requests sent during that pause should have arrived. */
   #pause: { readonly fromMs: number; readonly toMs: number } | null = null;
 
   constructor(clock: Clock) {

@@ -1,5 +1,5 @@
 /**
- * Maelstrom does not pass the directory of a test to its nodes, so they find it among Maelstrom's open files.
+ * Maelstrom does not pass a test's results directory to its nodes, so they find it among Maelstrom's open files.
  *
  * With `--test-count`, one process runs several tests, one after the other. The directory of each test is named after
  * its start time. Maelstrom opens the node's log there before it starts or restarts the node, and closes it when the

@@ -4,8 +4,8 @@
  *
  *     TMPDIR/raftwright-UID/LAUNCHER[-RUN]/NODE/TEST-PID
  *
- * LAUNCHER is the launcher's process id, and RUN the name that it gave to the run, if any. TEST
- * counts the node's first starts below that directory, and PID is the process of that start.
+ * LAUNCHER is the PID of the process that starts the nodes, such as Maelstrom, and RUN is the run's name, if any. TEST
+ * numbers the tests that this process runs, and PID is the node's PID when it first started in that test.
  */
 
 import { lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { isProcess } from '../../persistence/directory-lock.ts';
 
 export interface Run {
   readonly launcherPid: number;
-  /** The name that the launcher gave to the run, or empty. */
+  /** The name that the test harness gave to the run, or empty. */
   readonly name: string;
 }
 
@@ -32,8 +32,8 @@ export function findNodeData(run: Run, node: string): string | null {
 }
 
 /**
- * Creates an empty directory for a node's first start. Removes those of earlier tests, unless their
- * node is still running.
+ * Creates an empty data directory for a node's first start in a test. Also removes the node's directories from earlier
+ * tests, unless the process that created them is still running.
  *
  * @throws Error when the temporary directory cannot be used
  */
@@ -46,7 +46,7 @@ export function createNodeData(run: Run, node: string): string {
   return path;
 }
 
-/** Removes the data of all runs whose launcher has ended. A paused launcher counts as running. */
+/** Removes the data of all test runs whose launching process has exited. A paused process counts as running. */
 export function removeEndedRuns(): void {
   const root = privateRoot();
   const ownNamespace = pidNamespace();
@@ -57,16 +57,16 @@ export function removeEndedRuns(): void {
   }
 }
 
-/** Removes the data of a run. Its launcher calls this at the end. */
+/** Removes all node data of a test run. The test harness calls this when the run ends. */
 export function removeRun(run: Run): void {
   try {
     removeData(runDirectory(run));
   } catch {
-    // The nodes could not use the temporary directory either.
+    // The temporary directory is unusable, so the nodes stored nothing there that needs removing.
   }
 }
 
-/** Ignores failures: leftovers only use space, and other nodes may be removing them at the same time. */
+/** Removes a directory tree. Errors are ignored: leftovers only waste space, and other nodes may be removing it too. */
 export function removeData(path: string): void {
   try {
     rmSync(path, { recursive: true, force: true });
@@ -79,7 +79,10 @@ export function runDirectory({ launcherPid, name }: Run): string {
   return join(privateRoot(), name === '' ? launcher : `${launcher}-${fileName(name)}`);
 }
 
-/** The user's private root directory. In a shared /tmp, another user could create it first, to read or replace data. */
+/**
+ * Creates and returns this user's directory under TMPDIR. Checks its owner and mode, because in a shared /tmp another
+ * user could have created it first, to read or replace the data.
+ */
 function privateRoot(): string {
   const uid = process.geteuid?.();
   const root = resolve(tmpdir(), `raftwright-${uid}`);
@@ -97,7 +100,8 @@ function privateRoot(): string {
 const hostNamespace = '4026531836';
 
 /**
- * A suffix for the PID namespace, because containers may share /tmp and have the same process ids. Empty on the host.
+ * Returns a directory name suffix that identifies the PID namespace, or an empty string on the host. Containers may
+ * share /tmp while using the same PIDs.
  */
 function pidNamespace(): string {
   try {

@@ -1,9 +1,9 @@
 /**
  * Maelstrom may kill and restart a node, but gives it no directory for its term, vote and log. So by
- * default, a node keeps them in temporary files that belong to its launcher.
+ * default, a node keeps them in temporary files, keyed by the PID of its launcher (the process that started it).
  *
  * One launcher may run several tests, and process IDs are reused, so a first start always gets an
- * empty directory, and only a restart looks for data. `init` shows which of the two it is.
+ * empty directory, and only a restart looks for data. The sender of `init` distinguishes the two cases.
  */
 
 import { createHash } from 'node:crypto';
@@ -24,11 +24,12 @@ import { isTestHarness, type Launcher } from './launcher.ts';
 import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
 import type { TestRun } from './test-run.ts';
 
-/** Small, because segments are preallocated and most runs write little. */
+/** The WAL segment size. It is small because segments are preallocated and most test runs write little. */
 const segmentBytes = 1024 * 1024;
 
 /**
- * The store for the run. It is in memory without a launcher, or if files cannot be used.
+ * Opens the node's log store in the test run's temporary directory. Falls back to an in-memory store if the node was
+ * started by hand, or if the directory is unusable.
  *
  * @throws RpcError when a restarted node has lost its data, because it could then vote twice or lose commits
  */
@@ -52,7 +53,7 @@ export async function storeForRun<Command>(
   return { store: new MemoryStore(), mayHaveData: false };
 }
 
-/** Uses a store that the user has chosen, and warns if a restart has emptied it. */
+/** Uses a log store supplied by the caller. Warns if it is in memory and the node has restarted, losing its state. */
 export function givenStore<Command>(
   node: MaelstromNode,
   store: LogStore<SessionCommand<Command>>,
@@ -67,8 +68,8 @@ export function givenStore<Command>(
 }
 
 /**
- * Whether the node is known to have restarted. The sender of `init` indicates this only under a test harness. An
- * unidentified launcher that assigns message IDs is assumed to be one.
+ * Whether the node is known to have restarted. `node.isRestarted` is reliable only under a test harness. A parent
+ * process that cannot be identified is assumed to be a harness if it assigns message IDs, as Maelstrom does.
  */
 export function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): boolean {
   const isHiddenHarness = launcher?.kind === 'unknown' && node.initId > 0;
@@ -81,7 +82,7 @@ async function storeInFiles<Command>(
   launcher: Launcher,
 ): Promise<OpenedStore<Command>> {
   const { kind, pid } = launcher;
-  // Maelstrom may have inherited the variable, which is then the same in all its tests.
+  // Ignore RAFTWRIGHT_RUN under Maelstrom: an inherited value would be the same for all of its tests.
   const name = kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
   const run = { launcherPid: pid, name };
   const owner = isTestHarness(launcher) ? node.id : nodeInCluster(node, workload.name);
@@ -97,8 +98,8 @@ async function storeInFiles<Command>(
 }
 
 /**
- * A directory name that is unique per cluster, because an unknown launcher may start an unrelated cluster with an
- * `init` that looks like a restart.
+ * Returns a directory name made of the node ID and a hash of the workload and node list. This keeps clusters apart when
+ * an unrecognized parent process starts a new cluster with an `init` message that looks like a restart.
  */
 function nodeInCluster({ id, nodeIds }: MaelstromNode, workload: string): string {
   const hash = createHash('sha256').update(JSON.stringify([workload, nodeIds.toSorted()]));
@@ -109,12 +110,15 @@ function nodeInCluster({ id, nodeIds }: MaelstromNode, workload: string): string
 function removeAtEndOfInput(node: MaelstromNode, path: string): void {
   const parentPid = process.ppid;
   node.onEnd(() => {
-    // The input also ends when a harness kills the node's wrapper script.
+    // Keep the data if the parent has changed: stdin then closed because a harness killed the node's wrapper script.
     if (process.ppid === parentPid) removeData(path);
   });
 }
 
-/** The node's earlier data, or null at a first start. A named run has only one test, so `init` does not matter. */
+/**
+ * Returns the data directory from before a restart, or null on a first start. A run named by RAFTWRIGHT_RUN contains
+ * only one test, so its data is reused even if `init` does not indicate a restart.
+ */
 function earlierData(node: MaelstromNode, run: Run, owner: string): string | null {
   const path = node.isRestarted || run.name !== '' ? findNodeData(run, owner) : null;
   if (path !== null && existsSync(join(path, identityFile))) return path;
@@ -122,7 +126,7 @@ function earlierData(node: MaelstromNode, run: Run, owner: string): string | nul
   throw new Error(`no data found for the run started by process ${run.launcherPid}`);
 }
 
-/** Creates the store at once, so that the node can fall back to memory if that fails. */
+/** Creates the log store's files immediately, so that the node can still fall back to memory if creation fails. */
 async function initializeStore<Command>(
   store: FileStore<Command>,
   path: string,
@@ -137,9 +141,10 @@ async function initializeStore<Command>(
 }
 
 /**
- * Checks the node's directory below `--data-dir`, whose name is inferred from Maelstrom's process.
+ * Under Maelstrom, checks that the node's directory below `--data-dir` exists after a restart, and warns if it already
+ * exists on a first start.
  *
- * @throws RpcError when a restarted node does not find it
+ * @throws RpcError if a restarted node's directory is missing
  */
 export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: string): void {
   if (!run.isUnderMaelstrom) return;
@@ -151,7 +156,7 @@ export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: stri
   }
 }
 
-/** Logs and returns the reply to `init` of a restarted node whose data is gone. */
+/** Logs and returns the error with which a restarted node rejects `init` when its data is missing. */
 function dataLost(node: MaelstromNode, why: string): RpcError {
   const text = `this node was restarted, and cannot rejoin the cluster without its term, vote and log: ${why}`;
   node.log(text);

@@ -1,6 +1,6 @@
 /**
- * Maelstrom gives a node neither a name for the test nor a directory. But data, traces and metric
- * samples of different tests must not mix, so the node infers both from its launcher at startup.
+ * Identifies the current test run, so that the data, traces and metric samples of different tests stay separate.
+ * Maelstrom passes neither a test name nor a directory to a node, so the node infers both from its parent processes.
  */
 
 import { basename } from 'node:path';
@@ -11,7 +11,7 @@ import { resultsDirectory } from './results-directory.ts';
 export interface TestRun {
   readonly launcher: Launcher | null;
   readonly isUnderMaelstrom: boolean;
-  /** The same for all nodes and restarts of one test; empty outside a test. */
+  /** The test run's ID, which is the same for all nodes and across restarts. Empty outside a test. */
   readonly id: string;
   /** Maelstrom's directory for the results of this test, or null. */
   readonly results: string | null;
@@ -23,7 +23,7 @@ export function findTestRun(launcher: Launcher | null = findLauncher()): TestRun
     return { launcher, isUnderMaelstrom: false, id: name ?? '', results: null };
   const { pid } = launcher;
   const results = resultsDirectory(pid);
-  // Process IDs are reused, and one process may run several tests.
+  // Maelstrom's PID alone is not a unique run ID: PIDs are reused, and one process may run several tests.
   const test = results === null ? '' : `-${basename(results)}`;
   const id = name ?? `maelstrom-${pid}-${startTimeOf(pid)}${test}`;
   return { launcher, isUnderMaelstrom: true, id, results };

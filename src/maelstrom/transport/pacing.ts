@@ -35,22 +35,22 @@ export interface PacingOptions {
   readonly roundTripMs: () => number;
 }
 
-/** The number of batches that may be sent immediately. */
+/** The capacity of the token bucket: the number of batches that an idle node may send back to back. */
 const burst = 8;
 
-/** The batch interval once the burst is used up, with idle and with busy CPUs, in milliseconds. */
+/** The time between batches once the token bucket is empty, in milliseconds, at low and at high CPU load. */
 const batchIntervalsMs = { idle: 10, busy: 35 };
 
-/** Each node beyond seven adds this time to the batch interval, or this fraction of the round trip if greater. */
+/** For each node beyond seven, the batch interval grows by `ms`, or by `share` of the round-trip time if larger. */
 const perNode = { ms: 4, share: 0.04 };
 
-/** A longer round trip suggests a backlog. A cluster of any size adds the excess to the batch interval. */
+/** A round-trip time above this threshold indicates congestion, so the excess is added to the batch interval. */
 const longRoundTripMs = 350;
 
 /** Caps how much the round-trip time adds to the batch interval. */
 const maxByRoundTrip = { ms: 300, share: 0.3 };
 
-/** Between these loads, the batch interval grows from the idle to the busy value. */
+/** As CPU utilization rises from `idle` to `busy`, the batch interval grows linearly across `batchIntervalsMs`. */
 const loads = { idle: 0.6, busy: 0.8 };
 
 /** The fraction of the batch interval for which a response waits for other messages. */
@@ -108,7 +108,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   #refilledAtMs: number;
   #isBatchDue = false;
   #batchIntervalMs = batchIntervalsMs.idle;
-  /** The part of the batch interval that a large cluster or a long round trip adds. */
+  /** The extra delay between batches for a large cluster or a long round-trip time. */
   #congestionDelayMs = 0;
 
   constructor(inner: InnerTransport<Command, Result>, options: PacingOptions) {
@@ -146,7 +146,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     this.#inner.stop();
   }
 
-  /** Whether the leader can expect a majority without this follower. */
+  /** Whether this append or heartbeat can be delayed, because other reachable followers already form a quorum. */
   #isOutsideQuorum(kind: PeerMessageKind, to: NodeId): boolean {
     if (kind !== 'appendRequest' && kind !== 'heartbeatRequest') return false;
     const { peers } = this.#options;
@@ -173,7 +173,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     return queue;
   }
 
-  /** Updates the number of batches that may be sent immediately. */
+  /** Refills the token bucket for the elapsed time, and adapts the batch interval to the CPU load. */
   #refill(): void {
     const nowMs = this.#options.clock.now();
     const gained = (nowMs - this.#refilledAtMs) / this.#batchIntervalMs;
@@ -218,7 +218,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     queue.cancel = this.#schedule(waitMs, queue.flush);
   }
 
-  /** Calls `action` after `waitMs`, but never before the current work is done. */
+  /** Calls `action` after `waitMs`. The call is always asynchronous, even if the delay is 0. */
   #schedule(waitMs: number, action: () => void): Cancel {
     const { clock } = this.#options;
     if (waitMs > 0) return clock.after(waitMs, action);
@@ -236,7 +236,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   }
 }
 
-/** Adds a message, in place of an earlier one that it makes unnecessary. */
+/** Appends a message to a peer's queue, or replaces an earlier queued message that the new one supersedes. */
 function add<Command, Result>(
   messages: PeerMessage<Command, Result>[],
   message: PeerMessage<Command, Result>,
@@ -254,7 +254,7 @@ export function isOutdated(earlier: AnyMessage, later: AnyMessage): boolean {
   if (earlier.kind !== later.kind || !('term' in earlier && 'term' in later)) return false;
   if (earlier.term !== later.term) return false;
   switch (later.kind) {
-    // Rounds, request numbers and commit indices only grow, so the last one includes the others.
+    // These messages carry only values that never decrease, such as the commit index, so the latest one suffices.
     case 'commitHint':
     case 'heartbeatRequest':
     case 'heartbeatResponse':
@@ -270,7 +270,7 @@ export function isOutdated(earlier: AnyMessage, later: AnyMessage): boolean {
   }
 }
 
-/** Whether the message acknowledges an append. The acknowledged index only grows. */
+/** Whether the message is a successful append response. A later one covers all earlier ones in the same term. */
 function isAccepting(message: AnyMessage): boolean {
   return message.kind === 'appendResponse' && message.result.kind === 'accepted';
 }

@@ -19,7 +19,7 @@ const maxBundleBytes = 256 * 1024;
 interface Link {
   readonly to: string;
   bodies: Body[];
-  /** The size of `bodies`, or null when there is only one, which is sent whatever its size. */
+  /** The estimated size of `bodies`. It is null for a single body, which is sent regardless of its size. */
   bytes: number | null;
   readonly flush: () => void;
 }
@@ -32,7 +32,7 @@ export class PeerLinks {
     this.#options = options;
   }
 
-  /** Sends a body, together with others to the same node in this turn. */
+  /** Queues a message body, to be bundled with others sent to the same node in this event loop iteration. */
   send(to: string, body: Body): void {
     const link = this.#linkTo(to);
     const first = link.bodies[0];
@@ -64,7 +64,7 @@ export class PeerLinks {
   }
 }
 
-/** The approximate size as JSON. It stops counting at the limit. */
+/** Estimates the size of a value as JSON, in bytes. Stops early once the estimate exceeds `limit`. */
 function estimateJsonBytes(value: unknown, limit: number): number {
   if (typeof value === 'string') return value.length + 2;
   if (typeof value !== 'object' || value === null) return 8;
@@ -75,7 +75,7 @@ function estimateJsonBytes(value: unknown, limit: number): number {
     return bytes;
   }
   const fields = value as Fields;
-  // An entry contains the size of its command.
+  // A log entry records its command's size in `bytes`, so the command need not be traversed.
   if (typeof fields['bytes'] === 'number') return 100 + fields['bytes'];
   for (const name in fields) {
     bytes += name.length + 4 + estimateJsonBytes(fields[name], limit);

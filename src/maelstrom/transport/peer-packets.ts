@@ -1,14 +1,13 @@
 /**
- * Packets between nodes in Maelstrom's messages. Each is a body of its own
+ * Encodes node-to-node packets as Maelstrom messages. A packet is either a whole message body
  * (src/replica/relaying/packet-fields.ts), or one of several in a bundle:
  *
  * ```
  * {"type":"bundle","parts":"[{'type': …}, …]"}
  * ```
  *
- * Maelstrom needs much more time for each value in a body than for a long string. So the parts of a
- * bundle are one string. It is JSON in which " and ' are exchanged, so that no quote needs an
- * escape.
+ * Maelstrom processes one long string much faster than many separate JSON values, so a bundle's packets are serialized
+ * into one string. That string is JSON with " and ' swapped, which avoids escaping the quotes.
  */
 
 import { type Json, parseJson, stringifyJson } from '../../machine/json.ts';
@@ -40,7 +39,7 @@ export class BundledBodies {
   }
 }
 
-/** Combines bodies into one message. A single one stays as it is, unless it has many entries. */
+/** Bundles message bodies into one. A single body is returned unchanged, unless it carries several log entries. */
 export function bundleBody(bodies: readonly Body[]): Body {
   const only = bodies[0];
   if (only !== undefined && bodies.length === 1 && !hasManyEntries(only)) return only;
@@ -54,10 +53,10 @@ function hasManyEntries(body: Body): boolean {
 }
 
 /**
- * Exchanges " and '. Doing it twice restores the text.
+ * Swaps double and single quotes. Applying the function twice restores the original text.
  *
- * In UTF-8, these bytes are never part of another character. JSON has no lone surrogates, which
- * UTF-8 cannot represent. Replacing them in a string is five times slower.
+ * It works on UTF-8 bytes, which is five times faster than string replacement. This is safe because quote bytes never
+ * occur inside multi-byte characters, and serialized JSON has no lone surrogates, which UTF-8 cannot represent.
  */
 export function exchangeQuotes(text: string): string {
   const bytes = Buffer.from(text);
@@ -70,7 +69,7 @@ export function exchangeQuotes(text: string): string {
 }
 
 /**
- * The packets in one message. Their contents are not checked yet.
+ * Unpacks the packets in a message body. The Raft messages inside them are not validated yet.
  *
  * @throws RpcError when the message is malformed
  */
@@ -91,7 +90,7 @@ export function parsePackets(body: Body): readonly Packet<Body>[] {
 }
 
 /**
- * The parts of a bundle, which are not checked.
+ * Decodes the message bodies in a bundle, without validating them.
  *
  * @throws RpcError when they cannot be parsed
  */
@@ -110,8 +109,8 @@ export function partsOf({ parts: text }: Body): readonly Json[] {
 }
 
 /**
- * Whether a network that duplicates messages may duplicate this one. It must not contain a
- * `forwardRequest`, which Transport never delivers twice.
+ * Whether a test network is allowed to duplicate this message. False if it contains a `forwardRequest`, because the
+ * `Transport` contract requires at-most-once delivery for forwarded requests.
  */
 export function mayArriveTwice(body: Body): boolean {
   switch (body.type) {

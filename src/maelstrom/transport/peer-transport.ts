@@ -60,9 +60,9 @@ export class Peers<Command, Result> {
   }
 
   /**
-   * Stacks the layers. The node must be initialized.
+   * Builds the transport from its batching, relaying and bundling layers. Call it after `init` has arrived.
    *
-   * @param replica returns the receiver of incoming messages, once it has started
+   * @param replica returns the replica that receives incoming messages, or undefined until it has started
    */
   connect<Query>(
     seed: number,
@@ -99,7 +99,7 @@ export class Peers<Command, Result> {
     const links = new PeerLinks({ clock, send: (to, body) => node.send(to, body) });
     return {
       sendOver(to, packet) {
-        // Maelstrom stops reading from a node that writes to an unknown name.
+        // Drop packets for unknown node IDs, because sending one makes Maelstrom stop reading this node's output.
         if (node.nodeIds.includes(to)) links.send(to, packetFields(packet) as Body);
       },
       encode: (message) => jsonFieldsOf(message) as Body,
@@ -115,7 +115,7 @@ export class Peers<Command, Result> {
       for (const packet of parsePackets(body)) this.#routing?.receive(asNodeId(src), packet);
     } catch (error) {
       this.#options.observer?.onMalformedPeerMessage?.(src, (error as Error).message);
-      // Peers never set `msg_id`. If another sender does, it gets the error.
+      // Rethrow, so that a sender that set `msg_id` gets an error reply. Peers never set it, and get no reply.
       throw error;
     }
   }

@@ -1,7 +1,6 @@
 /**
- * echo: returns what it gets. The answer does not depend on any state, so no agreement is needed.
- * Each node answers alone, even without contact to others. Maelstrom requires an answer to every
- * single request, also during partitions.
+ * The echo workload: replies with the request's payload. The reply depends on no state, so each node answers locally,
+ * without consensus. This matters because Maelstrom requires a reply to every echo request, even during partitions.
  */
 
 import { type EchoMachine, echoKit } from '../../machine/echo.ts';

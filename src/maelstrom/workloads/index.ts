@@ -1,4 +1,4 @@
-/** Every workload, under Maelstrom's name. */
+/** The list of all built-in Maelstrom workloads. */
 
 import type { AnyWorkload } from '../workload.ts';
 import { gCounter, pnCounter } from './counters.ts';

@@ -61,7 +61,7 @@ export const linKv: Workload<
   ],
 };
 
-/** `create_if_not_exists` is a field of Maelstrom's own key-value service. */
+/** Parses a cas request, including the optional `create_if_not_exists` field of Maelstrom's key-value service. */
 function parseCas(body: Body): Operation<KeyValueCommand, KeyValueQuery> {
   const createIfNotExists = body['create_if_not_exists'] ?? false;
   if (typeof createIfNotExists !== 'boolean') {

@@ -47,8 +47,8 @@ export const gSet: SetWorkload = {
 };
 
 /**
- * broadcast: messages that reach every node. After one node has acknowledged a message, all nodes
- * return it. Raft does not need the topology.
+ * The broadcast workload: once any node has acknowledged a message, reads on all nodes return it. Messages are
+ * replicated through Raft, so Maelstrom's suggested topology is ignored.
  */
 export const broadcast: SetWorkload = {
   name: 'broadcast',

@@ -65,7 +65,7 @@ function parseOperation(value: Json, name: string, writeFunction: 'append' | 'w'
   return { kind: writeFunction === 'w' ? 'write' : 'append', key, value: operand };
 }
 
-/** The transaction of the request, with the results of its reads. */
+/** Builds the reply, which repeats the request's operations with the values of its reads filled in. */
 function toReply(result: TransactionResult, body: Body): Reply {
   if (result.kind === 'aborted') return errorReply(errorCodes.abort, reasons[result.reason]);
   let read = 0;

@@ -61,7 +61,7 @@ function registerVoteRequests(registry: Registry): Instrument {
   for (const kind of kinds) {
     for (const result of results) requests.labels(snakeCase(kind), result);
   }
-  /** The kind of each node's last request, because an answer does not contain it. */
+  /** The kind of each candidate's last vote request. It labels the vote response, which does not carry the kind. */
   const lastRequestKinds = new PeerMap<Kind>();
   const kindOf = (candidate: NodeId): Kind => lastRequestKinds.get(candidate) ?? 'vote';
   const countResponse = (kind: Kind, granted: boolean): void =>

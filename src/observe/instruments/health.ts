@@ -9,8 +9,8 @@ const maxLagEntries = 1_000;
 const replaying = 'the node has not yet applied all entries that were committed before it started';
 
 /**
- * A stopped node is not alive, because only a restart helps. A node that cannot answer, or is
- * behind, is not ready.
+ * Builds a node's health checks. Liveness fails if the node has halted, because only a restart can fix that. Readiness
+ * also fails if the node is not a member, knows no leader, or lags behind.
  *
  * @param readStatus returns the node's status, or undefined before it has started
  * @param hasCaughtUp see `Replica.hasCaughtUp`
@@ -30,7 +30,7 @@ export function nodeHealth(
     livez: [
       {
         name: 'running',
-        // Loading a large store takes some time, and is no reason for a restart.
+        // A node that is still starting counts as live, so that it is not restarted while it loads a large log.
         check: () =>
           readStatus() === undefined ? { ok: true } : resultOf(readStatus(), whyStopped),
       },
@@ -62,7 +62,9 @@ function whyNotMember({ id, membership }: RaftStatus): string | null {
   return `${id} is not a member of the cluster of ${voters.join(', ')}`;
 }
 
-/** Compares the node with the highest known commit index, its own or the leader's. */
+/**
+ * Explains why the applied index lags too far behind the highest known commit index, or returns null if it does not.
+ */
 function whyBehind(status: RaftStatus): string | null {
   const { role, leader, appliedIndex, commitIndex, leaderCommit } = status;
   if (role === 'follower' && leader !== null && leaderCommit === 0) {

@@ -12,7 +12,7 @@ interface Event {
   readonly kind: string;
 }
 
-/** Hooks for some kinds of an event. */
+/** Optional callbacks, keyed by the `kind` of the event that each one handles. */
 type ByKind<Of extends Event, Core> = {
   readonly [Kind in Of['kind']]?: (event: Extract<Of, { kind: Kind }>, core: Core) => void;
 };
@@ -25,7 +25,7 @@ export interface Instrument extends Omit<Observer, 'onSent' | 'onReceived' | 'on
   readonly effects?: ByKind<Effect<unknown>, RaftView>;
 }
 
-/** The hooks that `hookOf` makes for these kinds. */
+/** Builds an object with one callback per event kind, each created by `hookOf`. */
 export function forKinds<Kind extends string, Hook>(
   kinds: readonly Kind[],
   hookOf: (kind: Kind) => Hook,

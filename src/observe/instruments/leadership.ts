@@ -1,4 +1,4 @@
-/** Metrics of how this node's leadership ended, and of its transfers. */
+/** Metrics for leader step-downs and leadership transfers. */
 
 import type { RequestId } from '../../raft/index.ts';
 import type { Registry } from '../metrics/registry.ts';
@@ -36,7 +36,7 @@ export function registerLeadership(registry: Registry, source: RaftSource): Inst
     },
     results,
   );
-  /** The core's object for the current transfer, which stays the same until the transfer ends. */
+  /** The leadership transfer in progress, compared by identity: the Raft core keeps one object per transfer. */
   let activeTransfer: object | null = null;
   /** Transfer requests that the core has not answered yet. They come from operators, so the set stays small. */
   const pendingRequests = new Set<RequestId>();

@@ -1,4 +1,4 @@
-/** Metrics of the positions in this node's log, and of its size. */
+/** Metrics for this node's log indices (commit, applied, first, last) and log size. */
 
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Registry } from '../metrics/registry.ts';

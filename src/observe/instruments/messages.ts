@@ -10,7 +10,7 @@ import type { RaftSource } from './raft-source.ts';
 
 const dropReasons = ['stale', 'leaderIsAlive', 'impossible', 'malformed'] as const;
 
-/** An instrument, with an event that only the transport sees. */
+/** The observer for message metrics, plus a callback through which the transport reports malformed messages. */
 export interface MessageInstrument extends Instrument {
   /** A malformed message from a peer was dropped before it reached the replica. */
   onMalformedPeerMessage(): void;

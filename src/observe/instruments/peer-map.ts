@@ -1,8 +1,8 @@
-/** A value for each node from which messages have arrived. */
+/** A size-limited map from peer IDs to values. */
 
 import type { NodeId } from '../../raft/index.ts';
 
-/** Limits the memory, because a transport may accept messages under any name. */
+/** Bounds the map's size, because a transport may accept messages from arbitrary node IDs. */
 const maxPeers = 1000;
 
 export class PeerMap<Value> {
@@ -12,7 +12,7 @@ export class PeerMap<Value> {
     return this.#values.get(peer);
   }
 
-  /** Sets a value. It is ignored if there are too many nodes already. */
+  /** Sets a peer's value. A new peer is ignored if the map is full. */
   set(peer: NodeId, value: Value): void {
     if (this.#values.size >= maxPeers && !this.#values.has(peer)) return;
     this.#values.set(peer, value);

@@ -1,4 +1,4 @@
-/** Metrics of the other nodes: their log positions, and when they were last heard. */
+/** Per-peer metrics: replication progress, and the time of the last message received. */
 
 import { type NodeId, type PeerStatus, quorumValue } from '../../raft/index.ts';
 import { type PeerMessageKind, peerMessageKinds } from '../../replica/index.ts';
@@ -9,7 +9,7 @@ import type { RaftSource } from './raft-source.ts';
 
 const modes = ['probe', 'replicate', 'snapshot'] as const;
 
-/** The sender of such a message considers itself the leader of its term. */
+/** The message kinds that only a leader sends. */
 const leaderKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
   'appendRequest',
   'heartbeatRequest',
@@ -18,7 +18,7 @@ const leaderKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
   'readIndexResponse',
 ]);
 
-/** The sender of such a message follows the leader of its term. */
+/** The message kinds that a follower sends only to the node it accepts as leader. */
 const followerKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
   'appendResponse',
   'heartbeatResponse',
@@ -28,7 +28,7 @@ const followerKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
 
 export function registerPeers(registry: Registry, source: RaftSource): Instrument {
   registerProgress(registry, source);
-  /** When each node was last heard, and when it last showed that it follows this leader. */
+  /** Per peer, the time of its last message of any kind, and of its last message as a follower of this node. */
   const heardMs = new PeerMap<number>();
   const followedMs = new PeerMap<number>();
   let leaderHeardMs: number | null = null;
@@ -85,7 +85,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
     }),
     onRoleChange({ role, previousRole }) {
       if (role === 'leader') followedMs.clear();
-      // Until now this node knew the leader: itself.
+      // A leader that steps down counts as having had contact with a leader (itself) until now.
       if (previousRole === 'leader') leaderHeardMs = source.now();
     },
   };
@@ -128,7 +128,7 @@ function registerProgress(registry: Registry, source: RaftSource): void {
   registry.collectGauge(
     {
       name: 'raft_peer_state',
-      help: 'How the leader sends entries to a follower, 1 for the active mode: "replicate" is normal, "probe" searches for the last entry that both logs have, "snapshot" sends a snapshot because the log no longer has the next entry. Only on the leader.',
+      help: 'Replication mode of each follower; the active mode has the value 1: "replicate" is normal, "probe" searches for the last entry that both logs have, "snapshot" sends a snapshot because the log no longer has the next entry. Only on the leader.',
       labels: ['peer', 'state'],
     },
     () =>

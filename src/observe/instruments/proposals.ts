@@ -9,7 +9,7 @@ import type { Instrument } from './instrument.ts';
 import { counterOf, snakeCase } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
-/** The reasons for which a core refuses a proposal. Other refusals are for other requests. */
+/** The reasons for which the Raft core can reject a proposal. */
 const failures = [
   'notLeader',
   'overloaded',
@@ -19,7 +19,7 @@ const failures = [
   'halted',
 ] as const;
 
-/** How a node answers a command that was forwarded to it. */
+/** The possible results of forwarding a command to the leader. */
 const forwardResults = [
   'done',
   'notLeader',
@@ -45,13 +45,13 @@ export function registerProposals(registry: Registry, source: RaftSource): Instr
   registry.collectGauge(
     {
       name: 'raft_proposals_pending',
-      help: "This node's own proposals without a result yet. If it only grows, nothing is committed.",
+      help: 'Proposals made on this node that are still waiting for a result. Steady growth means that entries are not being committed.',
     },
     () => source.status()?.pendingProposals,
   );
   const durations = registry.histogram({
     name: 'raft_commit_duration_seconds',
-    help: 'Time from the arrival of a command at the leader until it was committed, in seconds: a round trip to the faster half of the followers, and a write to disk.',
+    help: 'Time from the arrival of a command at the leader until it was committed, in seconds. This includes one round trip to a quorum and a disk write.',
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.0005, 2, 15),
     exemplarLabel: 'log_index',

@@ -31,12 +31,12 @@ export class RaftSource {
     return wallSeconds() - (this.now() - ms) / 1000;
   }
 
-  /** Called once the replica has started. */
+  /** Sets the replica whose status the metrics read. Call it once the replica has started. */
   attach(replica: Scraped): void {
     this.#replica = replica;
   }
 
-  /** Undefined before the replica has started. */
+  /** The replica's status, or undefined before the replica has started. */
   status(): RaftStatus | undefined {
     return this.#replica?.status();
   }
@@ -46,7 +46,7 @@ export class RaftSource {
     return this.#replica?.hasCaughtUp ?? false;
   }
 
-  /** Null if the link to this node is not measured. */
+  /** Returns the latency and backlog measured on the link to `node`, or null if the transport has none. */
   measures(node: NodeId): LinkMeasures | null {
     return this.#replica?.measures?.(node) ?? null;
   }
@@ -64,7 +64,7 @@ export class RaftSource {
     return membersOf(membership).filter((member) => member !== core.id);
   }
 
-  /** Must be called before the observers of metrics that read this. */
+  /** Captures the Raft core when it is loaded. It must come before any observer that reads `core` or `peers`. */
   readonly observer: Observer = {
     onLoaded: (core) => {
       this.#core = core;

@@ -26,15 +26,15 @@ export interface RaftMetricsOptions {
   readonly clock?: Clock;
 }
 
-/** The instruments of one replica, as the observer that feeds them. */
+/** The callbacks that connect a replica to its metrics. */
 export interface RaftMetrics {
   /** The observer to pass to the replica. */
   readonly observer: Observer;
   /** A malformed message from a peer was dropped before it reached the replica. */
   readonly onMalformedPeerMessage: () => void;
-  /** The replica has started, so its status can be read at each scrape. */
+  /** Call this once the replica has started, so that each scrape can read the replica's status. */
   readonly attach: (replica: Scraped) => void;
-  /** The other members, once the replica's core was loaded. */
+  /** Returns the IDs of the other cluster members. Empty until the Raft state has been loaded. */
   readonly peers: () => readonly NodeId[];
 }
 

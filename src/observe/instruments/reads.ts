@@ -8,7 +8,7 @@ import type { Instrument } from './instrument.ts';
 import { snakeCase } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
-/** Why a core refuses a read. */
+/** The reasons for which the Raft core can reject a read. */
 const refusals = ['notLeader', 'leadershipLost', 'overloaded', 'halted'] as const;
 
 interface OpenRead {
@@ -29,7 +29,7 @@ export function registerReads(registry: Registry, source: RaftSource): Instrumen
   for (const refusal of refusals) reads.labels('read_index', snakeCase(refusal));
   const durations = registry.histogram({
     name: 'raft_read_index_duration_seconds',
-    help: 'Time to obtain a read index, in seconds: at the leader a round trip to the faster half of the followers, at a follower also one to the leader. Lease reads are not counted.',
+    help: 'Time to obtain a read index, in seconds. The leader needs one round trip to a quorum, and a follower also needs a round trip to the leader. Lease reads are not counted.',
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.0005, 2, 15),
   });
@@ -62,7 +62,7 @@ export function registerReads(registry: Registry, source: RaftSource): Instrumen
   };
 }
 
-/** Only a read by lease is ready at once. All others wait for the next drain. */
+/** Whether a read became ready as soon as it was submitted, which happens only for lease reads. */
 function isServedAtOnce({ outbox }: RaftView, requestId: RequestId): boolean {
   return outbox.readsReady.at(-1)?.requestId === requestId;
 }

@@ -16,7 +16,7 @@ import type { RaftSource } from './raft-source.ts';
 interface TimedRequest {
   readonly round: number;
   readonly sentMs: number;
-  /** The last entry of an append; null for a heartbeat. */
+  /** The index of the last entry in the append request, or null for a heartbeat. */
   readonly lastIndex: number | null;
 }
 
@@ -59,7 +59,7 @@ export function registerRoundTrips(registry: Registry, source: RaftSource): Inst
   };
 }
 
-/** Whether an append repeats the measured one: it ends at the same entry or before. */
+/** Whether a new append request retransmits the one being timed, that is, ends at the same or an earlier index. */
 function isRetransmission(request: TimedRequest, lastIndex: number | null): boolean {
   return lastIndex !== null && request.lastIndex !== null && lastIndex <= request.lastIndex;
 }

@@ -7,7 +7,7 @@ import type { Instrument } from './instrument.ts';
 import { counterOf } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
-/** From ten milliseconds to almost three minutes. */
+/** Histogram buckets for snapshot durations, from 10 ms to almost 3 minutes. */
 const upperBounds = exponentialBuckets(0.01, 2, 15);
 
 export function registerSnapshots(registry: Registry, source: RaftSource): Instrument[] {
@@ -27,7 +27,7 @@ export function registerSnapshots(registry: Registry, source: RaftSource): Instr
 
 function registerSizeAndCreation(registry: Registry, source: RaftSource): Instrument {
   let latestBytes: number | null = null;
-  /** The sizes of durable snapshots. The core decides which of them is current. */
+  /** The sizes of the last snapshot taken locally and the last one received. Either may be the current snapshot. */
   let takenBytes = 0;
   let received: { readonly index: number; readonly bytes: number } | null = null;
   const currentBytes = (): number | null =>
@@ -107,7 +107,7 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
         return;
       }
       if (now?.index === incoming?.index && now?.term === incoming?.term) return;
-      // After the last part, the core is finished and the driver does the rest.
+      // The Raft core stops tracking a snapshot after its last chunk. It is still being restored, not abandoned.
       if (now === null && core.snapshots.latest?.index === incoming?.index) return;
       if (incoming !== null) installed.abandoned.inc();
       incoming = now === null ? null : { ...now, sinceMs: source.now() };
@@ -119,7 +119,7 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
   };
 }
 
-/** The snapshot that the core is receiving, or has not yet handed out to be restored. */
+/** The snapshot that the Raft core is receiving or is about to have restored, or null if there is none. */
 function incomingOf({ snapshots }: RaftView): Omit<Incoming, 'sinceMs'> | null {
   const snapshot = snapshots.installing?.snapshot ?? snapshots.receiving?.snapshot;
   return snapshot === undefined ? null : { index: snapshot.index, term: snapshot.term };

@@ -5,9 +5,9 @@ import type { Registry } from '../metrics/registry.ts';
 
 /** Receives events from the store and its disk. */
 export interface WalObserver {
-  /** The store exists. `usage` returns the disk space of its log, or null before it is loaded. */
+  /** Called when the log store is created. `usage` returns the WAL's disk usage, or null until the WAL is loaded. */
   onOpen?(usage: () => WalUsage | null): void;
-  /** A write of this size is durable. The times are those of the write and of its sync. */
+  /** Called when a WAL write is durable, with its size and the durations of the write and the fsync. */
   onPersisted?(bytes: number, writeMs: number, syncMs: number): void;
   /** Crash recovery has discarded a torn write. */
   onRepair?(repair: { readonly kind: 'tornTail' }): void;
@@ -58,7 +58,7 @@ export function registerWalMetrics(registry: Registry): WalObserver {
   );
   const repairs = registry.counter({
     name: 'raft_wal_repairs_total',
-    help: 'Incomplete writes at the end of the log that this process removed when it started after a crash: at most one, which was never acknowledged.',
+    help: 'Torn writes discarded from the end of the WAL during crash recovery. There is at most one per startup, and it was never acknowledged.',
     labels: ['kind'],
   });
   const tornTails = repairs.labels('torn_tail');

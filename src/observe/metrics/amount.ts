@@ -1,11 +1,11 @@
-/** Checks the numbers that instruments receive. */
+/** Validates the values passed to counters and gauges. */
 
 import { describeValue } from '../../common/options.ts';
 
 /**
  * Returns the value as a number. Converts bigints, booleans and numeric strings, which `+` would otherwise mishandle.
  *
- * @throws TypeError for anything else, such as the labels that npm's prom-client takes first
+ * @throws TypeError for any other value, such as a labels object passed in the style of prom-client
  */
 export function amountOf(family: string, value: unknown): number {
   if (typeof value === 'number') return value;

@@ -22,11 +22,11 @@ const guaranteedRequestsPerSecond = 5;
 /**
  * Tracks the clients' connections, the rate of all their requests, and their unread responses.
  *
- * When there are too many connections, the longest idle one is closed. It is chosen among those that have not sent a
- * request if they fill a quarter of the limit, and otherwise among the rest. This gives a health probe time to send its
- * request. If too many clients connect or send requests within a second, they are rejected for the rest of that second,
- * except those with very few requests. So clients that hold connections or flood the server cost little, and a scraper
- * that keeps its connection is still served.
+ * At the connection limit, the connection that has been idle the longest is closed. Connections that have not sent a
+ * request yet are spared unless they make up a quarter of the limit, which gives a new health probe time to send its
+ * request. Once the per-second limit on connections or requests is reached, further ones are rejected for the rest of
+ * that second, except for requests on low-rate connections. As a result, idle or flooding clients cost little, and a
+ * scraper with a persistent connection is still served.
  */
 export class Connections {
   readonly #server: Server;
@@ -45,7 +45,7 @@ export class Connections {
     server.on('drop', () => this.#advanceWindow());
   }
 
-  /** Whether to answer a request: the client has read its responses, and the rate allows it. */
+  /** Counts a request and returns whether to serve it. False if the client is rate-limited or has too much unread. */
   admitRequest(socket: Socket): boolean {
     const client = this.#unused.get(socket) ?? this.#active.get(socket);
     if (client === undefined) return false;
@@ -87,7 +87,7 @@ export class Connections {
     this.#unused.set(socket, { heldBytes: 0, windowStartMs: 0, requests: 0 });
     this.#advanceWindow();
     this.#newConnections++;
-    // Node.js itself refuses the others, which costs almost nothing.
+    // Lower `maxConnections`, so that Node.js cheaply drops further connections for the rest of this second.
     if (this.#newConnections >= this.#limits.connectionsPerSecondMax)
       this.#server.maxConnections = 1;
   }

@@ -1,7 +1,9 @@
 import { checkOptionsOf } from '../../common/options.ts';
 import type { Family, FamilyType } from './family.ts';
 
-/** At least one label name; written as a literal, it lets the compiler count the label values. */
+/**
+ * A non-empty list of label names. Pass an array literal, so that the compiler can check the number of label values.
+ */
 export type LabelNames = readonly [string, ...string[]];
 
 /** One value for each label name. */
@@ -9,18 +11,18 @@ export type LabelValues<Names extends readonly string[]> = {
   readonly [Index in keyof Names]: string;
 };
 
-/** The options for registering any family. */
+/** The options common to all metric types: name, help text and unit. */
 export interface Definition {
   /** snake_case, `<prefix>_<what>_<unit>`; counters, and only counters, end in `_total`. */
   readonly name: string;
-  /** One sentence that tells the reader of a scrape what the family measures. */
+  /** The metric's HELP text: one sentence that says what it measures. */
   readonly help: string;
   /** Base unit (`seconds`, `bytes`, ...); must be the suffix of the name, before `_total`. */
   readonly unit?: string;
   readonly labels?: never;
 }
 
-/** The definition of a family with labels. */
+/** The definition of a metric family with labels. */
 export interface LabelledDefinition<Names extends LabelNames> extends Omit<Definition, 'labels'> {
   /** Names of the labels; values are given in their order. */
   readonly labels: Names;
@@ -39,21 +41,21 @@ export interface Buckets {
 
 const snakeCase = /^[a-z][a-z0-9]*(_[a-z0-9]+)*$/;
 
-/** Suffixes that belong to one type, or to series that an encoder derives from another family. */
+/** Metric name suffixes that are reserved for counters, or for series that the exposition formats generate. */
 const reservedSuffix = /_(total|bucket|sum|count|created)$/;
 
-/** Labels that the formats themselves write. */
+/** Label names that the exposition formats reserve for histograms and summaries. */
 const reservedLabels: readonly string[] = ['le', 'quantile'];
 
 /**
- * The name without `_total`, as OpenMetrics names a counter family. Two families may not share it.
+ * Strips `_total` from a metric name, giving the family name that OpenMetrics uses. Base names must be unique.
  */
 export function baseName(name: string): string {
   return name.replace(/_total$/, '');
 }
 
 /**
- * Checks a definition and returns the family it describes.
+ * Validates a metric definition, and returns the metric family that it describes.
  *
  * The grammar is narrower than what Prometheus accepts ("Metric names and labels" in its data
  * model): `promtool check metrics` asks for snake_case, colons belong to recording rules, and a

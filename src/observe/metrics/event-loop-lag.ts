@@ -1,12 +1,12 @@
 import { type IntervalHistogram, monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import type { Registry } from './registry.ts';
 
-/** How often the monitor's timer fires, in milliseconds. */
+/** The sampling interval of `monitorEventLoopDelay`, in milliseconds. */
 const resolutionMs = 10;
 
 type Read = (intervals: IntervalHistogram) => number;
 
-/** The monitor's unit is nanoseconds. */
+/** Converts a measured timer interval in nanoseconds to the lag in seconds, by subtracting the expected interval. */
 const lag = (intervalNs: number): number => Math.max(0, intervalNs / 1e9 - resolutionMs / 1e3);
 
 /** Statistics of the lag since the previous scrape, in seconds. */
@@ -40,7 +40,7 @@ export function registerEventLoopLag(registry: Registry): () => void {
       intervals.enable();
       // Compute the statistics for the gauges below, which are collected after this one. There may be no samples yet.
       values = intervals.count === 0 ? [] : statistics.map(([, , read]) => read(intervals));
-      // The reset loses the current interval, because the monitor discards its start time.
+      // Reset the histogram only if it has samples, because a reset also discards the measurement in progress.
       if (intervals.count > 0) intervals.reset();
       const lastTurnSeconds = turnSeconds;
       const startMs = performance.now();

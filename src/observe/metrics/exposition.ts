@@ -1,6 +1,6 @@
-/** The common parts of the two text formats: samples, labels and numbers. */
+/** Formatting of samples, labels and numbers, shared by the Prometheus and OpenMetrics text formats. */
 
-/** `name{label="value",...} number` */
+/** Formats one sample as `name{label="value",...} number`. */
 export function sampleLine(name: string, pairs: readonly string[], value: number): string {
   const braces = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
   return `${name}${braces} ${formatNumber(value)}`;
@@ -11,7 +11,7 @@ export function labelPairs(names: readonly string[], values: readonly string[]):
   return names.map((name, i) => `${name}="${escapeQuoted(values[i] ?? '')}"`);
 }
 
-/** Escapes text that runs to the end of a line. */
+/** Escapes backslashes and newlines in unquoted text, such as a HELP line. */
 export function escapeLine(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 }

@@ -1,25 +1,22 @@
 /**
- * What a registry hands to an encoder: families of samples, already validated, ordered and free of
- * duplicates.
+ * The data that a registry passes to an encoder: metric families with validated, sorted and deduplicated samples.
  *
- * A family is everything that shares one name, one type and one help text; a sample is one
- * combination of label values within it. An encoder turns families into text and knows nothing of
- * instruments; instruments know nothing of text.
+ * A metric family is the set of time series with the same name, type and help text. Each sample is the value for one
+ * combination of label values. These types decouple counters, gauges and histograms from the text formats.
  */
 
-/** The types of family that exist here, named as in the exposition formats. */
+/** The supported metric types, named as in the exposition formats. */
 export type FamilyType = 'counter' | 'gauge' | 'histogram';
 
-/** The fixed properties of a registered family. Documentation is generated from them. */
+/** The fixed properties of a registered metric family. Documentation is generated from them. */
 export interface Family {
   /** The name under which the family was registered. */
   readonly name: string;
   readonly type: FamilyType;
-  /** The family's meaning, in one sentence. */
+  /** The metric's HELP text, in one sentence. */
   readonly help: string;
   /**
-   * Names of the labels, in the order in which label values are given everywhere; empty when there
-   * are none.
+   * The label names, in the order in which label values must be given. Empty for a metric without labels.
    */
   readonly labels: readonly string[];
   /**
@@ -37,11 +34,11 @@ export interface Sample {
   readonly value: number;
 }
 
-/** One histogram: all that was observed under one combination of label values. */
+/** The bucket counts, total count and sum of a histogram, for one combination of label values. */
 export interface HistogramSample {
   /** Values of the family's labels, in their order. */
   readonly labels: readonly string[];
-  /** Observations at or below each of the family's upper bounds, in their order. */
+  /** For each bucket, the number of observations at or below its upper bound. */
   readonly cumulativeCounts: readonly number[];
   /** The total number of observations, which equals the `+Inf` bucket. */
   readonly count: number;
@@ -51,7 +48,7 @@ export interface HistogramSample {
   readonly exemplars: readonly (Exemplar | undefined)[];
 }
 
-/** One observation, with a reference to the observed event. */
+/** An OpenMetrics exemplar: one observed value, with a label that identifies the event behind it. */
 export interface Exemplar {
   /** The exemplar's label name. */
   readonly label: string;
@@ -59,7 +56,7 @@ export interface Exemplar {
   readonly reference: string;
   /** The observed value. */
   readonly value: number;
-  /** When it was observed, in seconds since the Unix epoch. */
+  /** When the value was observed, in seconds since the Unix epoch. */
   readonly timestampSeconds: number;
 }
 

@@ -30,7 +30,7 @@ export class Gauge {
     this.set(this.#value - amount);
   }
 
-  /** The last value. */
+  /** The gauge's current value. */
   get value(): number {
     return this.#value;
   }

@@ -4,13 +4,12 @@ import { messageOf } from '../../common/message-of.ts';
 export type HealthResult = { readonly ok: true } | { readonly ok: false; readonly reason: string };
 
 /**
- * A named check of the process. It runs at each request and must return at once. If it throws, it
- * has failed.
+ * A named health check. It runs on every probe request and must not block. A check that throws counts as failed.
  */
 export interface HealthCheck {
-  /** Part of a URL (`/readyz/leader`): lower-case words, joined by `-` or `_`. */
+  /** The check's name, as used in URLs such as `/readyz/leader`: lower-case words joined by `-` or `_`. */
   readonly name: string;
-  /** Runs at each request. It must return at once. */
+  /** Performs the check. It is called on every probe request and must not block. */
   readonly check: () => HealthResult;
 }
 
@@ -31,7 +30,7 @@ export interface Outcome {
   readonly name: string;
   readonly ok: boolean;
   readonly excluded: boolean;
-  /** Why it has failed; empty when it is ok. */
+  /** The reason why the check failed, or empty if it passed. */
   readonly reason: string;
 }
 
@@ -76,8 +75,8 @@ function whyFailed(check: () => HealthResult): string | null {
 }
 
 /**
- * Describes the results in the format of Kubernetes ("API health endpoints") and etcd: one line for
- * each check and a verdict. If all checks are ok and no details were requested, only the verdict.
+ * Formats health check results as Kubernetes ("API health endpoints") and etcd do: one line per check, then the overall
+ * result. If all checks pass and `verbose` is off, the output is just `ok`.
  */
 export function describeOutcomes(
   probe: string,

@@ -10,16 +10,15 @@ interface StoredExemplar {
 export interface HistogramOptions {
   readonly family: string;
   readonly upperBounds: readonly number[];
-  /** The label for the references of observations, if they have any. */
+  /** The label name for exemplars, or undefined if the histogram has none. */
   readonly exemplarLabel: string | undefined;
-  /** In seconds since the Unix epoch. */
+  /** Returns the current time for exemplar timestamps, in seconds since the Unix epoch. */
   readonly nowSeconds: () => number;
 }
 
 /**
- * Counts observations, such as durations or sizes, in buckets. An observation belongs to a bucket
- * if it is <= the bucket's upper bound. Each bucket remembers its latest observation with a
- * reference.
+ * Counts observations, such as durations or sizes, in buckets. An observation belongs to a bucket if it is <= the
+ * bucket's upper bound. Each bucket keeps, as its exemplar, the latest observation that was given a `reference`.
  */
 export class Histogram {
   readonly #options: HistogramOptions;
@@ -55,7 +54,7 @@ export class Histogram {
     };
   }
 
-  /** All observations so far. */
+  /** Returns the cumulative bucket counts, total count, sum and exemplars. */
   read(): Omit<HistogramSample, 'labels'> {
     let count = 0;
     const cumulative = this.#counts.map((inBucket) => {

@@ -1,34 +1,33 @@
 import type { LabelValues } from './definition.ts';
 
 /**
- * Label values are truncated to this many UTF-16 units, because they may come from outside and are kept
- * in memory.
+ * Label values are truncated to this many UTF-16 code units, because they may be untrusted input and stay in memory.
  */
 const labelValueLengthMax = 200;
 
-/** A node in the trie of label values. The instrument is stored at the last label. */
+/** A node in a trie with one level per label. Only the leaves hold an instrument (a counter, gauge or histogram). */
 interface Branch<Instrument> {
   readonly next: Map<string, Branch<Instrument>>;
   instrument: Instrument | undefined;
 }
 
-/** The parts of a family of labelled instruments. */
+/** The constructor options of `Labelled`. */
 export interface LabelledOptions<Instrument, Names extends readonly string[]> {
   readonly family: string;
   readonly names: Names;
   readonly create: () => Instrument;
   /** The maximum number of label value combinations in the family. */
   readonly combinationsMax: number;
-  /** Called for each combination that is refused because the family is full. */
+  /** Called whenever a new combination of label values is rejected because `combinationsMax` has been reached. */
   readonly onRefused: () => void;
 }
 
 /**
- * The instruments of one family: one for each combination of label values, created at its first
- * use.
+ * A metric with labels. It holds one instrument (counter, gauge or histogram) per combination of label values, created
+ * on first use.
  *
- * If the family is full, a new combination gets an instrument that works but is never exported. So
- * label values from outside can neither fill the memory nor cause errors.
+ * Once the cardinality limit is reached, new combinations get a dummy instrument that is never exported. Untrusted
+ * label values can therefore neither exhaust memory nor cause errors.
  */
 export class Labelled<Instrument, Names extends readonly string[]> {
   readonly #options: LabelledOptions<Instrument, Names>;
@@ -56,7 +55,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
     return this.#find(values) ?? this.#admit(values);
   }
 
-  /** All combinations so far, sorted by label values. */
+  /** Returns every combination of label values used so far, with its instrument, sorted by label values. */
   sorted(): readonly { readonly labels: readonly string[]; readonly instrument: Instrument }[] {
     return this.#combinations.toSorted((a, b) => compareLabels(a.labels, b.labels));
   }
@@ -112,7 +111,7 @@ function normalizeLabelValue(value: string): string {
   return Buffer.from(value.slice(0, labelValueLengthMax)).toString();
 }
 
-/** Orders by UTF-16 units, which does not depend on a locale. */
+/** Compares two lists of label values by UTF-16 code units, so that the order is independent of the locale. */
 function compareLabels(a: readonly string[], b: readonly string[]): number {
   for (const [i, left] of a.entries()) {
     const right = b[i] ?? '';

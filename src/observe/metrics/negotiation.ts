@@ -1,16 +1,15 @@
 /**
  * Chooses a format by the client's `Accept` header. (RFC 9110, sections 12.4.2 and 12.5.1)
  *
- * For each format, the most specific matching range determines its quality. The format with the
- * highest quality is chosen. If several are equal, the order is: the one named more exactly, the
- * one named first, the one offered first. If the header is missing or malformed, or accepts no
- * offered format, the first offered format is sent. A person who opens the metrics in a browser
- * then sees text instead of an error.
+ * Each format gets the q-value of the most specific media range that matches it, and the highest q-value wins. Ties are
+ * broken by the more specific range, then by the order in the header, then by the server's order. If the header is
+ * missing or malformed, or accepts none of the formats, the server's first format is used, so that a browser shows text
+ * instead of an error.
  */
 
 import type { Encoding } from './family.ts';
 
-/** One media range of the header. */
+/** One media range in an `Accept` header. */
 interface Range {
   /** `text/plain`, `text/*` or the full wildcard, in lower case. */
   readonly type: string;
@@ -22,11 +21,11 @@ interface Range {
 /** How specifically a range matches a format: no match, full wildcard, subtype wildcard, type, type and version. */
 type Specificity = 0 | 1 | 2 | 3 | 4;
 
-/** The header's preference for one format. */
+/** How strongly the `Accept` header prefers one format. */
 interface Preference {
   readonly quality: number;
   readonly specificity: Specificity;
-  /** The range's place in the header. */
+  /** The position of the matching media range in the `Accept` header. */
   readonly place: number;
 }
 
@@ -65,7 +64,7 @@ function preferenceFor(offer: Encoding, ranges: readonly Range[]): Preference {
 }
 
 function specificityOf({ type, parameters }: Range, { mediaType, version }: Encoding): Specificity {
-  // Other parameters, such as the escaping of names, change nothing here.
+  // Only `charset` and `version` affect the match. Other parameters, such as `escaping`, are ignored.
   const charset = parameters.get('charset')?.toLowerCase() ?? 'utf-8';
   if (charset !== 'utf-8') return 0;
   if (type === '*/*') return 1;
@@ -76,7 +75,7 @@ function specificityOf({ type, parameters }: Range, { mediaType, version }: Enco
   return wanted === version ? 4 : 0;
 }
 
-/** The valid ranges of the header. Others are ignored. */
+/** Parses an `Accept` header into media ranges, skipping invalid ones. */
 function parseAccept(accept: string): Range[] {
   return splitOutsideQuotes(accept, ',').flatMap((element) => parseRange(element) ?? []);
 }

@@ -44,8 +44,7 @@ const kinds: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 /**
- * Registers how long garbage collections take, named and bucketed as in prom-client, and starts to
- * measure.
+ * Registers a histogram of garbage collection durations, with prom-client's name and buckets, and starts recording.
  */
 function registerGarbageCollection(registry: Registry): PerformanceObserver {
   const durations = registry.histogram({

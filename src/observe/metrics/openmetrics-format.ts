@@ -54,9 +54,9 @@ function histogramLines(family: HistogramFamily, sample: HistogramSample): strin
   ];
 }
 
-/** ` # {label="value"} number timestamp`; one that is too long is left out. */
+/** Formats an exemplar as ` # {label="value"} number timestamp`. Returns '' if its label exceeds the length limit. */
 function exemplarText({ label, reference, value, timestampSeconds }: Exemplar): string {
-  // Characters are code points here.
+  // OpenMetrics measures this limit in Unicode code points, not UTF-16 code units.
   if ([...label].length + [...reference].length > exemplarLengthMax) return '';
   const labels = labelPairs([label], [reference]).join();
   return ` # {${labels}} ${formatNumber(value)} ${timestampSeconds.toFixed(3)}`;

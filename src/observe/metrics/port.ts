@@ -5,9 +5,9 @@ import { isError } from '../../common/realm.ts';
 
 /** The desired address of a node's server. */
 export interface BindOptions {
-  /** Port of the node at position 0; 0 asks for any free port. */
+  /** The first node's port. Each node listens on `basePort + position`. If 0, any free port is used. */
   readonly basePort: number;
-  /** Position of the node among those that share the base port, and perhaps the host. */
+  /** This node's zero-based index among the nodes that share `basePort`. */
   readonly position: number;
   readonly host: string;
 }

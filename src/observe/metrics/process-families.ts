@@ -3,10 +3,11 @@ import { performance } from 'node:perf_hooks';
 import type { Registry } from './registry.ts';
 
 /**
- * Registers the standard families of a process, named as all Prometheus clients name them ("Writing
- * client libraries: Process metrics"). Values that the OS does not provide are omitted.
+ * Registers the standard `process_*` metrics that all Prometheus clients export ("Writing client libraries: Process
+ * metrics"). Values that the OS does not provide are omitted.
  *
- * @param procPath where Linux describes this process. Without /proc, as on macOS, the default uses /dev/fd and `ulimit`.
+ * @param procPath this process's directory in /proc. If the default does not exist, as on macOS, /dev/fd and `ulimit`
+ * are used instead.
  */
 export function registerProcessFamilies(registry: Registry, procPath = '/proc/self'): void {
   const lacksProc = procPath === '/proc/self' && !existsSync(procPath);
@@ -56,7 +57,7 @@ function countOpenFiles(procPath: string): number | undefined {
 }
 
 /**
- * The soft limit, which is the one that is enforced; undefined when there is none ("unlimited").
+ * Reads the soft (enforced) limit on open files from /proc. Returns undefined if it is unlimited or unreadable.
  */
 function readOpenFilesLimit(procPath: string): number | undefined {
   try {
@@ -67,7 +68,7 @@ function readOpenFilesLimit(procPath: string): number | undefined {
   }
 }
 
-/** Cached, because reading the limit spawns a process. */
+/** The output of `ulimit -n`. It is cached, because obtaining it spawns a shell. */
 let ulimitOutput: string | undefined;
 
 function openFilesLimitByShell(): number | undefined {

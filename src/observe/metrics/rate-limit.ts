@@ -1,10 +1,10 @@
 import { type Route, text } from './routes.ts';
 
-/** The refill rate of a route's token bucket, in response characters. */
+/** The refill rate of a route's token bucket, per second. Each character of a response costs one token. */
 const perSecond = 2 * 1024 * 1024;
 const maxTokens = 8 * perSecond;
 
-/** The fixed cost of a request, which limits a route to 20 requests a second. */
+/** The tokens charged for each request in addition to its response size. This caps a route at 20 requests a second. */
 const requestCost = perSecond / 20;
 
 const openRequestsMax = 8;

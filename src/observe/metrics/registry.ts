@@ -28,10 +28,10 @@ export type ReadSamples<Names extends LabelNames> = () => Iterable<{
 
 /** The limits of a registry, and its error handler. */
 export interface RegistryOptions {
-  /** The maximum number of label combinations in a family. More are refused, and counted. Default: 1,000. */
+  /** The maximum number of label combinations per metric. Further ones are dropped and counted. Default: 1,000. */
   readonly combinationsMax?: number;
   /**
-   * Called when a read callback throws. The family then has no samples in that scrape, and the error is counted.
+   * Called when a `collectGauge` or `collectCounter` callback throws. That scrape then omits the metric's samples.
    */
   readonly onReadError?: (family: string, error: unknown) => void;
   /** The clock for exemplars, in seconds since the Unix epoch. Default: the time of day. */
@@ -53,8 +53,8 @@ type AnyDefinition = Definition | LabelledDefinition<LabelNames>;
 type Table<Instrument> = Labelled<Instrument, readonly string[]>;
 
 /**
- * All families of a process. Registering one returns the instrument itself or, when it has labels,
- * the table to get instruments from, so that a labelled family cannot be used without its labels.
+ * The collection of all metrics in a process. Registering a metric without labels returns its counter, gauge or
+ * histogram. Registering one with labels returns a `Labelled`, so that it cannot be updated without label values.
  *
  * Every registration throws an Error when the definition breaks a rule (see `defineFamily`) or the
  * name is taken.
@@ -64,7 +64,7 @@ export class Registry {
   readonly #onReadError: (family: string, error: unknown) => void;
   readonly #nowSeconds: () => number;
   #entries: readonly Entry[] = [];
-  /** The registry's own families. Collected last, so that a scrape includes its own errors. */
+  /** The registry's own error counters. They are collected last, so that they include the current scrape's errors. */
   readonly #ownEntries: Entry[] = [];
   readonly #refused: Table<Counter>;
   readonly #readErrors: Table<Counter>;
@@ -147,7 +147,7 @@ export class Registry {
     });
   }
 
-  /** Registers a gauge whose values are read at scrape. */
+  /** Registers a gauge whose values are obtained by calling `read` on each scrape. */
   collectGauge(definition: Definition, read: ReadValue): void;
   collectGauge<const Names extends LabelNames>(
     definition: LabelledDefinition<Names>,
@@ -164,7 +164,7 @@ export class Registry {
   }
 
   /**
-   * Registers a second name for a family, which may have other names for its labels.
+   * Exports the metric `original` under a second name, optionally with different label names.
    *
    * @throws Error when there is no family `original`, or the name is taken
    */
@@ -205,7 +205,7 @@ export class Registry {
     };
   }
 
-  /** All families in the order of registration, then the registry's own. */
+  /** Lists all metric families in registration order, followed by the registry's own error counters. */
   families(): readonly Family[] {
     return [...this.#entries, ...this.#ownEntries].map(({ family }) => family);
   }
@@ -288,7 +288,8 @@ function valuesOf(table: Table<Counter | Gauge>): readonly Sample[] {
 }
 
 /**
- * Rejects an invalid callback at registration. Otherwise every scrape of the family would fail, silently by default.
+ * Throws unless `read` is a synchronous function. Without this check at registration, an invalid callback would fail
+ * silently on every scrape.
  */
 function checkRead({ name }: Family, read: unknown): void {
   if (typeof read === 'function' && read.constructor.name !== 'AsyncFunction') return;

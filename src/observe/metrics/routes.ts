@@ -3,21 +3,21 @@ import { allOk, describeOutcomes, type Probe, runChecks } from './health.ts';
 import { negotiate } from './negotiation.ts';
 import type { ScrapeCache } from './scrape-cache.ts';
 
-/** The contents that the routes show. */
+/** The data sources behind the metrics server's HTTP routes. */
 export interface Site {
   readonly renderings: ScrapeCache;
-  /** The first one is the default. */
+  /** The supported exposition formats for `/metrics`. The first is the default. */
   readonly encodings: readonly [Encoding, ...Encoding[]];
-  /** Called at each request. */
+  /** Return the current liveness and readiness checks. Called on each request. */
   readonly livez: () => Probe;
   readonly readyz: () => Probe;
   /** Returns the HTML of the page at `/`. Without it, there is no page. */
   readonly page?: () => string;
   /**
-   * Returns the data of `/status`, without the health checks. Without it, there is no such route.
+   * Returns the JSON for `/status`, to which health check results are added. If omitted, `/status` returns 404.
    */
   readonly status?: () => object;
-  /** Further routes, by their one path segment. */
+  /** Additional routes, keyed by path without the leading slash. Each path must be a single segment. */
   readonly routes: ReadonlyMap<string, Route>;
 }
 
@@ -33,12 +33,12 @@ interface Headers {
   readonly origin?: string | undefined;
 }
 
-/** A response, before it is put on a socket. */
+/** An HTTP response, as returned by a route. */
 export interface Reply {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
-  /** Headers that only this reply has. */
+  /** Extra response headers, in addition to those that the server always sends. */
   readonly headers?: { readonly [name: string]: string };
 }
 
@@ -49,16 +49,16 @@ interface Target {
 }
 
 /**
- * Answers one request; a HEAD gets the reply to a GET, and the server leaves out the body.
+ * Routes an HTTP request and returns its response. HEAD is handled like GET, and the server then omits the body.
  *
- * - `/metrics`: all families, in the format that `accept` wants.
+ * - `/metrics`: all metrics, in the format negotiated from the `Accept` header.
  * - `/livez`, `/readyz` (or `/ready`): 200 or 503; `?verbose` shows each check, `?exclude=<check>`
  *   skips one, `/readyz/<check>` runs only one.
- * - `/health`: both as JSON, with the first two fields of etcd's; `?exclude=` as above.
+ * - `/health`: liveness and readiness as JSON, with etcd's `health` and `reason` fields; `?exclude=` as above.
  * - `/status`: the node's own state as JSON, with `checks` as in `/health`; always 200.
- * - `/`: the page that shows all this.
+ * - `/`: the HTML status page.
  *
- * @throws what the registry or the encoding throws.
+ * @throws any error from collecting or encoding the metrics
  */
 export function answer(
   site: Site,
@@ -76,7 +76,7 @@ export function answer(
   return resource();
 }
 
-/** The reply for this path; undefined when there is none. */
+/** Returns the handler for a request path, or undefined if there is no such resource. */
 function resourceAt(
   site: Site,
   { segments, query }: Target,
@@ -120,7 +120,7 @@ function simpleResourceAt(
   }
 }
 
-/** The page contains its own policy, but only a header can forbid frames. */
+/** Builds an HTML response. The page embeds its Content Security Policy, but `frame-ancestors` must be a header. */
 export function htmlPage(body: string): Reply {
   const headers = {
     'Content-Security-Policy': "frame-ancestors 'none'",
@@ -134,7 +134,7 @@ function metrics({ renderings, encodings }: Site, accept: string | undefined): R
   return { status: 200, contentType: contentTypeOf(encoding), body: renderings.body(encoding) };
 }
 
-/** The whole probe, or the one check that the path names. */
+/** Returns a handler that runs all of a probe's health checks, or just the check named `only`, if it exists. */
 function probePage(
   { name, checks }: Probe,
   only: string | undefined,
@@ -150,7 +150,7 @@ function probePage(
   };
 }
 
-/** Both probes as JSON; the first two fields are those of etcd's `/health`. */
+/** Serves `/health`: the liveness and readiness results as JSON. The `health` and `reason` fields match etcd's. */
 function health(site: Site, query: URLSearchParams): Reply {
   const checks = checksOf(site, query.getAll('exclude'));
   const failed = checks.filter(({ ok }) => !ok);
@@ -170,7 +170,7 @@ function json(status: number, value: object): Reply {
   return { status, contentType: 'application/json; charset=utf-8', body };
 }
 
-/** Takes a request target apart: a path, or an absolute URL, which is what a proxy sends. */
+/** Parses an HTTP request target, which is either a path or, from a proxy, an absolute URL. */
 function parseTarget(target: string): Target | undefined {
   try {
     const url = new URL(target.startsWith('/') ? `http://localhost${target}` : target);

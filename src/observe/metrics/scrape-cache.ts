@@ -1,10 +1,13 @@
 import type { Encoding } from './family.ts';
 import type { Registry } from './registry.ts';
 
-/** The number of renderings that may be made in a burst; more than any normal scrapers need. */
+/**
+ * How many `/metrics` responses may be rendered back to back before cached ones are served. Normal scrapers stay below
+ * this limit.
+ */
 const burst = 5;
 
-/** After a burst, one rendering is allowed per interval, which costs a node almost nothing. */
+/** Under sustained load, `/metrics` is rendered at most once per this interval, which costs very little CPU. */
 const refillIntervalMs = 200;
 
 /** The maximum age of a cached response. */
@@ -26,7 +29,7 @@ export class ScrapeCache {
     this.#registry = registry;
   }
 
-  /** @throws what the registry or the encoding throws */
+  /** Returns the `/metrics` body in the given format. Errors from collecting or encoding the metrics propagate. */
   body(encoding: Encoding): string {
     const nowMs = performance.now();
     this.#tokens = Math.min(burst, this.#tokens + (nowMs - this.#refilledAtMs) / refillIntervalMs);

@@ -47,27 +47,25 @@ const defaultLimits: ServerLimits = {
   idleTimeoutMs: 10_000,
 };
 
-/** The contents and the address of the server. */
+/** The options of `serveMetrics`: what to serve, and on which address. */
 export interface ServeOptions {
   /** The registry that `/metrics` shows. */
   readonly registry: Registry;
   /**
-   * Checks whether the process can serve. They are added to the registry's checks, such as those of
-   * a node, and replace any with the same name.
+   * Liveness checks for `/livez`. They run in addition to the registry's checks, and override any with the same name.
    */
   readonly livez?: readonly HealthCheck[];
   /**
-   * Checks whether the process should get requests. They are added to the registry's in the same
-   * way.
+   * Readiness checks for `/readyz`. They run in addition to the registry's checks, and override any with the same name.
    */
   readonly readyz?: readonly HealthCheck[];
   /** Returns the HTML for `/`. Called at each request. */
   readonly page?: () => string;
-  /** Returns the data of `/status` at each request. `checks` is added to it. */
+  /** Returns the JSON object for each `/status` request. The server adds the health check results as `checks`. */
   readonly status?: () => object;
-  /** Port of the node at position 0; 0 asks for any free port. */
+  /** The first node's port. Each node listens on `basePort + position`. If 0, any free port is used. */
   readonly basePort: number;
-  /** Position of this node among those that share the base port. */
+  /** This node's zero-based index among the nodes that share `basePort`. */
   readonly position: number;
   /** The address to bind. Default: 127.0.0.1. */
   readonly host?: string;
@@ -77,17 +75,17 @@ export interface ServeOptions {
   readonly limits?: Partial<ServerLimits>;
 }
 
-/** A server that listens. */
+/** A handle to a running metrics server. */
 export interface RunningServer {
-  /** The port that it listens on. */
+  /** The port that the server is listening on. */
   readonly port: number;
   /** Closes all connections and frees the port. */
   readonly close: () => Promise<void>;
 }
 
 /**
- * Serves metrics and health over HTTP (the paths are in `routes.ts`). The server neither keeps the
- * process alive nor delays its end, and no client can make it throw into the process.
+ * Serves metrics and health checks over HTTP (see `routes.ts` for the paths). The server does not keep the process
+ * alive, and no client request can cause an uncaught exception.
  *
  * @returns the running server, on `basePort + position` if possible (`port.ts`), or null when it
  *   found no port.
@@ -112,7 +110,7 @@ export async function serveWithRoutes(
     routes,
     renderings: new ScrapeCache(registry),
     encodings: [textFormat, openMetricsFormat],
-    // Health checks may be registered later.
+    // Look up the health checks on each request, because more may be registered after the server starts.
     livez: () => withChecksOf(registry, livez),
     readyz: () => withChecksOf(registry, readyz),
     ...(page === undefined ? {} : { page }),
@@ -127,7 +125,7 @@ export async function serveWithRoutes(
     const send = (reply: Reply): void =>
       connections.hold(socket, response, respond(reply, request, response));
     const reply = answerOr500(site, log, request);
-    // Most replies are counted at once, before the next request of a pipeline is admitted.
+    // Send synchronously if possible, so the reply counts against the buffer limit before the next pipelined request.
     if (isNativePromise(reply)) void reply.then(send);
     else send(reply);
   };
@@ -167,9 +165,8 @@ function withChecksOf(registry: Registry, { name, checks }: Probe): Probe {
 }
 
 /**
- * A server with all limits set. Broken and late requests are left to Node.js: without a listener
- * for `clientError` it answers 400, 408 or 431 where that is possible and then closes the
- * connection.
+ * Creates an HTTP server with the given size limits and timeouts. Malformed and slow requests get Node.js's default
+ * handling: it replies with 400, 408 or 431 if it can, and closes the connection.
  */
 function guardedServer(limits: ServerLimits): Server {
   const server = createServer({
@@ -181,11 +178,11 @@ function guardedServer(limits: ServerLimits): Server {
   });
   server.maxRequestsPerSocket = limits.requestsPerConnectionMax;
   server.timeout = limits.idleTimeoutMs;
-  server.on('dropRequest', (_request, socket) => socket.destroy()); // one request too many
+  server.on('dropRequest', (_request, socket) => socket.destroy()); // maxRequestsPerSocket was exceeded
   return server.unref();
 }
 
-/** @returns how many bytes the body has */
+/** Writes the HTTP response, and returns the size of its body in bytes. */
 function respond(reply: Reply, { headers }: IncomingMessage, response: ServerResponse): number {
   const hasBody = 'transfer-encoding' in headers || (headers['content-length'] ?? '0') !== '0';
   const bytes = Buffer.byteLength(reply.body);
@@ -196,9 +193,9 @@ function respond(reply: Reply, { headers }: IncomingMessage, response: ServerRes
     'Cross-Origin-Resource-Policy': 'same-origin', // other origins must not embed the response
     'Cache-Control': 'no-store',
     ...reply.headers,
-    ...(hasBody ? { Connection: 'close' } : {}), // rather than read a body to its end
+    ...(hasBody ? { Connection: 'close' } : {}), // avoids reading the request body
   });
-  response.end(reply.body); // which Node.js leaves out of the response to a HEAD
+  response.end(reply.body); // Node.js omits the body for a HEAD request
   return bytes;
 }
 

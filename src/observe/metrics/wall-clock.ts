@@ -1,6 +1,6 @@
 /**
- * The time of day, in seconds since the Unix epoch. It follows the system's clock, because readers
- * compare it with theirs. Monotonic time stands still while a machine sleeps.
+ * The wall-clock time, in seconds since the Unix epoch. Metric timestamps use the system clock because scrapers compare
+ * them with their own clocks, and a monotonic clock would fall behind while the host is suspended.
  */
 export function wallSeconds(): number {
   return Date.now() / 1e3;

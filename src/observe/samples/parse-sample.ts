@@ -1,4 +1,4 @@
-/** Reads samples that come from files or from other processes. */
+/** Parses and validates node metric samples read from files or received from other nodes. */
 
 import { type NodeSample, sampleRoles } from './sample.ts';
 
@@ -61,7 +61,7 @@ const isSample = objectWith({
   heapBytes: isNumber,
 } satisfies { readonly [Field in keyof NodeSample]-?: Check });
 
-/** Parses a line, and allows unknown fields. Returns null if the line is not a sample. */
+/** Parses one JSON line as a `NodeSample`, allowing unknown fields. Returns null if the line is invalid. */
 export function parseSample(line: string): NodeSample | null {
   try {
     const value: unknown = JSON.parse(line);

@@ -4,7 +4,7 @@
  * the report are drawn from samples. In files and over HTTP, a sample is one line of JSON.
  */
 
-/** The folder among a run's results that has a file `NODE.jsonl` for each node. */
+/** The subdirectory of a test run's results that holds the metric samples, in one `NODE.jsonl` file per node. */
 export const samplesFolder = 'node-metrics';
 
 /** Periodic samples are taken when the wall-clock time is a multiple of this, so that all nodes sample together. */
@@ -12,18 +12,18 @@ export const sampleIntervalMs = 500;
 
 export const sampleRoles = ['follower', 'preCandidate', 'candidate', 'leader', 'stopped'] as const;
 
-/** One sample. Its totals count from the start of the process. */
+/** A node's state and metrics at one moment. Counters are cumulative since the process started. */
 export interface NodeSample extends NodeState {
   readonly node: string;
   /** The start of the process, in milliseconds since 1970. */
   readonly startedMs: number;
-  /** Counts the samples of the process, from 0. */
+  /** The sample's sequence number, which restarts at 0 when the node restarts. */
   readonly sequence: number;
   /** Why role, term or leader has just changed: `started`, `halted`, or a `RoleChangeReason`. */
   readonly reason?: string;
   /** Set when the node has just lost its leader: the time since it last heard from that leader. */
   readonly silentMs?: number;
-  /** The log was just replaced by the leader's snapshot, which ends at this index. */
+  /** Set if the node has just installed a snapshot from the leader: the last index that the snapshot covers. */
   readonly restoredIndex?: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
@@ -35,12 +35,12 @@ export interface NodeSample extends NodeState {
   readonly messages: Counts;
   /** The lines that were sent to other nodes. Maelstrom counts each as one message. */
   readonly lines: number;
-  /** The bytes on each direct link, by the node at its other end. */
+  /** The bytes sent directly to, and received directly from, each peer. */
   readonly sentBytes: Counts;
   readonly receivedBytes: Counts;
   /** The answered requests by type. `codes` counts them by Maelstrom's error code, or `ok`. */
   readonly requests: { readonly [type: string]: Durations & { readonly codes: Counts } };
-  /** The times from appending an entry as leader to committing it. */
+  /** A histogram of commit latency on the leader, from appending an entry to committing it. */
   readonly commits: Durations;
   readonly processorSeconds: number;
   readonly residentBytes: number;
@@ -52,16 +52,16 @@ export type SamplesByNode = ReadonlyMap<string, readonly NodeSample[]>;
 
 /** The role and the log of a node. */
 export interface NodeState {
-  /** In milliseconds since 1970. Grows with each sample of a node. */
+  /** When the sample was taken, in milliseconds since 1970. Strictly increasing for each node. */
   readonly atMs: number;
   readonly role: (typeof sampleRoles)[number];
   readonly term: number;
   readonly leader: string | null;
   readonly lastIndex: number;
   readonly commitIndex: number;
-  /** The entries of the log's newest terms, in order. */
+  /** The index range of each of the log's most recent terms, oldest first. */
   readonly log: readonly TermRun[];
-  /** Conflicting entries that were just truncated. The term is that of the last of them. */
+  /** Set if conflicting entries were just truncated: their index range, and the term of the last one. */
   readonly replaced?: TermRun;
 }
 
@@ -73,9 +73,9 @@ export interface Counts {
   readonly [name: string]: number;
 }
 
-/** A histogram. */
+/** A histogram of durations, with exponential buckets. */
 export interface Durations {
-  /** The counts, not cumulative. Bucket n ends at `bucketEndMs(n)`. Empty buckets at the end are left out. */
+  /** The non-cumulative count in each bucket. Bucket n ends at `bucketEndMs(n)`. Trailing zeros are omitted. */
   readonly buckets: readonly number[];
   readonly sumMs: number;
 }

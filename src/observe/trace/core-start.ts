@@ -1,4 +1,4 @@
-/** The initial data of a core, in a form that can start an identical core. */
+/** Converts a Raft core's initial state to and from its trace record, so that a replay can recreate the core. */
 
 import {
   asNodeId,

@@ -30,8 +30,8 @@ export function decodeHeader(line: string): TraceHeader {
 }
 
 /**
- * Returns null for an unknown kind of event, because a later program may write more kinds in the
- * same version.
+ * Parses one trace event. Returns null for an unknown event kind, because newer releases may add kinds without changing
+ * the trace format's version.
  *
  * @throws TraceFault when the line is not an event
  */
@@ -65,7 +65,7 @@ function shortened(line: string): string {
   return line.length > 60 ? `${line.slice(0, 60)}…` : line;
 }
 
-/** Converts the parts of snapshots back to bytes, as cores expect them. */
+/** Decodes the base64 snapshot chunks in an event back into the byte arrays that the Raft core expects. */
 function restoreBytes(event: Fields): void {
   switch (event['kind']) {
     case 'step':

@@ -26,12 +26,12 @@ export function jsonOf(value: unknown): string {
   try {
     return JSON.stringify(value, bytesAsBase64);
   } catch {
-    // The commands of a user's machine may contain values that JSON cannot represent.
+    // The commands of a user's state machine may contain values that JSON cannot represent.
     return JSON.stringify(asPlain(value, 0));
   }
 }
 
-/** `value` is already the result of `toJSON`. The original bytes are still in `this`. */
+/** A JSON replacer that encodes bytes as base64. It reads `this[name]`, as `value` has been through `toJSON`. */
 function bytesAsBase64(this: unknown, name: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const original = (this as { readonly [name: string]: unknown })[name];

@@ -7,7 +7,7 @@
 
 import type { Effect, HardState, Input, Membership, SnapshotMeta } from '../../raft/index.ts';
 
-/** Increased when older readers would misunderstand a trace. New kinds and fields do not count. */
+/** The trace format version. It changes only for incompatible changes, not when event kinds or fields are added. */
 export const traceVersion = 1;
 
 export const traceFormat = 'raftwright-trace';
@@ -18,11 +18,11 @@ export interface TraceHeader {
   readonly format: typeof traceFormat;
   readonly version: number;
   readonly source: 'node' | 'bench' | 'simulation' | 'scenario';
-  /** The detail of the nodes' records: all inputs and effects of their cores, or only role changes. */
+  /** How much the nodes record: every input and effect of the Raft core (`full`), or only role changes (`roles`). */
   readonly level: TraceLevel;
   /** The node IDs, in display order. */
   readonly nodes: readonly string[];
-  /** When `timeMs` was 0, in milliseconds since 1970; null on virtual time. */
+  /** The Unix time in milliseconds that event times are relative to. Null if the run used virtual time. */
   readonly startedAtMs: number | null;
   /** Other information about the run: flags, seed, verdict. */
   readonly about: { readonly [name: string]: string };
@@ -41,14 +41,14 @@ export interface StateSummary {
   readonly appliedIndex: number;
 }
 
-/** The initial data of a core, which is enough to start an identical one. */
+/** A Raft core's initial state, with everything needed to recreate the core for a replay. */
 export interface CoreStart {
   readonly seed: number;
   readonly membership: Membership;
   readonly settings: unknown;
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta | null;
-  /** The log. If it begins before the snapshot's end, its first entry stands for earlier ones. */
+  /** The log entries. If they overlap the snapshot, the first entry only marks the end of the compacted prefix. */
   readonly entries: readonly unknown[];
   /** The number of ticks applied at startup, because a new cluster may skip part of its first election timeout. */
   readonly headStartTicks: number;
@@ -56,7 +56,7 @@ export interface CoreStart {
 
 /** An event inside a node. */
 export type NodeEvent =
-  /** The node has started with the contents of its store. `core` is null if it is not recorded. */
+  /** The node has started from its persisted state. `core` is null if the trace does not record that state. */
   | {
       readonly kind: 'start';
       readonly node: string;
@@ -70,14 +70,14 @@ export type NodeEvent =
       readonly input: Input<unknown>;
       readonly state: StateSummary;
       /**
-       * The core was drained before this input and returned no effects. That may change its state
-       * too, so a replay must do the same.
+       * Set if `drain()` was called before this input and returned no effects. Such a call can still change the Raft
+       * core's state, so a replay must repeat it.
        */
       readonly afterIdle?: true;
     }
   /** The node's core has returned effects. */
   | { readonly kind: 'drain'; readonly node: string; readonly effects: readonly Effect<unknown>[] }
-  /** The node's role, term or leader has changed. Level `roles` has this instead of steps. */
+  /** The node's role, term or leader has changed. At trace level `roles`, this event replaces `step` and `drain`. */
   | {
       readonly kind: 'role';
       readonly node: string;
@@ -86,16 +86,16 @@ export type NodeEvent =
       readonly leader: string | null;
       readonly reason: string;
     }
-  /** A write, or a part of one, is on its disk. */
+  /** A log store write, or part of one, has become durable on the node's disk. */
   | { readonly kind: 'durable'; readonly node: string; readonly write: unknown }
-  /** The node's machine has created a snapshot of this size. */
+  /** The node's state machine has created a snapshot of this size. */
   | {
       readonly kind: 'snapshot';
       readonly node: string;
       readonly index: number;
       readonly bytes: number;
     }
-  /** The node has stopped because of a failure, while it processed `input` if that is not null. */
+  /** The node has halted because of a failure. `input` is the input that it was processing, if any. */
   | {
       readonly kind: 'halt';
       readonly node: string;
@@ -104,11 +104,11 @@ export type NodeEvent =
     }
   | { readonly kind: 'crash'; readonly node: string };
 
-/** An event between nodes. A message is sent once, and then received or lost, once or twice. */
+/** A network event. Each `send` is followed by a `receive` or `lose` event, or two if the message is duplicated. */
 export type NetworkEvent =
   | {
       readonly kind: 'send';
-      /** Names the message in this trace. */
+      /** The message's ID, which its `receive` or `lose` event refers to. */
       readonly id: number;
       readonly from: string;
       readonly to: string;
@@ -118,11 +118,11 @@ export type NetworkEvent =
   | { readonly kind: 'receive'; readonly id: number }
   | { readonly kind: 'lose'; readonly id: number };
 
-/** A client's request, or how it ended. */
+/** The invocation or completion of a client operation. */
 export type ClientEvent =
   | {
       readonly kind: 'invoke';
-      /** Names the operation in this trace. */
+      /** The operation's ID, which its `complete` event refers to. */
       readonly operation: number;
       readonly client: string;
       /** The node that receives the request. */
@@ -148,9 +148,9 @@ export interface FaultTraceEvent {
   readonly fault: string;
   /** Whether the fault begins, ends, or is instantaneous. */
   readonly phase: 'begin' | 'end' | 'moment';
-  /** The affected nodes. For a partition, those that cannot hear some other node. */
+  /** The affected nodes. For a partition, these are the nodes that cannot receive from at least one peer. */
   readonly nodes: readonly string[];
-  /** For a partition, the nodes without contact to any majority. Older traces lack this. */
+  /** For a partition, the nodes that cannot reach a majority. Older traces lack this field. */
   readonly isolated?: readonly string[];
   /** A short human-readable description, such as `n0 n3 | n1 n2 n4`. */
   readonly text: string;
@@ -160,7 +160,7 @@ export interface FaultTraceEvent {
 export interface BrokenEvent {
   readonly kind: 'broken';
   readonly rule: string;
-  /** The node that has broken the rule, if it is known. */
+  /** The node that violated the invariant, or null if unknown. */
   readonly node: string | null;
   readonly detail: string;
 }
@@ -169,7 +169,7 @@ export interface BrokenEvent {
 export type Happening = NodeEvent | NetworkEvent | ClientEvent | FaultTraceEvent | BrokenEvent;
 
 /**
- * An event. `timeMs` counts from the time in the header. In a trace of the test harness, that is when
- * clients start. The nodes start earlier, at negative times.
+ * A trace event with its timestamp, relative to the header's `startedAtMs`. In a test harness trace, time 0 is when the
+ * clients start, so node startup events have negative times.
  */
 export type TraceEvent = { readonly timeMs: number } & Happening;

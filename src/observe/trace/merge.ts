@@ -1,7 +1,7 @@
 /**
- * Merges several traces of one run by time: that of the test harness, and those of the nodes. The clocks
- * of processes on one machine differ by some hundredths of a millisecond. If that matters, the
- * receipt of a message is placed after the step that sent it.
+ * Merges the test harness's trace and the nodes' traces of one run into a single timeline. The clocks of processes on
+ * one host differ by tens of microseconds, so where timestamps would show a message arriving before it was sent, the
+ * receive event is moved after the send.
  */
 
 import { TraceFault } from './decode.ts';
@@ -11,12 +11,12 @@ import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts
 import type { PlacedEvent, PlacedTrace } from './read-trace.ts';
 
 /**
- * The maximum clock skew, in milliseconds. A receive event is held back until the sender's trace is this far ahead. A
- * message that was not sent by then is missing from that trace.
+ * The maximum assumed clock skew, in milliseconds. The merge delays a receive event until it has seen the matching
+ * send. If the sender's trace advances this far past the receive without one, the send is assumed to be unrecorded.
  */
 const maxSkewMs = 1000;
 
-/** The number of sent messages to remember. */
+/** The maximum number of sent messages that are remembered for matching with their receive events. */
 const maxRemembered = 200_000;
 
 /** @throws TraceFault when the traces do not belong to one run */
@@ -56,12 +56,12 @@ function mergedHeader(base: TraceHeader, headers: readonly TraceHeader[]): Trace
   return { ...base, level: levelOf(base, headers), nodes: [...nodes], about };
 }
 
-/** The nodes that have written this trace about themselves. */
+/** The IDs of the nodes that recorded this trace. Empty for a trace from the test harness or a simulation. */
 function tracedNodes({ source, about }: TraceHeader): readonly string[] {
   return source === 'node' ? (about['node'] ?? '').split(' ') : [];
 }
 
-/** Whether a trace covers all nodes. One that was written by nodes may cover only some. */
+/** Whether a trace covers every node in the cluster. A trace recorded by the nodes themselves may cover only some. */
 export function coversAllNodes(header: TraceHeader): boolean {
   const traced = tracedNodes(header);
   return header.source !== 'node' || header.nodes.every((node) => traced.includes(node));
@@ -73,7 +73,7 @@ function levelOf(base: TraceHeader, headers: readonly TraceHeader[]): TraceLevel
   return nodeHeaders.every(({ level }) => level === 'full') ? 'full' : 'roles';
 }
 
-/** A trace that is being read, with its next event on the common clock. */
+/** A cursor into one input trace, holding its next event and that event's time on the merged timeline. */
 interface Head {
   readonly events: Iterator<PlacedEvent>;
   readonly shiftMs: number;
@@ -116,7 +116,10 @@ function advance(head: Head): void {
   if (head.next !== null) head.timeMs = head.next.event.timeMs + head.shiftMs;
 }
 
-/** The earliest event that waits for no sender, or the earliest if all wait. Null at the end. */
+/**
+ * Picks the trace with the earliest next event, preferring events that are not the receipt of a message whose send has
+ * yet to be merged. Returns null when all traces are exhausted.
+ */
 function choose(heads: readonly Head[], sent: SentMessages): Head | null {
   const waiting = heads.filter(({ next }) => next !== null).sort((a, b) => a.timeMs - b.timeMs);
   return waiting.find((head) => !waitsForSender(head, heads, sent)) ?? waiting[0] ?? null;
@@ -134,7 +137,7 @@ function waitsForSender(
   return sender.timeMs <= timeMs + maxSkewMs && !sent.has(message);
 }
 
-/** The recently sent messages. A message may arrive twice, or never. */
+/** A bounded set of recently sent messages. Messages stay in it after delivery, because they may arrive twice. */
 class SentMessages {
   readonly #fingerprints = new Set<string>();
 

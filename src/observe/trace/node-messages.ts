@@ -1,12 +1,12 @@
-/** Finds the messages that a core sends or receives in an event. */
+/** Extracts the Raft messages that a node sends or receives in a trace event. */
 
 import type { Message } from '../../raft/index.ts';
 import { jsonOf } from './encode.ts';
 import type { TraceEvent } from './format.ts';
 
 /**
- * The messages that a core sends: at once, or when their write is durable. The trace of a node does
- * not say exactly when.
+ * Returns the Raft messages sent in a trace event. This includes messages that are sent only after a write is durable,
+ * because a node's trace does not record exactly when that happens.
  */
 export function messagesSent(event: TraceEvent): readonly Message<unknown>[] {
   if (event.kind !== 'drain') return [];
@@ -21,7 +21,7 @@ export function messageReceived(event: TraceEvent): Message<unknown> | null {
   return event.input.message;
 }
 
-/** A string that matches a sent message with its receipt. Entries are identified by index and term. */
+/** Computes a key for matching a message's send and receive events. Log entries contribute only index and term. */
 export function fingerprintOf(message: Message<unknown>): string {
   switch (message.kind) {
     case 'appendRequest': {

@@ -1,9 +1,9 @@
 /**
  * Writes a node's own trace file.
  *
- * All effects of the core are in the file before any of them is carried out. So if the process is
- * killed, the file contains everything that other nodes can have seen of it. Later inputs are
- * written at the end of the event loop's turn.
+ * The Raft core's effects are written to the file before they are executed. Even if the process is killed, the trace
+ * therefore contains every message that other nodes may have received from it. Inputs that have not produced effects
+ * yet are written at the end of the event loop iteration.
  */
 
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs';
@@ -27,15 +27,15 @@ export interface NodeTraceOptions {
   readonly node: string;
   readonly nodes: readonly string[];
   /**
-   * Identifies the run that this node belongs to. A file of the same run and level is continued,
-   * and any other is replaced.
+   * The ID of the test run. An existing trace file with the same run ID and trace level is appended to. Any other
+   * existing trace is overwritten.
    */
   readonly run: string;
-  /** Milliseconds since 1970, with a fraction; the same for all nodes of a machine. */
+  /** Returns the Unix time in fractional milliseconds, from a clock shared by all nodes on the host. */
   readonly nowMs: () => number;
   /** Calls `action` in the next turn of the event loop. */
   readonly later: (action: () => void) => void;
-  /** The file can no longer be written. The trace ends here. */
+  /** Called once if writing the trace file fails. No further events are recorded. */
   readonly onFailed: (reason: string) => void;
 }
 
@@ -106,12 +106,12 @@ export class NodeTrace {
     this.flush();
   };
 
-  /** Records a drain without effects. Used only at the level `full`. */
+  /** Records that `drain()` returned no effects. Used only at trace level `full`. */
   readonly onIdle = (): void => {
     this.#isIdle = true;
   };
 
-  /** Used at the level `roles`. At the full level, drains contain role changes. */
+  /** Records a role change. Used only at trace level `roles`; at level `full`, the recorded effects include it. */
   readonly onRoleChange = ({ role, term, leader, reason }: RoleChange): void => {
     this.#write({ kind: 'role', node: this.#options.node, role, term, leader, reason });
     this.flush();
@@ -122,7 +122,7 @@ export class NodeTrace {
     this.flush();
   };
 
-  /** Passes everything collected to the operating system. */
+  /** Writes all buffered events to the trace file, without fsync. */
   flush(): void {
     this.#writer.flush();
   }
@@ -132,7 +132,7 @@ export class NodeTrace {
     try {
       this.#writer.write({ timeMs: this.#options.nowMs() - this.#startedAtMs, ...event });
     } catch (error) {
-      // A log may be too long for one line.
+      // Encoding can fail if an event that contains the whole Raft log exceeds the maximum string length.
       this.#fail(error as Error);
     }
   }
@@ -156,11 +156,11 @@ export class NodeTrace {
 
 interface Opened {
   readonly file: number;
-  /** The header of the trace that is continued; null for a new one. */
+  /** The header of the existing trace that is being appended to, or null for a new trace. */
   readonly header: TraceHeader | null;
 }
 
-/** Limits the first line, because the file may not be a trace. */
+/** The maximum number of bytes read to find the header line of an existing file, which may not be a trace. */
 const maxHeaderBytes = 1024 * 1024;
 
 function openForRun(path: string, isSameRun: (header: TraceHeader) => boolean): Opened {
@@ -178,7 +178,7 @@ function openForRun(path: string, isSameRun: (header: TraceHeader) => boolean): 
   }
 }
 
-/** Null for an empty file. */
+/** Reads the header of an existing trace file. Returns null if the file is empty. */
 function headerOf(path: string, file: number): TraceHeader | null {
   const start = Buffer.alloc(maxHeaderBytes);
   const length = readSync(file, start, 0, maxHeaderBytes, 0);

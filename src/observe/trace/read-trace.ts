@@ -13,14 +13,14 @@ export interface Trace {
   readonly events: Iterable<TraceEvent>;
 }
 
-/** An event and its place in the file. */
+/** A trace event, with the file and line that it was read from. */
 export interface PlacedEvent {
   readonly event: TraceEvent;
-  /** `FILE:LINE`. */
+  /** The event's location, as `FILE:LINE`. */
   readonly place: string;
 }
 
-/** A trace whose events include their places. */
+/** A trace in which each event carries its file name and line number. */
 export interface PlacedTrace {
   readonly header: TraceHeader;
   readonly events: Iterable<PlacedEvent>;
@@ -58,7 +58,7 @@ function* readEvents(path: string): Generator<PlacedEvent, void, undefined> {
   }
 }
 
-/** Returns null also for an incomplete last line, which a kill may have left. */
+/** Parses an event line. Returns null for an unknown event kind, or for a last line truncated by a process kill. */
 function readEvent(path: string, line: FileLine): TraceEvent | null {
   try {
     return at(path, line, () => decodeEvent(line.text));
@@ -77,7 +77,7 @@ function at<T>(path: string, { number }: FileLine, decode: () => T): T {
   }
 }
 
-/** The longest line. A node's whole log fits into it, and Node.js can hold it as a string. */
+/** The maximum line length: enough for an event with a node's whole log, but within Node.js's string size limit. */
 const maxLineLength = 256 * 1024 * 1024;
 
 interface FileLine {
@@ -89,7 +89,7 @@ interface FileLine {
 }
 
 /**
- * Reads lines with only a part of the file in memory.
+ * Streams the lines of a file, without loading the whole file into memory.
  *
  * @throws TraceFault when the file cannot be read, or a line is too long
  */

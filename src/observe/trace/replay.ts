@@ -1,7 +1,7 @@
 /**
- * Replays a core from a trace: it starts the same way and gets the same inputs. A core is
- * deterministic, so it must reach the same states and return the same effects. If not, the trace
- * comes from another version of this code, or was changed.
+ * Replays a node's Raft core from a trace, with the same initial state and inputs. The core is deterministic, so it
+ * must reach the recorded states and return the recorded effects. A difference means that the trace was written by
+ * another version of this code, or was modified.
  */
 
 import { type Effect, type Input, Raft, type RaftView } from '../../raft/index.ts';
@@ -10,14 +10,14 @@ import { jsonOf } from './encode.ts';
 import type { NodeEvent, StateSummary, TraceEvent } from './format.ts';
 import { summaryOf } from './summary.ts';
 
-/** The replay differs from the trace. */
+/** Thrown when the replayed Raft core behaves differently from what the trace recorded. */
 export class ReplayDifference extends Error {
   override readonly name: string = 'ReplayDifference';
 }
 
 type EventOf<K extends NodeEvent['kind']> = Extract<NodeEvent, { readonly kind: K }>;
 
-/** One run of a node: from a `start` to its end. */
+/** Replays one incarnation of a node, from its `start` event until it stops. */
 export class CoreReplay {
   readonly #node: string;
   readonly #core: Raft<unknown>;
@@ -25,7 +25,7 @@ export class CoreReplay {
 
   /**
    * @param isHeadStartLater whether the caller will call `giveHeadStart` itself, to inspect the core first
-   * @throws ReplayDifference when the core cannot start like this, or starts differently
+   * @throws ReplayDifference if the Raft core cannot be recreated, or its initial state differs from the trace
    */
   constructor(
     { node, core, state }: EventOf<'start'>,
@@ -41,7 +41,7 @@ export class CoreReplay {
     if (!isHeadStartLater) this.giveHeadStart();
   }
 
-  /** Gives the core its first ticks. Call this once, before anything else. */
+  /** Applies the startup ticks that shortened the node's first election timeout. Call it before replaying events. */
   giveHeadStart(): void {
     for (; this.#headStartTicks > 0; this.#headStartTicks--) this.#core.step({ kind: 'tick' });
   }
@@ -51,12 +51,16 @@ export class CoreReplay {
     return this.#core.view;
   }
 
-  /** What this node waits for, and why; or why an entry is not committed. See `Raft.explain`. */
+  /** Explains what this node is waiting for, or why the entry at `index` is not committed. See `Raft.explain`. */
   explain(index?: number): string {
     return this.#core.explain(index as Parameters<Raft<unknown>['explain']>[0]);
   }
 
-  /** @throws ReplayDifference when the core reaches another state */
+  /**
+   * Replays one input.
+   *
+   * @throws ReplayDifference if the resulting state differs from the recorded one
+   */
   step({ input, state, afterIdle }: Omit<EventOf<'step'>, 'kind' | 'node'>): void {
     if (afterIdle === true) this.drain({ effects: [] });
     this.#attempt(() => this.#core.step(input));
@@ -79,7 +83,7 @@ export class CoreReplay {
     );
   }
 
-  /** The core has stopped at this input, so the replayed core must refuse it too. */
+  /** Replays the input on which the original node halted, and checks that the replayed Raft core throws as well. */
   halt(input: Input<unknown>): void {
     try {
       this.#core.step(input);

@@ -16,7 +16,7 @@ export function tracesAt(path: string): readonly string[] {
   if (!existsSync(path) || !statSync(path).isDirectory()) return [path];
   const runTrace = join(path, harnessTraceName);
   const nodeTraceDirectory = existsSync(runTrace) ? join(path, nodeTracesName) : path;
-  // A process that was killed early has written nothing.
+  // Skip empty files, which are left by processes that were killed before they wrote anything.
   return [runTrace, ...tracesIn(nodeTraceDirectory)].filter(hasContent);
 }
 

@@ -5,7 +5,7 @@
 
 import type { Happening } from './format.ts';
 
-/** The allowed values of a field. `should` describes them in a message. */
+/** A validator for one field. `should` describes the allowed values, for error messages. */
 interface Shape {
   readonly should: string;
   readonly accepts: (value: unknown) => boolean;
@@ -49,7 +49,7 @@ const oneOf = (...choices: readonly string[]): Shape =>
 const isListOf = (accepts: (value: unknown) => boolean) => (value: unknown) =>
   Array.isArray(value) && value.every(accepts);
 
-/** Checks only what the readers in this folder need. Cores check more. */
+/** Validates only the Raft message fields that trace readers use. The Raft core checks the rest during a replay. */
 function isMessage(value: unknown): boolean {
   if (!isObject(value)) return false;
   const { kind, from, to, entries, snapshot, data, result } = value;
@@ -115,7 +115,7 @@ const core = shape(
   (value) => value === null || holds(coreFields)(value),
 );
 
-/** The fields of each kind, except `timeMs` and `kind`. The compiler checks for missing ones. */
+/** The validators for each event kind's fields, except `timeMs` and `kind`. The type ensures that none is missing. */
 export const schema: {
   readonly [K in Happening['kind']]: {
     readonly [F in Exclude<keyof Extract<Happening, { kind: K }>, 'kind'>]-?: Shape;
@@ -157,7 +157,7 @@ export const schema: {
   broken: { rule: text, node: textOrNull, detail: text },
 };
 
-/** The fields of objects inside events. */
+/** The validators for the nested `state` and `core` objects in events. */
 export const innerSchema: { readonly state: Fields; readonly core: Fields } = {
   state: summaryFields,
   core: coreFields,

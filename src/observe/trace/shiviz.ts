@@ -10,7 +10,7 @@
 import type { TraceEvent } from './format.ts';
 import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts';
 
-/** The pattern that ShiViz uses when the line is empty. */
+/** ShiViz's default regular expression for parsing log events. */
 export const shivizPattern = '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})';
 
 export interface ShivizOptions {
@@ -22,13 +22,13 @@ export interface ShivizOptions {
 
 type Clock = { readonly [host: string]: number };
 
-/** The number of messages to remember. A later receipt is not shown as depending on its sending. */
+/** How many sent messages are remembered. The receipt of an older message is drawn without an edge from its send. */
 const maxRemembered = 200_000;
 
-/** The number of equal messages to remember. */
+/** How many sends of an identical message are remembered. */
 const maxIdentical = 100;
 
-/** The lines of the log, each without its line break. */
+/** Converts trace events to the lines of a ShiViz log, without line terminators. */
 export function* shivizLines(
   events: Iterable<TraceEvent>,
   options: ShivizOptions,
@@ -77,7 +77,7 @@ function fromCoreEvent(event: TraceEvent, clocks: VectorClocks): ClockedEvent | 
 
 type OwnEvent = Extract<TraceEvent, { kind: 'start' | 'role' | 'halt' | 'crash' | 'drain' }>;
 
-/** Whether an event without a message is shown: a start, an end, or a role change. */
+/** Whether this is a node-local event that the diagram shows: a start, a halt, a crash or a role change. */
 function isOwn(event: TraceEvent): event is OwnEvent {
   switch (event.kind) {
     case 'start':
@@ -97,9 +97,9 @@ class VectorClocks {
   readonly hosts = new Map<number, string>();
   readonly #clocks = new Map<string, Clock>();
   /**
-   * The clocks at which each message was sent. If several messages are equal, the first one that
-   * has not arrived counts as the one received. It may really be lost, but whatever was known when
-   * it was sent was also known when the later one was.
+   * The sender's vector clock at each send of a message. If identical messages were sent, a receipt is matched to the
+   * oldest unmatched send. That copy may in fact have been lost, but the causal edge is still valid, because the
+   * earlier send happened before the later one.
    */
   readonly #sent = new Map<string, Clock[]>();
 
@@ -119,12 +119,12 @@ class VectorClocks {
 
   receive(host: string, message: string): ClockedEvent {
     const alike = this.#sent.get(message) ?? [];
-    // A message may arrive twice.
+    // Never remove the last send of a message, because a duplicate of it may still arrive.
     const heard = alike.length > 1 ? alike.shift() : alike[0];
     return { host, clock: this.#advance(host, heard ?? {}) };
   }
 
-  /** Adds an event of a host, which now also knows everything in `heard`. */
+  /** Merges the vector clock `heard` into the host's clock, and increments the host's own component. */
   #advance(host: string, heard: Clock): Clock {
     const known = this.#clocks.get(host) ?? {};
     const name = hostName(host);
@@ -148,7 +148,7 @@ function remember(sent: Map<string, Clock[]>, message: string, clock: Clock): vo
   }
 }
 
-/** A host's name ends at the first blank. */
+/** Replaces whitespace in a host name, because ShiViz's pattern ends the name at the first space. */
 function hostName(host: string): string {
   return host.replaceAll(/\s/g, '_');
 }

@@ -1,6 +1,6 @@
 /**
- * Writes a trace to a file during the run. Lines are collected and written in large pieces, or at
- * once on request. Written data is in the page cache, so it survives a process kill.
+ * Writes a trace file during a run. Lines are buffered, and written when the buffer fills or on `flush`. Written data
+ * is in the page cache, so it survives a process kill.
  */
 
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -12,7 +12,7 @@ export interface LineSink {
   write(lines: string): void;
 }
 
-/** A file whose writes complete before the call returns. */
+/** A line sink that writes to a file synchronously. */
 export class FileSink implements LineSink {
   readonly #file: number;
 

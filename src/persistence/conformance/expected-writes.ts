@@ -1,4 +1,4 @@
-/** Tracks submitted and acknowledged writes, to determine which states a load may return. */
+/** Tracks submitted and acknowledged writes, to determine which states a log store may return after a restart. */
 
 import type { StoredState, StoreWrite } from '../log-store.ts';
 import { partsOf, StoredContents } from '../stored-contents.ts';
@@ -10,7 +10,7 @@ export interface Pending {
 }
 
 export class ExpectedWrites {
-  /** The acknowledged writes. A load must return them. */
+  /** The state after all acknowledged writes, which the log store must still contain after a restart. */
   #acknowledged = new StoredContents<string>();
   /** The unacknowledged writes, oldest first. */
   #pending: Pending[] = [];
@@ -26,7 +26,7 @@ export class ExpectedWrites {
 
   submit(write: StoreWrite<string>): Pending {
     const { snapshotChunk: chunk } = write;
-    // The store may change the bytes that it gets, so the expected bytes are a copy.
+    // Copy the chunk, so that a faulty store cannot alter the expected data by modifying its input.
     const snapshotChunk = chunk && { ...chunk, data: chunk.data.slice() };
     const pending = { parts: partsOf({ ...write, snapshotChunk }) };
     this.#pending.push(pending);

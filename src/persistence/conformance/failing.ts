@@ -4,9 +4,9 @@ import { type StoreRule, storeRule } from './rule.ts';
 import { command, commands, hardState, metaAt, text } from './samples.ts';
 import { assertThat, type StoreHarness, type StoreTester } from './store-tester.ts';
 
-/** A harness that can make the medium fail. */
+/** A `StoreHarness` that can also inject storage failures. */
 export interface FailingStoreHarness extends StoreHarness {
-  /** From now until the next `open`, every attempt to make something durable fails. */
+  /** Starts injecting failures: every durable write fails until `recover` or the next `open`. */
   fail(): void;
   /** Called after `fail`. Stops injecting failures. */
   recover(): void;

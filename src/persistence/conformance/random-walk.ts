@@ -1,6 +1,6 @@
 /**
- * Random use of a store, determined by a seed: writes with any parts, snapshots, compaction, reads,
- * restarts and crashes, in any order that a core may cause.
+ * A seeded randomized test of a log store. It mixes writes, snapshots, compactions, reads, restarts and crashes, in any
+ * order that the Raft core could produce.
  */
 
 import type { Entry } from '../../raft/index.ts';
@@ -114,7 +114,7 @@ class Walk {
     return command(index, this.#term, 'x'.repeat(this.#rng(kind === 2 ? 2000 : 20)));
   }
 
-  /** A snapshot covers only committed and durable entries. */
+  /** Saves a snapshot at a random index that is both committed and durable, as a real node would. */
   async #save(): Promise<void> {
     await this.#settle();
     const { acknowledged: reported } = this.#tester;

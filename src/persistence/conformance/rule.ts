@@ -6,9 +6,9 @@ export interface StoreRule<Harness extends StoreHarness = StoreHarness> {
   /** The name of the test: the rule that it checks. */
   readonly rule: string;
   /**
-   * Tests a store of this harness, and destroys the harness at the end. Rejects when the store
-   * breaks the rule, with an Error that names the rule, what was expected and what was found. If
-   * the store never acknowledges a write, this never settles.
+   * Runs the test against a store opened through `harness`, then destroys the harness. On failure, rejects with an
+   * Error that gives the test name and the expected and actual values. There is no timeout: if the store never
+   * acknowledges a write, the promise never settles.
    */
   run(harness: Harness): Promise<void>;
 }

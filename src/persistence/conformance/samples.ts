@@ -1,4 +1,4 @@
-/** Sample data for the rules. */
+/** Test data for the log store conformance suite. */
 
 import type {
   Entry,
@@ -45,7 +45,7 @@ export function command(
   };
 }
 
-/** Commands from one index to another, both included. */
+/** Creates command entries with the indices `from` to `to`, inclusive. */
 export function commands(from: number, to: number, term = 1): Entry<string>[] {
   return Array.from({ length: to - from + 1 }, (_, position) => command(from + position, term));
 }
@@ -105,7 +105,7 @@ export function text(content: string): Uint8Array {
   return new TextEncoder().encode(content);
 }
 
-/** Pseudo-random bytes, the same each time. Xorshift, because there may be millions. */
+/** Generates deterministic pseudo-random bytes. Uses xorshift for speed, because tests need several megabytes. */
 export function bytes(length: number, seed = 1): Uint8Array {
   const data = new Uint8Array(length);
   let state = Math.imul(seed + 1, 0x9e3779b1) | 1;

@@ -36,7 +36,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await tester.write({ entries: commands(1, 9) });
     await receive(tester, 5, text('up to the fifth'));
     await tester.reopen();
-    // The old entries 6 to 9 belonged to another history.
+    // The snapshot has discarded the old entries 6 to 9, so the next entry has index 6.
     await tester.write({ entries: [command(6, 2)] });
     await tester.reopen();
     await receive(tester, 20, text('far beyond the log'), 4);

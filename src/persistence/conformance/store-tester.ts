@@ -13,13 +13,13 @@ import { firstDifference } from './format.ts';
 export interface StoreHarness {
   /** Opens a store on the medium, which is empty at first. Only one store is open at a time. */
   open(): Promise<LogStore<string>>;
-  /** Closes the open store normally. No write is in progress. */
+  /** Closes the open store gracefully. It is never called while a write is in progress. */
   close(): Promise<void>;
   /**
    * Stops the open store abruptly, like a process crash or a power failure. Unacknowledged writes may be lost.
    */
   crash(): Promise<void>;
-  /** Closes the store if one is open, and removes the medium. */
+  /** Closes the store if it is open, and deletes its underlying storage. */
   destroy(): Promise<void>;
 }
 
@@ -158,7 +158,7 @@ export class StoreTester<Harness extends StoreHarness = StoreHarness> {
     });
   }
 
-  /** Asserts that a read returns these bytes, and whether they are the end of the snapshot. */
+  /** Reads a range of a snapshot, and asserts the returned bytes and the `isLast` flag. */
   async assertRead(
     [index, offset, maxBytes]: readonly [index: number, offset: number, maxBytes: number],
     expected: Uint8Array | null,

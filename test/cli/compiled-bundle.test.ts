@@ -20,7 +20,7 @@ const subject = new URL('../../src/cli/compiled-bundle.js', import.meta.url);
 
 const source = "module.exports = () => require('node:path').extname(bundleUrl) + 1;\n";
 
-/** Prints two values in a new process, because V8 also caches compiled code in memory. */
+/** Evaluates and prints expressions in a fresh process, so that V8's in-memory code cache cannot affect them. */
 async function printed(bundle: URL, values: string, ...flags: string[]): Promise<string> {
   const code = `import("${subject}").then((it, url = new URL("${bundle}")) => console.log('%s %s', ${values}))`;
   return (await run(process.execPath, [...flags, '-e', code])).stdout.trim();

@@ -13,7 +13,7 @@ const ctl = (endpoints: string, ...args: readonly string[]): ReturnType<typeof r
   run(program, ['ctl', ...args, '--endpoints', endpoints, '--command-timeout', '1000']);
 
 /**
- * Reruns the doctor until its output matches, because a slow machine causes extra findings. Returns the exit status.
+ * Reruns `ctl doctor` until its output matches, because a slow host can cause extra warnings. Returns the exit status.
  */
 async function untilShown(
   sign: RegExp,
@@ -76,7 +76,7 @@ deepTest('ctl doctor falls back to the Status RPC for 0.2.0 members', async () =
   );
 });
 
-test('ctl doctor reports a failing endpoint unless its member already has a finding', () => {
+test('ctl doctor reports a failing endpoint only if its member is not already reported as down', () => {
   const failures = ['h3:2379', 'typo:2379'].map(
     (endpoint) => ({ endpoint, kind: 'silent', reason: '' }) as const,
   );

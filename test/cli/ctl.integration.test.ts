@@ -61,7 +61,7 @@ test('ctl reads and changes keys, and shows the cluster, as text and as JSON', a
   rmSync(directory, { recursive: true });
   assert.equal(await ctl('compaction', '4'), 'compacted revision 4\n');
 
-  // As `| head` does when it has read enough.
+  // Close the output pipe early, as `| head` does.
   watch.process.stdout.destroy();
   await ctl('put', 'a', '2');
   assert.equal((await watch.ended).status, 0);
@@ -136,7 +136,7 @@ test('ctl snapshot save fails over if a member fails before it has sent any data
     },
   });
   const { endpoints } = await Members.start(1);
-  // `ctl` starts at a random endpoint, so most endpoints are the failing one.
+  // `ctl` starts at a random endpoint. List the failing endpoint many times, so that it is probably tried first.
   const all = [...Array<string>(7).fill(`127.0.0.1:${port}`), endpoints].join();
   const { status, stderr } = await run(program, [
     'ctl',

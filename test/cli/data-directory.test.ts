@@ -56,7 +56,7 @@ test('each Maelstrom JVM process gets separate data directories', async (t) => {
   assert.notEqual(await start(), await start());
 });
 
-test('each test of one Maelstrom process has its own data, which a restarted node finds again', async (t) => {
+test('each test in a Maelstrom process gets its own data directory, reused after a node restart', async (t) => {
   const base = directory(t);
   // Opens and closes node logs on command, to imitate Maelstrom.
   const maelstrom = spawn(process.execPath, [

@@ -46,7 +46,7 @@ test('--warm-up and RAFTWRIGHT_WARM_UP are still accepted', async () => {
   assert.match(child.stdout, /init_ok/);
 });
 
-test('only a node with --metrics-port loads HTTP', () => {
+test('a node loads the HTTP module only if --metrics-port is set', () => {
   const report =
     'data:text/javascript,process.on("exit", () => console.error(process.moduleLoadList.join()))';
   const input = message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] }, 'c0');
@@ -107,7 +107,7 @@ test('untrusted input cannot inject terminal escapes or forge log lines', async 
   assert.match(stderr, /^(?:\d{4}-[ -~]+\n)+$/);
 });
 
-test("metrics and health are served on the base port plus the node's position", async () => {
+test("metrics and health are served on the base port plus the node's index in node_ids", async () => {
   const child = await start(['--metrics-port', '0']);
   await child.until(({ stderr }) => stderr.includes('/metrics'));
   const url = /http:\S+/.exec(child.stderr)?.[0] ?? '';

@@ -7,7 +7,7 @@ import { readSamples } from '../../src/lab/show/runs/read-samples.ts';
 import { resultsByLsof, resultsByProc } from '../../src/maelstrom/quirks/results-directory.ts';
 import { Child, repositoryFile } from '../support/process.ts';
 
-test('both lsof and /proc find the newest Maelstrom test with an open node log', (t) => {
+test('the results directory of the running Maelstrom test is found through both lsof and /proc', (t) => {
   const store = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright störe-')));
   t.after(() => rmSync(store, { recursive: true }));
   assert.equal(resultsByLsof(process.pid), null);

@@ -41,7 +41,7 @@ async function receiveAt(t: TestContext, address: string): Promise<() => Promise
   return () => child.until(({ lines }) => lines.length > 1).then(() => child.lines.slice(1));
 }
 
-/** Notifies from this process, with only this program in the path, and returns the problems. */
+/** Notifies systemd with only the given helper program in PATH, and returns the problems that were reported. */
 async function notifyWith(program: keyof typeof programs, address: string): Promise<Problem[]> {
   const path = join(directory, program);
   if (mkdirSync(path, { recursive: true })) symlinkSync(programs[program], join(path, program));

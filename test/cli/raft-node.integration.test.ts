@@ -69,7 +69,7 @@ function directory(t: TestContext): string {
   return path;
 }
 
-test('raft-node lists the valid machines if --machine is wrong or missing', async () => {
+test('raft-node lists the valid state machines if --machine is wrong or missing', async () => {
   const all = [...names].sort().join(', ');
   for (const [args, error] of [
     [[], `raft-node: --machine is missing: one of ${all}\n`],
@@ -84,7 +84,7 @@ test('raft-node lists the valid machines if --machine is wrong or missing', asyn
   }
 });
 
-test('raft-node --help lists all machines and flags; lin-kv has the same flags except --machine', async () => {
+test('raft-node --help lists all workloads and flags; lin-kv has the same flags except --machine', async () => {
   const { stdout: help } = await run(bin, ['--help']);
   for (const name of names) assert.match(help, new RegExp(`[ ,]${name}[,\n]`));
   for (const line of help.split('\n')) assert.ok(line.length <= 104, line);
@@ -176,7 +176,7 @@ test('with --snapshot-entries, a killed node recovers its full state from a snap
   }
 });
 
-test('raft-node rejects the data directory of another machine and leaves it unchanged', async (t) => {
+test('raft-node rejects a data directory created for another workload and leaves it unchanged', async (t) => {
   const dataDir = directory(t);
   const nodeOf = (machine: string) => start(['--machine', machine, '--data-dir', dataDir]);
   const { child: counter } = await nodeOf('pn-counter');
@@ -201,7 +201,7 @@ test('raft-node rejects the data directory of another machine and leaves it unch
   assert.deepEqual(await ask(again, { type: 'read' }), [{ type: 'read_ok', value: 7 }]);
 });
 
-test('a lin-kv data directory omits the machine name, and other machines reject it', async (t) => {
+test('a lin-kv data directory records no workload name, and nodes of other workloads reject it', async (t) => {
   const dataDir = directory(t);
   const linKv = new Child(
     repositoryFile('bin/lin-kv'),
@@ -222,7 +222,7 @@ test('a lin-kv data directory omits the machine name, and other machines reject 
   assert.deepEqual(await ask(child, { type: 'read', key: 1 }), [{ type: 'read_ok', value: 2 }]);
 });
 
-test('raftwright wal shows the log of any machine', async (t) => {
+test('raftwright wal prints the log regardless of which state machine wrote it', async (t) => {
   const dataDir = directory(t);
   const { child } = await start(['--machine', 'txn-list-append', '--data-dir', dataDir]);
   await ask(child, { type: 'txn', txn: [['append', 'k', 5]] });
@@ -239,7 +239,7 @@ test('raftwright wal shows the log of any machine', async (t) => {
   wal('verify', join(dataDir, 'n0'));
 });
 
-test('a node of any machine writes a trace that can be read', async (t) => {
+test('raft-node writes a readable trace for workloads other than lin-kv', async (t) => {
   const path = directory(t);
   const { child } = await start(['--machine', 'broadcast', '--trace', join(path, 't.jsonl')]);
   await ask(child, { type: 'broadcast', message: 'hello' });

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
 import { Child, hangMs, repositoryFile } from '../support/process.ts';
 
-/** A store of one member whose client port, and the next one for its peer port, are free. */
+/** Starts a single-member store on two consecutive free ports, for clients and peers. */
 async function start(directory: string): Promise<Child> {
   for (;;) {
     const [port] = await freePorts(1);

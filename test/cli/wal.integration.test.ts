@@ -139,7 +139,7 @@ test('wal verify reports a torn write as harmless and does not remove it', async
   assert.deepEqual(filesIn(path), before);
 });
 
-test('wal verify reports the location of corruption, the readable records and a remedy', async (t) => {
+test('wal verify reports the location of corruption, the readable records and recovery advice', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 3);

@@ -32,7 +32,7 @@ const names = `
   for file in resolv.conf hosts; do mount --bind ../$file /etc/$file; done`;
 
 test(
-  'hanging lookups do not block DNS, search domains, /etc/hosts or the store client',
+  'hanging system lookups do not block name resolution via DNS or /etc/hosts, or the store client',
   needing(names),
   () => {
     const { stdout, stderr } = isolated(`${names}; "$@" || true`, 'silent-names');
@@ -43,7 +43,7 @@ test(
 const volume = 'mkdir side; truncate -s 200M image; mkfs.ext4 -q image; mount -o loop image side';
 
 test(
-  'members start, serve and stop while their auxiliary volume is frozen, and then catch up',
+  'members start, serve and stop while their backup and log volume is frozen, and write to it once it thaws',
   needing(volume),
   () => {
     // A process that waits for a frozen volume cannot be killed, so the shell must thaw it.

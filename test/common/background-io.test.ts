@@ -16,7 +16,7 @@ function twoThreads() {
       begun.push(name);
       return new Promise<void>((resolve) => clock.after(ms, resolve));
     };
-  // A path begins with its device.
+  // In these tests, the start of a path identifies its device.
   const volume = (budget: BackgroundIo, path: string): AuxiliaryVolume =>
     new AuxiliaryVolume(path, { clock, budget, deviceOf: async () => Number(path[0]) });
   return { clock, one, other, begun, work, volume };
@@ -35,7 +35,7 @@ test('a hanging volume occupies one pool thread and delays no other background I
   assert.deepEqual(begun.sort(), ['hung', 'log', 'password', 'silent']);
 });
 
-test('volumes never take the last background I/O slot, and errors blame only those that hang', async () => {
+test('hanging volumes leave one background I/O slot free, and timeouts blame only those volumes', async () => {
   const { clock, one, begun, work, volume } = twoThreads();
   const volumes = ['1', '2', '3'].map((path) => volume(one, path));
   const faults = volumes.map((it) => it.call(work(it.path, 4000)).catch(String));

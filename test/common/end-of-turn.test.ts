@@ -1,4 +1,4 @@
-/** The order of the work at the end of a turn. */
+/** Tests the order of the phases that run at the end of an event loop iteration. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -39,7 +39,7 @@ test('concurrent lookups of a name share one query, and failures are not cached'
   assert.deepEqual(asked, ['a', 'b', 'a']);
 });
 
-test('a slow lookup is cached for the next attempt, but expires so that the address can change', async () => {
+test('a slow DNS result is cached for the next connection attempt, and then expires', async () => {
   const { clock, asked, answers, attempt } = slowServer();
   attempt('slow');
   await clock.advance(9999);

@@ -1,4 +1,4 @@
-/** Distinguishes misspelt options from additional members. */
+/** Tests that option validation rejects misspelt options but allows unrelated properties. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -42,14 +42,14 @@ test('a misspelt option is rejected with a suggestion', () => {
   }
 });
 
-test('the option check also covers class methods', () => {
+test('option validation also checks methods that the options object inherits from its class', () => {
   class Hooks {
     onHalt(): void {}
   }
   assert.throws(() => check(new Hooks()), /unknown option onHalt: did you mean onHalted/);
 });
 
-test('the option check ignores unrelated properties', () => {
+test('option validation ignores properties that resemble no known option', () => {
   const harmless: readonly object[] = [
     { host: 'localhost', port: 7000, name: 'x', log: () => {} },
     { timeout: 1, timeoutMs: 2 }, // both: the one that counts is there

@@ -10,7 +10,7 @@ import { isSameValue } from '../../src/lab/check/invariants/same-value.ts';
 import { bytesFormat } from '../../src/machine/json-format.ts';
 import { findJsonProblem } from '../../src/machine/json-problem.ts';
 
-test('JSON accepts plain objects of another realm, but no instances or inherited members', () => {
+test('JSON validation accepts plain objects from another realm, but not instances or inherited fields', () => {
   assert.equal(findJsonProblem(foreign('({ a: [{ b: 1 }] })')), null);
   assert.match(`${findJsonProblem(foreign('({ a: new Map() })'))}`, /^\.a is a Map/);
   assert.notEqual(findJsonProblem(foreign('new (class Object {})()')), null);
@@ -26,7 +26,7 @@ test('messageOf reads errors of another realm', () => {
   assert.equal(messageOf(foreign('new AggregateError([new Error("a"), new Error("b")])')), 'a; b');
 });
 
-test('options of another realm do not include the members of Object.prototype', () => {
+test('option validation ignores the Object.prototype members of another realm', () => {
   assert.deepEqual(memberNames(foreign('({ id: 1 })')), ['id']);
 });
 

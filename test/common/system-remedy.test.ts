@@ -21,7 +21,7 @@ test('an unnamed errno other than EDQUOT does not count as a full disk', () => {
   for (const error of [stale, new Error('ENOSPC'), null]) assert.ok(!isDiskFull(error));
 });
 
-test('messages name an errno that libuv does not know', () => {
+test('error messages include the errno name even if libuv does not know it', () => {
   const error = quotaError('write');
   const ofSynchronousCall = Object.assign(quotaError('write'), {
     code: 'UNKNOWN',

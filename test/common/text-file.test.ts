@@ -47,7 +47,7 @@ test('readTextPieces returns the same text as readTextFile, except for line endi
   }
 });
 
-test('readTextFile rejects binary files and suggests a remedy', () => {
+test('readTextFile rejects binary files and says what to do instead', () => {
   const latin1 = Buffer.from('{:value 1}\n{:value "é"}\n', 'latin1');
   const cases: readonly (readonly [bytes: Buffer | string, message: RegExp])[] = [
     [latin1, /file:2: not in UTF-8; save the file as UTF-8/],

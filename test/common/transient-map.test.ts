@@ -42,6 +42,6 @@ test('deleted TransientMap entries are freed without a full garbage collection',
     if (key % 1000 === 0) collect({ type: 'minor' });
   }
   collect({ type: 'minor' });
-  // All of them together have 40 MB. A plain Map keeps half of that.
+  // The deleted entries total 40 MB, of which a plain Map would retain half.
   assert.ok(bytes() - before < 5e6, `${bytes() - before} bytes more`);
 });

@@ -1,4 +1,4 @@
-/** Clients of lin-kv nodes while links fail and recover. */
+/** Tests that lin-kv nodes keep serving clients while network links fail and recover. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -31,7 +31,7 @@ async function sendLoad(
 }
 
 function isServed({ body }: Answer): boolean {
-  // No key 100 was written: the answer is that it does not exist.
+  // Key 100 is never written, so "key does not exist" counts as a successful read.
   return body !== null && (body.type.endsWith('_ok') || body['code'] === 20);
 }
 

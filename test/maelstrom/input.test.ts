@@ -65,7 +65,7 @@ test('a slow stdout reader still gets every reply after stdin has ended', async 
   const echo = 'x'.repeat(1_000_000);
   const asked = [1, 2, 3].map((at) => line({ type: 'echo', msg_id: 10 + at, echo }));
   child.stdin.end(`${init}${asked.join('')}`);
-  // The pipe is full and the node idle by then.
+  // After this delay, the stdout pipe is full and the node is idle.
   await once(child.stdout, 'readable');
   await setTimeout(100);
   let output = '';

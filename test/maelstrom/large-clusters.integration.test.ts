@@ -17,7 +17,7 @@ function start(size: number, meanMs: number, seed = 5): Promise<VirtualCluster> 
   return VirtualCluster.start(size, latency, seed, () => ({}), broadcast);
 }
 
-/** Lets time pass, and returns the messages between nodes meanwhile. */
+/** Advances virtual time by `ms`, and returns the messages that the nodes exchanged during that time. */
 async function sentIn(cluster: VirtualCluster, ms: number): Promise<VirtualCluster['sent']> {
   const before = cluster.messages;
   await cluster.clock.advance(ms);
@@ -47,7 +47,7 @@ async function serve(cluster: VirtualCluster, ms: number): Promise<{ ok: number;
   return counts;
 }
 
-test('25 nodes answer every broadcast on a slow network, with fewer than 20 messages each', async () => {
+test('25 nodes on a slow network answer every request with fewer than 20 messages per operation', async () => {
   const cluster = await start(25, 100);
   const { ok, all } = await serve(cluster, 10_000);
   await cluster.clock.advance(5000);
@@ -69,7 +69,7 @@ for (const size of [3, 9, 25]) {
 
 for (const size of [3, 7, 9, 25, 60]) {
   deepUnless(size === 7 || size === 25)(
-    `each of ${size} nodes stays within its message budget under any partition and latency`,
+    `each of ${size} nodes stays below the message rate limit under any partition and latency`,
     async () => {
       for (const latencyMs of [0.5, 100, 3000]) {
         const cluster = await start(size, latencyMs);

@@ -1,4 +1,4 @@
-/** A node that was paused or down does not answer clients that have left meanwhile. */
+/** Tests that a node does not reply to clients that timed out while it was paused or down. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ interface Stalling {
   answerTo(msgId: number): Body | undefined;
 }
 
-/** A node whose `init` was message 100. */
+/** Starts a node whose `init` message has the ID 100, so that lower IDs count as sent before `init`. */
 async function start(
   workload: string,
   nodeIds: readonly string[],
@@ -52,7 +52,7 @@ async function start(
   };
 }
 
-/** The answer of a node without a quorum to a read, if the node is paused after the request. */
+/** Sends a read to a node that has no quorum, pauses the node, and returns its reply, if any. */
 async function answerAfter(
   workload: string,
   standstillMs: number,
@@ -75,7 +75,7 @@ test('a reply is dropped if it would arrive after the client has timed out', asy
   assert.equal(await answerAfter('g-set', 9100, 9000), 11, 'a patient client is answered');
 });
 
-test('under CPU starvation, the reply cutoff is half of the client timeout', () => {
+test('under CPU starvation, replies are dropped after half of the client timeout', () => {
   assert.equal(replyCutoffMs('g-set', 0.9), 4900);
   assert.equal(replyCutoffMs('g-set', 1), 2500);
   assert.equal(replyCutoffMs('lin-kv', 1), Number.POSITIVE_INFINITY);

@@ -9,7 +9,7 @@ import {
   type Origin,
 } from '../../src/maelstrom/quirks/launcher.ts';
 
-/** The parent comes first, and has the id 100; its parent has 99. */
+/** Classifies a chain of ancestor command lines, parent first. Their PIDs count down from 100. */
 function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}): Launcher | null {
   const ancestors = commands.map((command, at) => ({ pid: 100 - at, command }));
   return launcherOf({
@@ -23,7 +23,7 @@ function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}):
 
 const maelstrom = '/usr/bin/java -Djava.awt.headless=true -jar lib/maelstrom.jar test -w lin-kv';
 
-test('Maelstrom is detected as the launcher behind any wrapper, however it was started', () => {
+test('a node finds Maelstrom among its ancestor processes, however Maelstrom was started', () => {
   for (const command of [
     maelstrom,
     'java -cp classes maelstrom.core test',
@@ -36,19 +36,19 @@ test('Maelstrom is detected as the launcher behind any wrapper, however it was s
   }
 });
 
-test('the test harness is detected as the launcher behind any wrapper, even if Java started it', () => {
+test('a node finds raftwright test among its ancestor processes, even if Java started it', () => {
   const bench = 'node bin/raftwright test --bin wrap.py';
   const found = launcherAmong(['python3 wrap.py', bench, 'java -jar ide.jar maelstrom']);
   assert.deepEqual(found, { pid: 99, kind: 'bench' });
 });
 
-test('a program that sets RAFTWRIGHT_RUN is the launcher, unless it is a shell script', () => {
+test('with RAFTWRIGHT_RUN set, the nearest ancestor that is not a shell script is the test harness', () => {
   const commands = ['/bin/sh ./wrap', 'bash wrap', 'python3 test.py', 'java -jar ci.jar'];
   assert.deepEqual(launcherAmong(commands, { hasRunName: true }), { pid: 98, kind: 'bench' });
   assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
 });
 
-test('a shell, a script and an IDE are not test harnesses, even if they mention one', () => {
+test('a shell, script or IDE is not mistaken for a test harness that its command line mentions', () => {
   const ide = '/opt/idea/jbr/bin/java -cp lib/app.jar com.intellij.idea.Main /home/ada/maelstrom';
   for (const commands of [
     ['-bash', 'tmux'],
@@ -63,7 +63,7 @@ test('a shell, a script and an IDE are not test harnesses, even if they mention 
   }
 });
 
-test('a node that is started from an interactive shell has no launcher', () => {
+test('a node started from an interactive shell belongs to no test run', () => {
   for (const command of [
     'bash',
     '-zsh',
@@ -77,7 +77,7 @@ test('a node that is started from an interactive shell has no launcher', () => {
   }
 });
 
-test('an unrecognized parent program counts as the launcher, even behind shell scripts', () => {
+test('an unrecognized ancestor program identifies the test run, even behind shell scripts', () => {
   assert.deepEqual(launcherAmong(['python3 test.py', '-zsh']), { pid: 100, kind: 'program' });
   for (const script of [
     'sh ./wrap',
@@ -89,7 +89,7 @@ test('an unrecognized parent program counts as the launcher, even behind shell s
   }
 });
 
-test("a shell that only forwards a program's input counts as a wrapper, not as the launcher", () => {
+test('a shell that only forwards stdin is skipped when finding the process that started a node', () => {
   const program = { pid: 99, kind: 'program' };
   assert.deepEqual(launcherAmong(['/bin/sh -c lin-kv', 'python3 test.py']), program);
   assert.deepEqual(
@@ -99,6 +99,6 @@ test("a shell that only forwards a program's input counts as a wrapper, not as t
   assert.equal(launcherAmong(['sh -c lin-kv', '-zsh'])?.kind, 'script');
 });
 
-test('the parent counts as the launcher if the process table cannot be read', () => {
+test('the parent PID identifies the test run if the process table cannot be read', () => {
   assert.deepEqual(launcherAmong([]), { pid: 100, kind: 'unknown' });
 });

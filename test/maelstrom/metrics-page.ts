@@ -106,7 +106,7 @@ function typeOf(family: CollectedFamily): string {
 /** The maximum number of values that are listed for a label. */
 const listedMax = 8;
 
-/** A label, and its values where they are known before anything has happened. */
+/** Formats a label for the docs table, with its values if they are known at startup. */
 function labelText(family: CollectedFamily, label: string, position: number): string {
   const values = [...new Set(family.samples.map(({ labels }) => labels[position] ?? ''))].sort();
   // The label values of gauges, such as the version of Node.js, are not a fixed set.

@@ -1,4 +1,4 @@
-/** Messages that are sent at once, and messages that wait to be sent together. */
+/** Tests which peer messages `PacingTransport` sends immediately, and which it delays for batching. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -107,7 +107,7 @@ test('pacing: the batch interval grows with the cluster size and the round-trip 
   }
 });
 
-test('pacing: a response lingers briefly, and is sent with other queued messages', async () => {
+test('pacing: a response is delayed briefly, and is sent with other queued messages', async () => {
   const paced = new Paced();
   await paced.ask(100, n3);
   paced.sent.length = 0;

@@ -1,4 +1,4 @@
-/** A node without flags finds its data after a kill, and never that of another run. */
+/** Tests that, by default, a node recovers its data after a kill and never loads data from another test run. */
 
 import assert from 'node:assert/strict';
 import {
@@ -38,7 +38,7 @@ const temporary = (): string => mkdtempSync(join(scratch, 'tmp-'));
 
 const rootIn = (tmp: string): string => join(tmp, `raftwright-${process.geteuid?.()}`);
 
-/** A process of Maelstrom with a cluster of one node. */
+/** A fake Maelstrom process that runs a single-node cluster. */
 class Jvm {
   readonly child: Child;
   readonly #command: readonly string[];
@@ -121,7 +121,7 @@ async function withValue(
 }
 
 test('a restarted node recovers its data, but the next Maelstrom test starts empty', async (t) => {
-  // A name that Maelstrom has inherited is the same in all its tests.
+  // If Maelstrom inherits RAFTWRIGHT_RUN, all its tests see the same value, so the node must ignore it.
   const jvm = await withValue(t, 7, { TMPDIR: temporary(), RAFTWRIGHT_RUN: 'inherited' });
   assert.equal(await jvm.valueAfterKill(), 7);
   assert.equal(await jvm.valueAfterKill(), 7);
@@ -158,7 +158,7 @@ test('a Maelstrom run that reuses an earlier process ID starts with empty data',
   assert.equal(await later.valueAfterKill(), 'error 20');
 });
 
-test('the data of a run in another container is not removed', async (t) => {
+test('cleanup of old test data spares a run in another container', async (t) => {
   const tmp = temporary();
   const foreign = join(rootIn(tmp), '4194999@1');
   mkdirSync(foreign, { recursive: true, mode: 0o700 });
@@ -181,7 +181,7 @@ function withoutProc(tmp: string): Record<string, string> {
   return { TMPDIR: tmp, NODE_OPTIONS: `-r "${noProc}"` };
 }
 
-test('a node finds its data without ps and /proc', async (t) => {
+test('a restarted node recovers its data when neither ps nor /proc is available', async (t) => {
   const tmp = temporary();
   const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
   assert.equal(await jvm.valueAfterKill(), 7);
@@ -304,7 +304,7 @@ async function readInNewProcess(
 }
 
 for (const [system, envOf] of Object.entries(systems)) {
-  test(`${system}, each node that a script pipes lines into starts empty, whichever client sends init`, async () => {
+  test(`${system}, a node fed by a shell script's pipe starts with no data, whichever client sends init`, async () => {
     const env = envOf(temporary());
     for (const src of ['c0', 'c2', 'c1', 'c2', 'c2', 'me']) {
       assert.equal(await readInNewProcess(pipingScript, env, src, 'endOfInput'), 'error 20', src);
@@ -331,7 +331,7 @@ for (const [how, command, end] of [
   });
 }
 
-test('a node of another workload starts empty even if its init looks like a restart', async () => {
+test('a node ignores data from a different workload even if its init looks like a restart', async () => {
   const env = { TMPDIR: temporary() };
   await readInNewProcess(linKv, env, 'c0', 'kill');
   const node = new Child(
@@ -345,7 +345,7 @@ test('a node of another workload starts empty even if its init looks like a rest
   assert.match((await node.ended).stdout, /init_ok/);
 });
 
-test('without /proc, --data-dir and --trace keep the tests of Maelstrom apart, as on Linux', async (t) => {
+test('without /proc, each Maelstrom test still gets its own --data-dir and --trace data', async (t) => {
   const tmp = temporary();
   const command = [...linKv, '--data-dir', join(tmp, 'data'), '--trace', join(tmp, 'trace.jsonl')];
   const earlier = await withValue(t, 7, withoutProc(tmp), command);

@@ -1,4 +1,7 @@
-/** A low-capacity network drains after a stall, and the backoff does not delay the end of a partition. */
+/**
+ * Tests that a low-capacity network clears its backlog after a stall, and that backoff does not delay recovery from a
+ * partition.
+ */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -85,7 +85,7 @@ export class StreamedNode {
       .map((line) => JSON.parse(line));
   }
 
-  /** The node's next message that no call has returned yet. */
+  /** Waits for and returns the node's next unread output message. */
   async next(): Promise<SentMessage> {
     for (;;) {
       const message = this.messages[this.#read];
@@ -100,7 +100,7 @@ export class StreamedNode {
   }
 }
 
-/** Resolves when everything that is on its way through streams and promises has arrived. */
+/** Resolves once pending stream data and promise callbacks have been processed. */
 export async function quiet(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -80,7 +80,7 @@ export class VirtualCluster {
     return cluster;
   }
 
-  /** Kills a node and starts it again, with whatever store its extras give it now. */
+  /** Kills and restarts a node. Its log store comes from the test's `NodeExtras`. */
   restart(name: string): void {
     this.replicas.get(name)?.stop();
     this.#startNode(name);
@@ -127,7 +127,7 @@ export class VirtualCluster {
     this.#network.limit(capacity);
   }
 
-  /** The number of messages that wait for capacity. */
+  /** The number of messages queued because of the network's rate limit. */
   get congestion(): number {
     return this.#network.congestion;
   }
@@ -190,7 +190,7 @@ export class VirtualCluster {
     return rest as Reply;
   }
 
-  /** Writes at a node, or reads there. Time has to pass before there is an answer. */
+  /** Sends a write or a read to a node. The reply arrives only when the test advances virtual time. */
   async write(node: string, key: number, value: number): Promise<Answer> {
     return await this.ask(node, linKvProtocol.toRequest({ f: 'write', key, value }));
   }
@@ -199,7 +199,7 @@ export class VirtualCluster {
     return await this.ask(node, linKvProtocol.toRequest({ f: 'read', key, value: null }));
   }
 
-  /** Asks a node. Time has to pass before there is an answer. */
+  /** Sends a request to a node. The reply arrives only when the test advances virtual time. */
   async ask(node: string, request: Parameters<Client['call']>[1]): Promise<Answer> {
     const startMs = this.clock.now();
     const client = new Client(this.#network, this.clock, `c${1 + this.#clients++}`);

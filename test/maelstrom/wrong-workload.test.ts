@@ -1,4 +1,4 @@
-/** A node under the wrong workload names the right command. */
+/** Tests that a node started for the wrong workload suggests the correct command line. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -46,7 +46,7 @@ async function start(name: string) {
   const ask = async (body: Body): Promise<Body | undefined> => {
     node.receive({ src: 'c0', dest: 'n0', body: { ...body, msg_id: 1 } });
     await clock.advance(100);
-    // If no timer was due, the promise of the reply has not run its reactions yet.
+    // If no timer fired, the reply's promise callbacks have not run yet.
     await settled();
     return sent.pop()?.body;
   };

@@ -1,4 +1,4 @@
-/** No file stays open, whichever call of the disk fails. */
+/** Tests that no file is left open, whichever disk operation fails. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,8 +1,7 @@
 /**
- * Crashes a store at every possible point: before and after each disk operation, and after each
- * written byte. Then the store is opened again. It must have a prefix of the parts of the writes,
- * including everything that it has acknowledged. The same must hold after another crash during
- * opening.
+ * Crashes a log store at every possible point: before and after each disk operation, and after each written byte. When
+ * reopened, the store must contain a prefix of the submitted changes that includes every acknowledged write. The same
+ * must hold after a second crash during recovery.
  */
 
 import assert from 'node:assert/strict';
@@ -203,8 +202,8 @@ function writeTo(disk: SimulatedDisk, { file, data, position }: PendingWrite, by
 }
 
 /**
- * The lengths at which to tear a write. Writes of zeros are only sampled: at the end of a file they differ only in
- * length, and elsewhere they mostly overwrite other zeros.
+ * The lengths at which to tear a write. For all-zero writes, only a few lengths are tried, because such writes mostly
+ * overwrite other zeros or just change the file's length.
  */
 function lengthsOf(disk: SimulatedDisk, write: PendingWrite | null, everyBytes: number): number[] {
   if (write === null) return [0];
@@ -217,9 +216,9 @@ function lengthsOf(disk: SimulatedDisk, write: PendingWrite | null, everyBytes: 
   return lengths.filter((bytes) => bytes < 100 || bytes % 101 === 0);
 }
 
-/** Slow checks run only for a sample of the crashes. Each field is the interval of one sample. */
+/** Expensive checks run for only some crash points. Each field sets the sampling interval for one check. */
 export interface CrashSampling {
-  /** The steps between the lengths of an interrupted write. */
+  /** The step, in bytes, between the lengths at which a write is torn. */
   readonly everyBytes: number;
   /** How often to write more, crash again and reopen. */
   readonly goesOnEvery: number;
@@ -296,7 +295,7 @@ export async function killAtEveryPoint(
   return kills;
 }
 
-/** The power fails while the next process starts. */
+/** Checks the store after a process kill, followed by a power failure during the next startup. */
 async function problemInStartAfterKill(
   open: OpenStore,
   model: LogStoreModel<string>,
@@ -312,7 +311,7 @@ async function problemInStartAfterKill(
   return null;
 }
 
-/** The power fails when the next process has started, and has written nothing. */
+/** Checks the store after a process kill, a complete restart, and a power failure before any new write. */
 async function problemAfterPowerLoss(
   open: OpenStore,
   model: LogStoreModel<string>,

@@ -50,7 +50,7 @@ const metaAt = (index: number, term: number): SnapshotMeta => ({
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Longer than a sector, so that a crash can lose its middle. */
+/** Creates a command longer than a disk sector, so that a crash can lose a sector in the middle of it. */
 const long = (letter: string): string => letter.repeat(1200);
 
 export async function crashScript(user: StoreUser): Promise<void> {
@@ -73,7 +73,7 @@ export async function crashScript(user: StoreUser): Promise<void> {
   user.compact(4);
   user.write({ entries: [command(7, 3), command(8, 3)] });
   await user.rest();
-  // A part of a snapshot that is never completed, then one that is, with entries after it.
+  // Receive a snapshot that is never completed, then a complete snapshot followed by entries.
   const chunk = (index: number, offset: number, text: string, isLast: boolean) => ({
     snapshotChunk: { snapshot: metaAt(index, 3), offset, data: bytes(text), isLast },
   });

@@ -22,7 +22,7 @@ function byBits(data: Uint8Array, before: number): number {
 
 test('crc32c matches the bitwise reference for any length and offset', () => {
   const data = Buffer.alloc(100_100).map((_, at) => Math.imul(at * at, 0x9e3779b1) >>> 24);
-  // Around the lengths at which folding begins, and at which it needs one more part.
+  // Test lengths near the threshold of the fast path for long input, and near that path's block size.
   for (const middle of [20, 1200, 3072, 2 * 1672, 1672 + 16_384, 1672 + 32_768, 100_000]) {
     for (let start = 0; start < 40; start++) {
       const end = start + (middle - 20 + start);

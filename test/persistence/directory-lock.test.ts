@@ -29,7 +29,7 @@ function claimsIn(path: string): string[] {
   return readFileSync(path, 'latin1').trim().split(/\n+/);
 }
 
-/** When a process was started, as the lock writes it: empty without /proc. (proc(5)) */
+/** A process's start time in the lock file's format, or empty without /proc. (proc(5)) */
 function startedAt(pid: number | undefined): string {
   if (!existsSync('/proc/self/stat')) return '';
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
@@ -94,7 +94,7 @@ test('a killed process loses the directory lock, but a running or stopped one ke
   await lock.release();
 });
 
-test('a live process whose lock claim was rejected does not block later claims', async (t) => {
+test('a live process that failed to get the directory lock does not block later attempts', async (t) => {
   const path = lockFile(t);
   const first = await DirectoryLock.acquire(path, 'here');
   const script = holdingScript.replace('process.exit(0)', 'setInterval(() => {}, 1000)');
@@ -110,7 +110,7 @@ test('a live process whose lock claim was rejected does not block later claims',
   await second.release();
 });
 
-test('a lock claim is still found after a truncated line', async (t) => {
+test('the directory lock works even if the lock file ends with a truncated line', async (t) => {
   const path = lockFile(t);
   appendFileSync(path, '12');
   const lock = await DirectoryLock.acquire(path, 'here');
@@ -143,7 +143,7 @@ test('a live process of an earlier version holds the directory lock without a so
   await lock.release();
 });
 
-test('lock claims stay readable by earlier versions', async (t) => {
+test('the lock file format stays readable by earlier versions', async (t) => {
   const path = lockFile(t);
   const lock = await DirectoryLock.acquire(path, 'here');
   const [claim = ''] = claimsIn(path);
@@ -220,7 +220,7 @@ test('the directory lock works on a file system without Unix sockets', async (t)
   await lock.release();
 });
 
-test("a process that has lost the directory notices, and does not release its successor's lock", async (t) => {
+test("a process notices that it lost the directory lock, and does not release the new holder's lock", async (t) => {
   const path = lockFile(t);
   const [first, second] = [await DirectoryLock.acquire(path, 'here'), `${path}.other`];
   assert.ok(first.isHeld());

@@ -1,5 +1,5 @@
 /**
- * After a crash at any byte, a file store has all acknowledged data, or reports that it has not.
+ * Tests that after a crash at any byte, a FileStore either recovers all acknowledged data or reports the loss.
  */
 
 import assert from 'node:assert/strict';

@@ -1,6 +1,5 @@
 /**
- * The order of a file store's disk operations, where a crash at the wrong moment is too rare to
- * test.
+ * Checks the order of FileStore's disk operations directly, in cases that crash tests would hit too rarely.
  */
 
 import assert from 'node:assert/strict';

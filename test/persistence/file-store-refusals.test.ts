@@ -75,12 +75,12 @@ test('a zeroed sector counts as corruption, not as a torn write, if later writes
   });
 });
 
-test('the checksum chain detects a segment from another history of the store', async () => {
+test('the WAL checksum chain detects a segment copied from a diverged copy of the store', async () => {
   const texts = Array.from({ length: 30 }, (_, at) => `command ${at} ${'x'.repeat(250)}`);
   const disk = await diskWith(...texts);
   const [first = '', ...others] = texts;
   const other = await diskWith(first.replaceAll('x', 'y'), ...others);
-  // As if it came from a backup. Its records have the same numbers, and the same contents.
+  // Simulate restoring a segment from a backup. Its records have the same sequence numbers and contents.
   overwrite(disk, '0000000002.wal', contentOf(other, '0000000002.wal'));
   await assert.rejects(storeOn(disk).load(), {
     problem: 'damaged',

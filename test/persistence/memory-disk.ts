@@ -68,7 +68,7 @@ export class MemoryDisk implements Disk {
         file.check();
         return into.subarray(0, bytes.copy(into, 0, offset, offset + length));
       },
-      // As on a real disk, some reads have to wait.
+      // Simulate page cache misses: some reads cannot complete synchronously.
       readAtOnce: (offset, length, into) => {
         const isQuick = ++this.#reads % 3 !== 0 && file.isOpen() && offset + length <= bytes.length;
         return isQuick ? into.subarray(0, bytes.copy(into, 0, offset, offset + length)) : null;

@@ -95,7 +95,7 @@ test('nodeDisk splits reads and writes that exceed the size limit of Node.js', a
   assert.ok(Math.max(...counts) <= limit);
 });
 
-test('an unsupported directory fsync fails with the path and a remedy', async (t) => {
+test('an unsupported directory fsync fails with an error that gives the path and recovery advice', async (t) => {
   const path = directory(t);
   const { open } = fs.promises;
   t.mock.method(fs.promises, 'open', async (...request: Parameters<typeof open>) => {
@@ -179,7 +179,7 @@ test('nodeDisk does not retry a failed fsync', async (t) => {
   assert.equal(fails.mock.callCount(), 1);
 });
 
-/** Which directories are synced from now on. */
+/** Starts recording which directories are fsynced, and returns the growing list. */
 function watchDirectories(t: TestContext): string[] {
   const synced: string[] = [];
   const { open } = fs.promises;
@@ -205,7 +205,7 @@ test('nodeDisk fsyncs the parent of each directory that it creates', async (t) =
 
 test('nodeDisk fails promptly if its directory cannot be created', async (t) => {
   if (!existsSync('/proc/self')) return t.skip('there is no /proc');
-  // There, mkdir fails with ENOENT although the parent exists, so a naive recursive mkdir never ends.
+  // Under /proc, mkdir fails with ENOENT although the parent exists, so a naive recursive mkdir never ends.
   await assert.rejects(nodeDisk('/proc/none/such').acquire(), /ENOENT.*mkdir '\/proc\/none'/);
 });
 

@@ -8,7 +8,7 @@ const blockBytes = 4096;
 const regionBytes = 256 * 1024;
 const block = Uint8Array.of(7);
 
-/** A file that notes the regions that are read ahead. Those reads fail, which must not matter. */
+/** A fake file that records which regions are prefetched. Prefetches fail, which must not affect normal reads. */
 function createFile(): { read: Read; regions: number[] } {
   const regions: number[] = [];
   const read: Read = async (offset, length) => {
@@ -19,7 +19,7 @@ function createFile(): { read: Read; regions: number[] } {
   return { read, regions };
 }
 
-test('a file region is read ahead on its third read, and again in a later period', async () => {
+test('a file region is prefetched on its third read, and again after the read counts reset', async () => {
   const reads = new PooledReads();
   const [hot, other] = [createFile(), createFile()];
   const readIn = async ({ read }: typeof hot, times: number): Promise<void> => {

@@ -1,4 +1,4 @@
-/** A disk that records its content and the next operation before each operation. */
+/** A disk wrapper that records a crash point before each operation: the disk's contents and the pending operation. */
 
 import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
 import type { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';

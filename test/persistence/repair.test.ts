@@ -40,7 +40,7 @@ async function written(
   return { disk, states: writing.states, last };
 }
 
-/** Terms, votes, a truncation; no snapshot. */
+/** Writes terms, votes, entries and a truncation, but no snapshot. */
 async function plainScenario(writing: RecordingWriter): Promise<void> {
   await writing.write({ hardState: vote(1, 'n1') });
   await writing.entries(1, 4, 1);
@@ -49,7 +49,7 @@ async function plainScenario(writing: RecordingWriter): Promise<void> {
   await writing.entries(4, 8, 3);
 }
 
-/** Two snapshots of this node; the log before the first is gone. */
+/** Saves two local snapshots, and compacts the log up to the first. */
 async function snapshotScenario(writing: RecordingWriter): Promise<void> {
   await plainScenario(writing);
   await writing.snapshot(6, 3);
@@ -168,7 +168,7 @@ for (const { name: store, story, bytes, step } of stores) {
   });
 }
 
-/** The disk after a crash before the change with this number; null when there are fewer changes. */
+/** Crashes a repair just before its nth disk change, and returns the disk. Null if the repair finishes first. */
 async function crashedRepair(damaged: MemoryDisk, change: number): Promise<MemoryDisk | null> {
   const disk = damaged.copy();
   const plan = await planRepair(disk);
@@ -250,7 +250,7 @@ test('the repair plan warns of a possibly lost vote if the end of the log is los
   assert.equal(plan.repairSteps[0]?.loss?.isTermKnown, false);
 });
 
-test('a snapshot newer than the log reveals a lost log tail, and possibly a lost vote', async () => {
+test('repair infers a lost log tail, and possibly a lost vote, from a snapshot newer than the log', async () => {
   const { disk, last } = await written(snapshotScenario, 4096);
   // Erase the tail without a trace: the log has entries up to 14, but no record of the newer snapshot.
   const records = disk.files.get('0000000001.wal');

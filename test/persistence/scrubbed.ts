@@ -2,7 +2,7 @@
 
 import { damageOf, type ScrubStep } from '../../src/persistence/file-damage.ts';
 
-/** The result of a whole pass: `intact`, `damaged FILE` or `repaired FILE`. */
+/** Runs a whole scrub, and summarizes the result as `intact`, `damaged FILE` or `repaired FILE`. */
 export async function scrubbed(steps: AsyncIterable<ScrubStep>): Promise<string> {
   const nameIn = (where: string): string => /([^/]+?)(, byte \d+)?$/.exec(where)?.[1] ?? where;
   let result = 'intact';

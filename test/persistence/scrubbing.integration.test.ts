@@ -15,7 +15,7 @@ const diskByNames = (): MemoryDisk =>
 const snapshot = (store: FileStore<string>, index: number): Promise<unknown> =>
   new Promise((done) => store.saveSnapshot(metaAt(index, 1), Buffer.alloc(300, index), done));
 
-/** An open store with complete segments, a current and a prepared one, and a snapshot. */
+/** An open store with several full segments, an active segment, a preallocated segment and a snapshot. */
 async function usedStore(disk: MemoryDisk): Promise<FileStore<string>> {
   const store = storeOn(disk, 600);
   await store.load();

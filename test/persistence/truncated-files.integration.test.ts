@@ -60,7 +60,7 @@ test('the first record of a segment stores the length of its file', async () => 
   assert.deepEqual(new Set(starts), new Set([600]));
 });
 
-test('if the only used segment is missing, the error names it and not the preallocated one', async () => {
+test('if the only WAL segment with data is missing, the error names it, not the preallocated one', async () => {
   const disk = new MemoryDisk();
   await (await RecordingWriter.begin(disk, 600)).end();
   disk.files.delete('0000000001.wal');

@@ -107,8 +107,8 @@ export function afterSnapshot({ snapshot, entries }: StoredState<string>): Entry
 }
 
 /**
- * Asserts that all of a state was written at some time: its entries and its snapshot, and a term and
- * vote that are not older than the entries.
+ * Asserts that a recovered state contains only entries and a snapshot that were actually written, and that its term and
+ * vote are not older than its entries.
  */
 export function assertWasWritten(
   states: readonly StoredState<string>[],
@@ -129,7 +129,7 @@ export function assertWasWritten(
   }
   const { currentTerm, votedFor } = state.hardState;
   const votedAt = states.findLastIndex(
-    // The term of the snapshot may be all that is known.
+    // After a repair, the snapshot's term may be the only term that could be recovered.
     ({ hardState }) =>
       hardState.currentTerm === currentTerm &&
       (hardState.votedFor === votedFor ||

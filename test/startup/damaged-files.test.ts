@@ -35,7 +35,7 @@ function directoryFor(t: TestContext) {
   return { home, time, files, paths, fill, heal, counts };
 }
 
-test('quarantine moves the files to a folder with a note, and keeps the cluster identity', async (t) => {
+test('quarantine moves corrupt files to a folder with damage.txt, and keeps the cluster identity', async (t) => {
   const { home, heal } = directoryFor(t);
   const folder = await heal();
   assert.equal(folder, join(home, 'damaged/1-2026-03-01T120000Z'));

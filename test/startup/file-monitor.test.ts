@@ -7,7 +7,7 @@ import { quotaError } from '../common/quota-error.ts';
 
 const fault = new EngineFault('damaged', '1.table', 'its checksum is wrong');
 
-/** A follower that has healed too often, and whose scrub finds all files intact. */
+/** Monitors a follower that has reached its daily self-healing limit, and whose scrub finds all files intact. */
 async function startMonitor() {
   const clock = new VirtualClock();
   const never = (): never => assert.fail();
@@ -31,13 +31,13 @@ async function startMonitor() {
   return { clock, watch };
 }
 
-test('a node at its self-healing limit never announces that it will heal again', async () => {
+test('a node at its daily self-healing limit never reports its corruption as self-repairable', async () => {
   const { watch } = await startMonitor();
   watch.noteDamage(fault);
   assert.equal(watch.damaged?.prospect, 'tooOften');
 });
 
-test('a replica that halts on corruption which has since cleared restarts from its files', async () => {
+test('a replica that halts on corruption restarts if a later scrub found all its files intact', async () => {
   const { clock, watch } = await startMonitor();
   assert.equal(watch.stepAfter(fault).kind, 'stop');
   watch.noteDamage(fault);

@@ -1,4 +1,4 @@
-/** What the life cycle does on a full disk. */
+/** Tests how `LifeCycle` restarts a node when the disk is full. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -57,7 +57,7 @@ for (const [name, incarnate] of Object.entries(failures)) {
   });
 }
 
-test('the full-disk restart backoff resets after a long run', async () => {
+test('the full-disk restart backoff resets once the node has been running for a long time', async () => {
   const node = start({
     async incarnate() {
       await null;

@@ -10,7 +10,7 @@ const mebibyte = 2 ** 20;
 function scrubOf(bytes: number, stepMs = 0) {
   const clock = new VirtualClock();
   const events: string[] = [];
-  /** When each pass has begun. */
+  /** The start time of each scrub. */
   const starts: number[] = [];
   const files = { error: null as Error | null, open: 0 };
   const scrub = new Scrub({
@@ -52,7 +52,7 @@ test('a large directory is scrubbed at an average of 4 MiB per second', async ()
   assert.deepEqual(starts, [1000, 101_000]);
 });
 
-test('a scrub with slow steps spends a tenth of its time reading', async () => {
+test('a background scrub on a slow disk spends only a tenth of its time reading', async () => {
   const { clock, scrub, begin } = scrubOf(5 * mebibyte, 20);
   begin();
   await clock.advance(5000);
@@ -74,7 +74,7 @@ test('concurrent checkNow calls share one full-speed scrub that starts after the
   assert.deepEqual(starts, [1000, 1050, 1150]);
 });
 
-test('checkNow waits until the files are open, and resolves after corruption is reported', async () => {
+test('Scrub.checkNow waits until the files are open, and resolves after corruption is reported', async () => {
   const { clock, scrub, events, files, checkNow, begin } = scrubOf(mebibyte);
   files.error = new StoreRefusal('damaged', 'a.wal', 'it has changed', '.');
   checkNow('checked');
@@ -105,7 +105,7 @@ test('a scrub pass that is stopped early does not count as complete', async () =
   assert.deepEqual(events, []);
 });
 
-test('stopping the scrub ends its pass and closes its files', async () => {
+test('stopping a scrub in progress ends it and closes its files', async () => {
   const { clock, scrub, starts, files, begin } = scrubOf(50 * mebibyte);
   begin();
   await clock.advance(1100);

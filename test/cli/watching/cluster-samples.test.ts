@@ -1,4 +1,4 @@
-/** Collecting samples when other programs, or none, listen at the ports of nodes. */
+/** Tests collecting metric samples from peers whose ports are closed, unresponsive or used by other programs. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -34,21 +34,21 @@ async function listening(t: TestContext, listener: RequestListener): Promise<num
   return (server.address() as AddressInfo).port;
 }
 
-/** Asks again if a slow machine has made n1 look paused. */
+/** Returns the reported reachability of peer n1. Retries if a slow host makes the peer appear paused. */
 async function reachOfPeer(port: number | null): Promise<Reach | undefined> {
   const [first = ''] = (await collector(port).allSamples(new URLSearchParams(), 0)).split('\n');
   const reach = (JSON.parse(first) as ClusterHead).members[1]?.reach;
   return reach === 'paused' ? reachOfPeer(port) : reach;
 }
 
-test('a node rejects a samples request that names another node or run', () => {
+test('a node rejects a request for metric samples that is meant for another node or test run', () => {
   const answers = ['', 'node=n0&run=a', 'node=n1', 'run=b'].map((query) =>
     collector(null).localSamples(new URLSearchParams(query)),
   );
   assert.deepEqual(answers, ['own\n', 'own\n', null, null]);
 });
 
-test('a peer counts as down if its port is closed, and as unreachable if another program has it', async (t) => {
+test('the cluster page shows a closed peer port as down, and a foreign listener as unreachable', async (t) => {
   const stranger = await listening(t, (_, response) => response.end('hello'));
   const endless = await listening(t, (_, response) => {
     response.writeHead(200, { 'Content-Type': samplesType }).write('x'.repeat(3e6));
@@ -58,7 +58,7 @@ test('a peer counts as down if its port is closed, and as unreachable if another
     assert.equal(await reachOfPeer(port), 'unreachable');
 });
 
-test('an unresponsive peer gets only one samples request at a time', async (t) => {
+test('an unresponsive peer gets only one request for metric samples at a time', async (t) => {
   let requests = 0;
   const samples = collector(await listening(t, () => requests++));
   for (let count = 0; count < 3; count++) {
@@ -68,7 +68,7 @@ test('an unresponsive peer gets only one samples request at a time', async (t) =
   assert.equal(requests, 1);
 });
 
-test("a dead node's missed samples are read from its file", async () => {
+test("the cluster page gets a dead node's remaining metric samples from its sample file", async () => {
   const [known, ...missed] = recordedSamples.get('n1')?.slice(-4) ?? [];
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
   const text = await samples.allSamples(new URLSearchParams(`after=1,${known?.atMs}`), 0);
@@ -78,7 +78,7 @@ test("a dead node's missed samples are read from its file", async () => {
   );
 });
 
-test('a sample file is not sent again if the page already has newer samples', async () => {
+test('a metric sample file is not resent if the cluster page already has newer samples', async () => {
   const afterMs = (recordedSamples.get('n1')?.at(-1)?.atMs ?? 0) + 5000;
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
   assert.doesNotMatch(

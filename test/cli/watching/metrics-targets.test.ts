@@ -37,19 +37,19 @@ test('an exiting node removes only its own Prometheus target file', (t) => {
   removeOld(); // the file is already gone
 });
 
-test('node IDs map to distinct target files and cannot escape the directory', (t) => {
+test('node IDs map to distinct Prometheus target files and cannot escape the directory', (t) => {
   const directory = temporary(t);
   const names = ['.', '..', '../x', '/etc/x', 'a b', 'a%20b', 'a/b', 'a%2Fb', 'ä\u0000'];
   for (const node of names) writeTarget(directory, { ...n0, node }, unlogged);
   assert.equal(readdirSync(directory).length, names.length);
 });
 
-test('an unwritable targets directory is logged instead of throwing', (t) => {
+test('an unwritable --metrics-targets directory is logged instead of throwing', (t) => {
   const directory = temporary(t);
   const file = join(directory, 'file');
   writeFileSync(file, '');
   const logged: string[] = [];
-  // Below /proc, where there is one, a recursive mkdir of Node.js never returns.
+  // Use a path under /proc, where Node.js's recursive mkdir would loop forever.
   for (const impossible of [file, join(file, 'below'), '/proc/none/targets']) {
     const remove = writeTarget(impossible, n0, (line) => logged.push(line));
     remove();

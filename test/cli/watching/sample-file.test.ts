@@ -20,18 +20,18 @@ function write(id: string, into = folder): string[] {
   return log.filter((line) => line.includes('cannot'));
 }
 
-test('a restarted node appends to its sample file on a new line', () => {
+test('a restarted node appends to its metric sample file on a new line', () => {
   writeFileSync(join(folder, 'n0.jsonl'), 'torn');
   assert.deepEqual(write('n0'), []);
   assert.equal(readFileSync(join(folder, 'n0.jsonl'), 'utf8'), 'torn\nearly\nlate\n');
 });
 
-test('a failure to create the samples folder is logged once', () => {
+test('a failure to create the metric samples folder is logged once', () => {
   writeFileSync(join(folder, 'file'), '');
   assert.equal(write('n1', join(folder, 'file', 'below')).length, 1);
 });
 
-test('a full disk is logged once when samples are written', {
+test('a full disk while writing metric samples is logged only once', {
   skip: process.platform !== 'linux' && 'needs Linux',
 }, () => {
   symlinkSync('/dev/full', join(folder, 'n2.jsonl'));

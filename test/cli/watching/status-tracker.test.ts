@@ -1,4 +1,4 @@
-/** The data for the live page in states of a node that are hard to produce. */
+/** Tests the `/status` data with mocked node states that are hard to produce in a real cluster. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

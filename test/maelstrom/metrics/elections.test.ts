@@ -1,4 +1,4 @@
-/** Elections and changes of leaders in the raft families. */
+/** Tests the `raft_*` metrics for elections and leader changes. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -46,7 +46,7 @@ test('metrics: a new cluster counts one election', async () => {
     seconds > 0 && seconds < 0.1,
     `a pre-vote and a vote, a millisecond each way: ${seconds}`,
   );
-  // From the start until the election was won.
+  // The time without a leader runs from startup until the election is won.
   const leaderless = own.value('raft_leaderless_seconds_total') ?? 0;
   assert.ok(leaderless > 0 && leaderless < 1.5, `${leaderless}`);
 });
@@ -104,7 +104,7 @@ test('metrics: an isolated follower counts pre-votes and never raises its term',
   assert.equal(scrape.value('raft_elections_started_total', { kind: 'vote' }), 0);
   assert.equal(scrape.value('raft_term'), term);
   assert.equal(scrape.value('raft_state', { state: 'pre_candidate' }), 1);
-  // After it reconnects, all its attempts count as one campaign, timed from the first.
+  // Once the follower reconnects, all its pre-votes count as one election duration, timed from the first.
   world.lose = () => false;
   await world.clock.advance(2000);
   const { count, sum } = world.scrape(follower).seen('raft_election_duration_seconds');
@@ -112,7 +112,7 @@ test('metrics: an isolated follower counts pre-votes and never raises its term',
   assert.ok(sum > 18, `${sum} seconds`);
 });
 
-test('metrics: a leadership transfer is the reason for both the step-down and the election', async () => {
+test('metrics: a leadership transfer labels both the step-down and the election as "transfer"', async () => {
   const world = await measured(3);
   const old = required(leaderOf(world));
   const target = required(followersOf(world)[0]);

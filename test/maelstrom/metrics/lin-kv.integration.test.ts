@@ -1,4 +1,4 @@
-/** Requests of clients in the metrics of lin-kv nodes, on virtual time. */
+/** Tests the client request metrics of lin-kv nodes, on virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -63,7 +63,7 @@ test('metrics: the receiving node counts requests by operation and error code', 
   assert.equal(asked.seen('kv_request_duration_seconds', { op: 'write' }).count, 1);
   assert.equal(asked.value('kv_requests_inflight'), 0);
   assert.equal(scrape(other).value('kv_requests_total', { op: 'write', code: 'ok' }), 0);
-  // But every node stores the key.
+  // Only the receiving node counts a request, but every node stores the key.
   for (const name of cluster.names) assert.equal(scrape(name).value('kv_keys'), 1, name);
 });
 

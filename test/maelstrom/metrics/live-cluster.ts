@@ -1,6 +1,6 @@
 /**
- * Nodes in one process with everything that real nodes have: files, lines of text between them,
- * real time, and an HTTP server each. Snapshots are frequent.
+ * An in-process cluster whose nodes use real files, JSON lines, real time and one HTTP server each. They take snapshots
+ * frequently.
  */
 
 import assert from 'node:assert/strict';
@@ -73,7 +73,7 @@ export async function startLive(t: TestContext, size = 3): Promise<LiveCluster> 
   t.after(async () => {
     for (const input of inputs.values()) input.end();
     await Promise.all(ended);
-    // A store may still be writing: only the end of a process closes it.
+    // A log store may still be writing, because it is closed only when the process exits.
     await rm(directory, { recursive: true, force: true, maxRetries: 20 });
   });
   for (const name of names) {

@@ -1,4 +1,4 @@
-/** Replicas on virtual time with readable raft families, without a key-value store. */
+/** A cluster of replicas on virtual time whose `raft_*` metrics tests can scrape. It has no key-value store. */
 
 import { type RaftMetrics, registerRaftMetrics } from '../../../src/observe/instruments/raft.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
@@ -23,7 +23,7 @@ export async function measured(
 ): Promise<MeasuredWorld> {
   const nodes = new Map<string, { readonly registry: Registry; readonly metrics: RaftMetrics }>();
   let world: ReplicaCluster | null = null;
-  // The world creates its own clock. Until that exists, only the startup is timed, at time 0.
+  // The cluster creates its own clock. Until that clock exists, report time 0, which only affects startup.
   const clock: Pick<Clock, 'now'> = { now: () => world?.clock.now() ?? 0 };
   world = await start(size, {
     ...options,

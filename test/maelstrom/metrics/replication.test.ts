@@ -1,4 +1,4 @@
-/** Commands, reads, followers and messages in the raft families. */
+/** Tests the `raft_*` metrics for proposals, reads, follower progress and messages. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -27,7 +27,7 @@ async function sampledCluster(settings = defaultSettings) {
   return { cluster, samples, latest, story };
 }
 
-test('samples are taken twice a second, aligned to the wall clock, and can be parsed back', async () => {
+test('metric samples are taken twice a second, aligned to the wall clock, and can be parsed back', async () => {
   const { samples } = await sampledCluster();
   for (const own of samples.values()) {
     const times = own.filter(({ reason }) => reason === undefined).map(({ atMs }) => atMs);
@@ -39,7 +39,7 @@ test('samples are taken twice a second, aligned to the wall clock, and can be pa
   }
 });
 
-test("samples show that an isolated leader's uncommitted entries are later overwritten", async () => {
+test("metric samples show that an isolated leader's uncommitted entries are later overwritten", async () => {
   const { cluster, latest, story } = await sampledCluster();
   const old = cluster.leader;
   const { term, lastIndex } = latest(old);
@@ -63,7 +63,7 @@ test("samples show that an isolated leader's uncommitted entries are later overw
   }
 });
 
-test('the event summary reports when a snapshot replaces a log', async () => {
+test('the event summary built from metric samples reports when a snapshot replaces a log', async () => {
   const settings = { ...defaultSettings, snapshotEntries: 10, trailingEntries: 1 };
   const { cluster, latest, story } = await sampledCluster(settings);
   const [away = ''] = cluster.followers;
@@ -77,7 +77,7 @@ test('the event summary reports when a snapshot replaces a log', async () => {
   assert.equal(latest(away).commitIndex, latest(cluster.leader).commitIndex);
 });
 
-test('samples count replies by outcome, and show that a commit takes one round trip', async () => {
+test('metric samples count replies by outcome, and show that a commit takes one round trip', async () => {
   const { cluster, latest } = await sampledCluster();
   const { leader } = cluster;
   const before = latest(leader).commits;

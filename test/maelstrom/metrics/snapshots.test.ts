@@ -52,7 +52,7 @@ test('metrics: an installed snapshot is counted on both the sender and the recei
   const peer = follower.id;
   const abandoned = (): number | undefined =>
     world.scrape(leader).value('raft_snapshots_sent_total', { peer, result: 'abandoned' });
-  // The transfers that were abandoned so far, each for a newer snapshot.
+  // Count the snapshot transfers that were already abandoned because a newer snapshot replaced them.
   const before = abandoned();
   world.lose = () => false;
   const state = (): number | undefined =>

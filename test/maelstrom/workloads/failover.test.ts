@@ -119,7 +119,7 @@ test('a node without a leader returns a definite error for every kind of read an
   }
 });
 
-test('a node without a leader retries for about as long as its clients wait', async () => {
+test('a node without a leader retries a request until shortly before the client timeout', async () => {
   for (const [name, body, waitMs] of [
     ['lin-kv', { type: 'read', key: 1 }, 1000],
     ['g-set', { type: 'read' }, 5000],

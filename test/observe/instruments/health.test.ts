@@ -1,4 +1,4 @@
-/** Replies to health probes in states of a node that are hard to produce. */
+/** Tests the health checks with mocked node states that are hard to produce in a real cluster. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

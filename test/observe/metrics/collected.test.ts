@@ -5,7 +5,7 @@ import { samplesOf } from './samples.ts';
 
 const help = 'Something worth knowing.';
 
-test('a collected gauge is read at each scrape', () => {
+test('collectGauge calls its callback on each scrape', () => {
   const registry = new Registry();
   let term = 4;
   registry.collectGauge({ name: 'raft_term', help }, () => term);
@@ -14,7 +14,7 @@ test('a collected gauge is read at each scrape', () => {
   assert.deepEqual(samplesOf(registry, 'raft_term'), [': 5']);
 });
 
-test('a collected metric with an unknown value is omitted from the scrape', () => {
+test('a metric is omitted from the scrape if its callback returns no value', () => {
   const registry = new Registry();
   registry.collectGauge({ name: 'raft_contact', help }, () => undefined);
   registry.collectGauge({ name: 'raft_ratio', help }, () => 0 / 0);
@@ -43,7 +43,7 @@ test('a label value that is no longer collected disappears from the scrape', () 
   assert.deepEqual(samplesOf(registry, 'raft_match'), ['n1: 9']);
 });
 
-test('duplicate collected labels are merged: gauges keep the last value, counters add up', () => {
+test('duplicate labels from a collect callback merge: gauges keep the last value, counters add up', () => {
   const registry = new Registry();
   const twice = () => [
     { labels: ['a'] as const, value: 1 },
@@ -55,7 +55,7 @@ test('duplicate collected labels are merged: gauges keep the last value, counter
   assert.deepEqual(samplesOf(registry, 'kv_reads_total'), ['a: 3']);
 });
 
-test('a failing collect callback empties only its own family, and is counted and reported', () => {
+test('a throwing collect callback drops only its own metric, and the error is counted and reported', () => {
   const told: string[] = [];
   const registry = new Registry({
     onReadError: (family, error) => told.push(`${family}: ${String(error)}`),

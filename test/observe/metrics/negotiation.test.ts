@@ -12,7 +12,7 @@ const name = new Map([
   [openMetricsFormat, 'openmetrics'],
 ]);
 
-/** The format that a header gets. */
+/** Returns the name of the format that an Accept header selects. */
 function chosen(accept: string | undefined): string | undefined {
   return name.get(negotiate(accept, [textFormat, openMetricsFormat]));
 }
@@ -26,11 +26,11 @@ test('Accept: a client without a preference gets the Prometheus text format', ()
 
 test('Accept: the headers that Prometheus sends select OpenMetrics', () => {
   const headers = [
-    // 2.42
+    // Prometheus 2.42
     'application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
-    // 2.42 with native histograms, for which it prefers a format that is not offered here
+    // Prometheus 2.42 with native histograms, for which it prefers a format that is not offered here
     'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited,application/openmetrics-text;version=1.0.0;q=0.8,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
-    // 3
+    // Prometheus 3
     'application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,application/openmetrics-text;version=0.0.1;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,text/plain;version=0.0.4;q=0.3,*/*;q=0.2',
   ];
   for (const header of headers) assert.equal(chosen(header), 'openmetrics', header);

@@ -127,6 +127,6 @@ test("OpenMetrics bucket bounds use Go's floating-point format", () => {
   for (const [value, text] of spelled) assert.equal(canonicalNumber(value), text);
 });
 
-test('an empty list of families encodes to valid OpenMetrics', () => {
+test('an empty list of metric families encodes to valid OpenMetrics', () => {
   assert.equal(openMetricsFormat.encode([]), '# EOF\n');
 });

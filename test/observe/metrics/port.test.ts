@@ -24,7 +24,7 @@ async function freePort(t: TestContext): Promise<number> {
   return server.port;
 }
 
-test("the metrics server listens on the base port plus the node's position", async (t) => {
+test("the metrics server listens on the base port plus the node's index", async (t) => {
   const wanted = await freePort(t);
   const { port, logged } = await serve(t, { basePort: wanted - 3, position: 3 });
   assert.equal(port, wanted);
@@ -68,7 +68,7 @@ test('a host that cannot be bound disables the metrics server without throwing',
   assert.match(logged[0] ?? '', /cannot listen on 203\.0\.113\.1 at all .*EADDRNOTAVAIL/);
 });
 
-test("metrics base port 0 selects any free port, regardless of the node's position", async (t) => {
+test("metrics base port 0 selects any free port, regardless of the node's index", async (t) => {
   const { port, logged } = await serve(t, { basePort: 0, position: 7 });
   assert.ok(port > 7);
   assert.deepEqual(logged, []);

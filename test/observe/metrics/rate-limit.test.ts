@@ -5,7 +5,7 @@ import { text } from '../../../src/observe/metrics/routes.ts';
 
 const request = { query: new URLSearchParams(), origin: '' };
 
-test('a rate-limited route rejects a flood of requests for large replies until its budget refills', async () => {
+test('a rate-limited route rejects a flood of requests for large replies until its tokens refill', async () => {
   let nowMs = 0;
   const route = rateLimited(
     () => text(200, 'x'.repeat(4 * 1024 * 1024)),

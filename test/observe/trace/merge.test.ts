@@ -1,4 +1,4 @@
-/** Traces of one run are merged by time, with no message before it was sent. */
+/** Tests that the traces of one run are merged in time order, with every receive after its send. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

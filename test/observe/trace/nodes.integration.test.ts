@@ -138,7 +138,7 @@ deepTest('trace checking detects nodes that lose their persistent state', async 
   assert.match(checked.stdout, /forgetful\.jsonl:\d+: at .*: a node remembers its .*\(n\d\)/);
 });
 
-test('a run has the harness trace even if its nodes write no traces', async () => {
+test('the test harness writes its own trace even if the nodes write none', async () => {
   const flags = ['--node-count', '3', '--time-limit', '1', '--rate', '50', '--seed', '1'];
   const whole = join(store, 'bench-only.jsonl');
   const ended = await bench(nodeProgram('keeper'), [...flags, '--trace', whole], ['own']);
@@ -213,7 +213,7 @@ test('a node logs an unwritable trace file and keeps serving', async () => {
   );
   const missing = await runOnce(join(other, 'below', 'trace.jsonl'), {});
   assert.match(missing.stderr, /no trace: (ENOTDIR|EEXIST)/);
-  // Where a recursive mkdir of Node.js never returns.
+  // Use a path where Node.js's recursive mkdir would loop forever.
   const below = await runOnce('/proc/none/trace.jsonl', {});
   assert.match(below.stderr, /no trace: (ENOENT|EACCES)/);
 });

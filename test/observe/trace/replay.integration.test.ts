@@ -1,4 +1,4 @@
-/** Cores replayed from a trace reach the same states, and the rules are checked on them. */
+/** Tests that Raft cores replayed from a trace reach the recorded states, and that invariants are checked on them. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -52,7 +52,7 @@ test('tracing does not change a simulated run', async () => {
   assert.equal((await simulatedTrace(11)).result.traceHash, traceHash);
 });
 
-test('a state machine violation is recorded in the trace, and the replayed cores still pass', async () => {
+test('a state machine violation is traced, while the Raft replay still satisfies its invariants', async () => {
   const lines: string[] = [];
   let calls = 0;
   const { violation, plan } = await simulate({
@@ -78,7 +78,7 @@ test('a state machine violation is recorded in the trace, and the replayed cores
   assert.equal(checkLines(trace).breach, null, 'the cores have kept their rules');
 });
 
-test('a replayed core can be inspected at any event, and matches the traced state', async () => {
+test('a replayed Raft core can be inspected at any event, and matches the traced state', async () => {
   const { lines } = await simulatedTrace(3);
   const { events } = readTrace(fileOf(lines));
   let core: CoreReplay | null = null;

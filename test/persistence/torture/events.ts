@@ -1,4 +1,4 @@
-/** The messages of a process that writes to a store, line by line. */
+/** The events that the writer process prints, one per line, as it writes to a log store. */
 
 import type {
   ExpectedWrites,
@@ -41,7 +41,7 @@ export interface RunSummary {
   readonly reports: number;
 }
 
-/** Records the events that a process has printed in the expected writes. */
+/** Replays the writer process's output into `expected`, to determine what the store must contain. */
 export function recordEvents(expected: ExpectedWrites, lines: readonly string[]): RunSummary {
   const writes = new Map<number, Pending>();
   const saves = new Map<number, ReturnType<ExpectedWrites['submitSnapshot']>>();

@@ -2,7 +2,7 @@
  * Injects faults into the system calls of a real process: errors, partial work, false success and kills. After each,
  * the directory must contain all acknowledged data. After a failure, no further write may be acknowledged.
  *
- * `make torture` tries every call of a run; this test tries some.
+ * `make torture` injects a fault at every system call of a run. By default, only some calls are tested.
  */
 
 import assert from 'node:assert/strict';
@@ -20,7 +20,7 @@ const skip = library.kind === 'built' ? false : library.reason;
 
 const undisturbed = new Map<number, Promise<readonly string[]>>();
 
-/** The calls of a run without a fault. */
+/** Returns the system calls that the writer makes when no fault is injected. */
 async function callsOf(seed: number): Promise<readonly string[]> {
   const { calls, ended } = await runWithFault(path, 'none 0 kill', seed);
   assert.equal(ended.status, 0, ended.stderr);
@@ -76,7 +76,7 @@ function assertKept({ account, aftermath }: FaultRun, what: string): void {
 const reports = (outcome: FaultRun): string => `${outcome.ended.stderr} ${outcome.account.failure}`;
 
 for (const action of ['kill', 'torn', 'after']) {
-  // A torn write is the hardest of the three.
+  // A torn write is the hardest of these three faults to recover from.
   const register = deepUnless(action === 'torn');
   register(`acknowledged writes survive a kill at a system call (${action})`, { skip }, () =>
     eachCall('any', action, 31, (outcome, what) => {

@@ -14,7 +14,7 @@ import { type Ended, repositoryFile, run } from '../../support/process.ts';
 import { textFormat } from '../text-commands.ts';
 import { decodeEvent, type RunSummary, recordEvents } from './events.ts';
 
-/** A library that makes system calls fail, or why there is none. */
+/** The shared library that injects system call failures, or the reason why it could not be built. */
 export type Library =
   | { readonly kind: 'built'; readonly path: string }
   | { readonly kind: 'none'; readonly reason: string };

@@ -20,7 +20,7 @@ export class KeyValueClient {
     this.acknowledged.set(key, Math.max(value, this.acknowledged.get(key) ?? 0));
   }
 
-  /** What is wrong with this value of a key, after all writes have ended; or null. */
+  /** Checks a key's final value against the writes that were sent and acknowledged. Returns the problem, or null. */
   fault(key: number, found: number): string | null {
     const least = this.acknowledged.get(key) ?? 0;
     const most = this.sent.get(key) ?? 0;

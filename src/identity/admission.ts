@@ -24,10 +24,16 @@ import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } fro
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
 const minSilenceMs = 5000;
 
-/** The silence must also last this many election timeouts, because the leader seldom contacts an idle member. */
+/**
+ * A member must also have been silent for this many election timeouts before it is replaced, because the leader seldom
+ * contacts an idle member.
+ */
 const minSilenceElectionTimeouts = 3;
 
-/** Returns a claim for each connected member whose name is vacant. Any admitted node may record these claims. */
+/**
+ * Returns a claim (a tentative binding of a member name to a data directory) for each connected member whose name is
+ * not bound yet. Any admitted node may record these claims.
+ */
 export function claims(
   record: ClusterRecord,
   core: RaftView,
@@ -38,7 +44,8 @@ export function claims(
     const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
     const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
     if (!isVacant || !isMember || handshake?.loss !== null) return [];
-    // A dead member's connection may outlast its removal. A claim for its directory would block its successor's claim.
+    // The connection of a dead member may still look open after the member was removed. Do not bind the name to its old
+    // directory again, because that would block the node that replaces it.
     const reported = bindingOf(handshake.cluster, node);
     if (reported?.directory === handshake.directory && reported.generation < binding.generation)
       return [];
@@ -47,7 +54,7 @@ export function claims(
 }
 
 /**
- * Returns the claims that the leader can admit, because a quorum has persisted them.
+ * Returns the name-to-directory bindings that the leader can mark as admitted, because a quorum has persisted them.
  *
  * @param saved the record on the leader's disk
  */
@@ -59,7 +66,8 @@ export function admissions(
   const hasSaved = (claim: Binding, voter: string): boolean => {
     if (voter === core.id) return true;
     const handshake = handshakes.get(voter);
-    // 0.2.0 saves no claims, so a cluster with such a member is not protected yet.
+    // Version 0.2.0 cannot persist claims. Count such a voter as if it had, although this leaves the cluster
+    // unprotected until the voter is upgraded.
     if (handshake === null) return true;
     if (handshake === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
     return handshake.loss === null && isSameClaim(claim, bindingOf(handshake.cluster, claim.node));
@@ -70,13 +78,16 @@ export function admissions(
     .map((claim) => ({ ...claim, isAdmitted: true }));
 }
 
-/** Releases the names whose removal is committed. Safety no longer depends on those members' persistent state. */
+/**
+ * Returns vacant bindings for the members whose removal is committed, so that their names can be reused. Safety no
+ * longer depends on those members' persistent state.
+ */
 export function vacancies(record: ClusterRecord, core: RaftView): Binding[] {
   const memberships = [committedMembership(core), membershipOf(core)];
   return (
     record.bindings
       .filter(({ node, directory }) => directory !== null && !memberships.some(hasMember(node)))
-      // A deposed leader does not know the members that were added after it.
+      // Skip bindings beyond this node's commit index: a deposed leader would mistake newer members for removed ones.
       .filter(({ node, since }) => node !== core.id && since.index <= core.commitIndex)
       .map(({ node, generation }) => ({
         ...unbound(node),

@@ -20,7 +20,10 @@ export interface Pledge {
 /** The nodes that may bootstrap a cluster. */
 export interface InitialMembers {
   readonly nodes: readonly string[];
-  /** Whether a running cluster is getting its ID. That needs all members, because 0.2.0 is rejected afterwards. */
+  /**
+   * Whether the cluster is already running, and gets its ID after an upgrade. All members must then take part, because
+   * a cluster with an ID rejects members that still run 0.2.0.
+   */
   readonly isUpgrade: boolean;
 }
 
@@ -40,7 +43,7 @@ export function bootstrapPeers(
 const requiredMembers = ({ nodes, isUpgrade }: InitialMembers): number =>
   isUpgrade ? nodes.length : majority(nodes.length);
 
-/** Returns the node's next pledge, or null if the node should make its own proposal. */
+/** Returns the node's vote (pledge) for a proposed cluster ID, or null if the node should propose an ID itself. */
 export function nextPledge(
   node: string,
   pledge: Pledge | null,

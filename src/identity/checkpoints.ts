@@ -20,7 +20,7 @@ interface ConnectionState {
   lastSent: SentHandshake | null;
 }
 
-/** The guard's mutable view of a checkpoint. */
+/** The identity check of one peer connection, with the mutable state that the identity guard keeps for it. */
 export type GuardCheckpoint = ConnectionState & {
   -readonly [K in keyof Checkpoint]: Checkpoint[K];
 };
@@ -34,7 +34,10 @@ interface Handlers {
   onClosed?(): void;
 }
 
-/** Ranks processes with the same name. Having lost no data matters most, then being at the configured address. */
+/**
+ * Returns a priority for choosing between two processes that use the same node name. A process that has lost no data
+ * wins. Among equals, the process at the configured address wins.
+ */
 const rankOf = ({ connection, peerHandshake }: ConnectionState): number =>
   (peerHandshake?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
 
@@ -47,7 +50,7 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
     return this.#all.values();
   }
 
-  /** Creates the checkpoint of a new connection. Raft messages are initially blocked. */
+  /** Starts the identity check of a new connection. Raft messages are initially blocked. */
   add(peer: string, connection: GatedConnection, handlers: Handlers): GuardCheckpoint {
     const checkpoint: GuardCheckpoint = {
       peer,
@@ -67,7 +70,7 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
     return checkpoint;
   }
 
-  /** Returns whether the peer had answered. */
+  /** Stops tracking a connection. Returns whether the peer had responded to the handshake on it. */
   delete(checkpoint: GuardCheckpoint): boolean {
     checkpoint.isOpen = false;
     if (checkpoint.connection.isOutgoing) this.#hasDialEnded.set(checkpoint.peer, true);
@@ -100,8 +103,8 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
   }
 
   /**
-   * Keeps the connections of only one process per name: the earlier process, unless the new one ranks higher. Returns
-   * the reason for rejecting this checkpoint, or null.
+   * Ensures that only one process is connected under each node name. The process that connected first wins, unless the
+   * new process has a higher `rankOf`. Returns the reason for rejecting the new connection, or null.
    */
   resolveDuplicates(checkpoint: GuardCheckpoint): string | null {
     const { peer, peerHandshake } = checkpoint;

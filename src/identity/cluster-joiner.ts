@@ -35,7 +35,7 @@ export interface PeerView {
   readonly core: RaftView | null;
   /** Whether each peer has answered, or could not be reached. */
   readonly hasTriedAll: boolean;
-  /** Whether to bootstrap without waiting longer for the initial members that have not pledged. */
+  /** Whether to bootstrap without waiting longer for initial members that have not voted for a cluster ID. */
   readonly hasWaited: boolean;
 }
 
@@ -79,7 +79,10 @@ export class ClusterJoiner {
     }
   }
 
-  /** Returns the next state, which may add a pledge or the record of a cluster that has admitted this node. */
+  /**
+   * Returns the node's next identity state, which may add a vote for a proposed cluster ID, or the record of a cluster
+   * that has admitted this node.
+   */
   next(state: GuardState, view: PeerView): GuardState {
     const { node, directory, createId } = this.#options;
     if (!this.hasFoundCluster && [...view.dialed.values()].some(runsWithoutIdentity)) {
@@ -100,7 +103,7 @@ export class ClusterJoiner {
     }
     const others = bootstrapPeers(initialMembers, view.dialed);
     const pledge = nextPledge(node, state.pledge, initialMembers, others);
-    // Each new proposal has a new id, because pledges to a withdrawn one no longer hold.
+    // Each new proposal gets a fresh ID, so that votes for a withdrawn proposal do not count for it.
     this.proposal = pledge === null ? (this.proposal ?? createId()) : null;
     const { proposal } = this;
     const cluster =

@@ -40,7 +40,7 @@ export interface GuardOptions {
   readonly clock: Clock;
   /** Returns a new random id at each call. */
   readonly createId: () => string;
-  /** Whether a log that begins with a backup belongs to a new cluster, even if the old one still runs. */
+  /** Whether a node that was restored from a backup starts a new cluster, even if the original cluster still runs. */
   readonly isRestoreNew: boolean;
   /** The role in which the node rejoins after data loss. If null, it waits for an operator. */
   readonly rejoinsAs: RejoinRole | null;
@@ -57,16 +57,19 @@ export interface GuardOptions {
   readonly checkFiles?: () => Promise<void>;
 }
 
-/** How often changed high-water marks are sent and persisted, in milliseconds. */
+/** How often changed high-water marks (the members' durable log positions) are sent and persisted, in milliseconds. */
 const tickMs = 250;
 
-/** The startup delay of a sole voter. If it was wiped, this gives its former peers time to connect. */
+/**
+ * The startup delay of a sole voter, in ticks. If its directory was wiped, the delay gives its former peers time to
+ * connect and reveal the data loss.
+ */
 const listeningTicks = 2;
 
 /** The leader's poll interval while it notifies a member of its removal, in milliseconds. */
 const removalPollMs = 20;
 
-/** The parts of a loaded guard. */
+/** The components that the guard creates once it has read the data directory. */
 interface Loaded {
   readonly tracker: IdentityTracker;
   readonly saver: StateSaver;
@@ -88,7 +91,7 @@ export class Guard implements Gate {
   #reported = '';
   #stopTicks: Cancel = () => {};
   #cancelReconcile: Cancel = () => {};
-  /** Must be given to the replica. */
+  /** Receives the replica's events. The caller must register this observer with the replica. */
   readonly observer: Observer;
 
   constructor(options: GuardOptions) {
@@ -110,7 +113,7 @@ export class Guard implements Gate {
   }
 
   /**
-   * Reads the directory. Call it when the store is loaded, and before the network is opened.
+   * Reads the directory ID and cluster.json. Call this after the log store is loaded, and before the network is opened.
    *
    * @throws StoreRefusal when cluster.json is corrupt
    */
@@ -164,12 +167,14 @@ export class Guard implements Gate {
     return this.#loaded;
   }
 
-  /** False while no network uses this guard. */
+  /** Whether the network has started this guard, and the guard has not been closed yet. */
   get isRunning(): boolean {
     return this.#isRunning;
   }
 
-  /** Whether this node is the leader and a quorum by itself, so that blocking its connections would not stop it. */
+  /**
+   * Whether this node is the leader and a quorum by itself. Such a node can commit even with all connections blocked.
+   */
   get leadsAlone(): boolean {
     return this.#core?.role.kind === 'leader' && isSoleVoter(this.#core);
   }
@@ -178,12 +183,12 @@ export class Guard implements Gate {
     return this.#parts.tracker.standing(this.#core);
   }
 
-  /** Null until this node is admitted to a cluster with an identity. */
+  /** The cluster record. Null until this node is admitted to a cluster that has a cluster ID. */
   get cluster(): ClusterRecord | null {
     return this.#loaded?.tracker.state.cluster ?? null;
   }
 
-  /** Whether this node is rejoining with a new directory, and has not regained its role yet. */
+  /** Whether this node is rejoining with a new directory, and has not regained its role as voter or learner yet. */
   get isRejoining(): boolean {
     return this.#loaded?.tracker.state.isRejoining ?? false;
   }
@@ -256,7 +261,7 @@ export class Guard implements Gate {
     return sinceMs === null ? null : this.#options.clock.now() - sinceMs;
   }
 
-  /** Whether the replica must suspend the ticks of this non-leader, so that it cannot campaign. */
+  /** Whether the replica must suspend its Raft ticks, to prevent this node from campaigning. False on a leader. */
   readonly isHeld = (core: RaftView): boolean => {
     if (!this.#isRunning || core.role.kind === 'leader') return false;
     const { tracker, saver } = this.#parts;
@@ -315,7 +320,10 @@ export class Guard implements Gate {
       this.#cancelReconcile = this.#options.clock.after(ms, () => this.#reconcile());
   }
 
-  /** Updates the state from the latest handshakes. High-water marks are saved and sent only on a tick. */
+  /**
+   * Updates the identity state from the peers' latest handshakes. Changes that affect only the members' log positions
+   * are saved and sent only when `isTick` is true.
+   */
   #reconcile(isTick = false): void {
     if (!this.#isRunning) return;
     const { tracker, saver } = this.#parts;
@@ -371,7 +379,7 @@ export class Guard implements Gate {
     const change = this.#parts.tracker.rejoiningStep(asNodeId(peer), handshake, this.#core);
     if (change === null) return;
     this.#isChanging = true;
-    // If it is refused, the next tick tries again.
+    // If the membership change is rejected, the next tick retries it.
     void this.#replica.changeMembership(change.voters, change.learners).then(() => {
       this.#isChanging = false;
     });

@@ -4,7 +4,7 @@ import { check, count, type Fields, flag, object } from '../raft/parsing/fields.
 import type { TermRecord } from './history.ts';
 import type { Binding, ClusterRecord, Position } from './record.ts';
 
-/** The role that a node asks for when it replaces its previous incarnation. */
+/** The role in which a node asks to rejoin its cluster after it has lost its data. */
 export type RejoinRole = 'voter' | 'learner';
 
 /**
@@ -22,7 +22,10 @@ export interface Health {
   readonly damage: string | null;
   /** Whether the node's disk fails to read a file. False before 0.5.0. */
   readonly isUnreadable: boolean;
-  /** The voters, for a corrupt peer that cannot read its log. Empty if there is no such peer, and before 0.5.0. */
+  /**
+   * The current voters, sent for the benefit of a corrupt peer that cannot read the membership from its own log. Empty
+   * if no peer is corrupt, or if the sender is older than 0.5.0.
+   */
   readonly voters: readonly string[];
   /** Whether the node is requesting approval to quarantine its files. */
   readonly isPetitioning: boolean;
@@ -35,7 +38,10 @@ export interface Health {
 export interface Handshake extends Health {
   /** The run ID, which is chosen at random for each process. */
   readonly run: string;
-  /** Increases with each change, except of high-water marks. Handshakes use two connections and can be reordered. */
+  /**
+   * A sequence number that increases whenever a field other than the high-water marks changes. The receiver needs it
+   * because handshakes travel over two connections and can be reordered.
+   */
   readonly version: number;
   /** The id of the node's directory. */
   readonly directory: string;
@@ -47,9 +53,12 @@ export interface Handshake extends Health {
   readonly pledge: string | null;
   /** Describes the data loss that excludes the node from Raft, if it has detected any. */
   readonly loss: string | null;
-  /** A node that may rejoin stays connected after data loss, although its Raft messages are blocked. */
+  /**
+   * Whether the node is configured to rejoin after data loss. Such a node stays connected to its peers, although its
+   * Raft messages are blocked.
+   */
   readonly mayRejoin: boolean;
-  /** Not null while the node asks to replace its previous incarnation. */
+  /** The role in which the node is asking to rejoin after data loss; null if it is not asking to rejoin. */
   readonly rejoinsAs: RejoinRole | null;
 }
 

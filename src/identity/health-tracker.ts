@@ -21,7 +21,7 @@ export class HealthTracker {
   readonly damageOfPeers: Map<string, string> = new Map();
   damage: string | null = null;
   isUnreadable = false;
-  /** Set while this node has a repair request pending. */
+  /** The callback for the approval of this node's repair request; null if no request is pending. */
   onConsent: ((consent: RepairApproval) => void) | null = null;
 
   constructor(options: HealthTrackerOptions) {
@@ -68,7 +68,8 @@ export class HealthTracker {
   /** The health report for this node's handshake. */
   health(handshakes: PeerHandshakes, tracker: IdentityTracker, core: RaftView | null): Health {
     const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
-    // The requester is never counted, because a corrupt node reports no completed checks.
+    // The node that requests repair never counts towards the quorum, because a corrupt node reports no completed file
+    // checks.
     const hasChecked = (voter: string, run: string): boolean => {
       const handshake = handshakes.get(voter);
       return handshake?.checked?.includes(run) === true && tracker.trusts(voter, handshake);
@@ -87,7 +88,10 @@ export class HealthTracker {
   }
 }
 
-/** The run IDs of members that request repair. Non-members are ignored, so a removed node cannot return this way. */
+/**
+ * Returns the run IDs of the members that request repair. Requests from non-members are ignored, so that a removed node
+ * cannot use a repair to rejoin.
+ */
 const repairRequestsIn = (handshakes: PeerHandshakes, core: RaftView): string[] =>
   [...handshakes].flatMap(([node, handshake]) =>
     handshake?.isPetitioning && hasMember(node)(membershipOf(core)) ? [handshake.run] : [],

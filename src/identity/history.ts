@@ -10,7 +10,7 @@ export interface TermRecord {
   readonly term: number;
   /** The run ID of the term's leader, and the index of its first entry; null if unknown. */
   readonly leader: { readonly run: string; readonly firstIndex: number } | null;
-  /** The log was committed up to here, in this term or earlier. */
+  /** The highest index that is known to have been committed in this term or earlier. */
   readonly commitIndex: number;
 }
 
@@ -36,7 +36,7 @@ function forkOf(earlier: TermRecord, { term, leader }: TermRecord): string | nul
     const isSecond = earlier.leader !== null && earlier.leader.run !== leader.run;
     return isSecond ? `term ${term} has had two leaders` : null;
   }
-  // Leader completeness.
+  // Leader completeness: a leader's first entry must follow all entries that were committed in earlier terms.
   if (leader.firstIndex > earlier.commitIndex) return null;
   return `the leader of term ${term} lacked the committed entry ${leader.firstIndex}`;
 }
@@ -60,8 +60,9 @@ export function withCommit(terms: Terms, term: number, commitIndex: number): Ter
 }
 
 /**
- * Records a term in which this process is leader. Its log is authoritative even if it lacks committed entries, as after
- * a repair of a single-member cluster's log, so earlier commit indices are capped.
+ * Records that this process is the leader of `term`. The commit indices of earlier terms are lowered to fit the
+ * leader's log, which is authoritative even if it lacks committed entries. That can happen after the log of a
+ * single-member cluster was repaired.
  */
 export function withLeadership(terms: Terms, term: number, run: string, firstIndex: number): Terms {
   if (terms.some(({ leader }) => leader?.run === run && leader.firstIndex === firstIndex)) {

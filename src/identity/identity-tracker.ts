@@ -89,7 +89,9 @@ export class IdentityTracker {
   #takeover: Position | null = null;
   /** The in-memory state, which may be newer than cluster.json. */
   state: GuardState;
-  /** Whether the leader is waiting to release a name until its node has been notified of its removal. */
+  /**
+   * Whether the leader is still notifying a removed member of its removal. The member's name is released afterwards.
+   */
   awaitsDeparture = false;
 
   constructor(options: IdentityTrackerOptions) {
@@ -167,7 +169,9 @@ export class IdentityTracker {
     return this.#takeover !== null && isBefore(lastPosition(core), this.#takeover);
   }
 
-  /** False for a message that may be meant for the former holder of this node's name. */
+  /**
+   * Whether to deliver a Raft message. False if it may be addressed to a removed member whose name this node reuses.
+   */
   admits(message: PeerMessage<unknown, unknown>, core: RaftView): boolean {
     if (this.#takeover === null || !('term' in message)) return true;
     if (electionMessageKinds.has(message.kind) && this.isCatchingUp(core)) return false;
@@ -194,8 +198,8 @@ export class IdentityTracker {
   }
 
   /**
-   * Clears this node's own high-water mark unless it proves data loss, so that the sole member of a cluster can start
-   * after its log was repaired.
+   * Clears the recorded high-water mark of this node's own log, unless the log is behind the mark, which proves data
+   * loss. If the mark were kept, the sole member of a cluster could not start after a repair has truncated its log.
    */
   #forgetOwnMark(core: RaftView | null): void {
     const { cluster } = this.state;
@@ -223,7 +227,8 @@ export class IdentityTracker {
         : [];
     this.#setCluster(withBindings(cluster, [...claims(cluster, core, handshakes), ...decided]));
     if (!isRejoining || core.commitIndex < (this.#takeover?.index ?? 0)) return;
-    // A joint configuration still needs a majority of the voters without this node.
+    // Rejoining ends only after the joint configuration, in which the old voters still need a majority without this
+    // node.
     const committed = committedMembership(core);
     if (
       role === null ||
@@ -256,8 +261,8 @@ export class IdentityTracker {
   }
 
   /**
-   * Builds this node's handshake. Peers rely on the pledge and the bindings, so only persisted ones are included.
-   * High-water marks and terms come from memory.
+   * Builds this node's handshake. Peers rely on the node's bootstrap vote and name bindings, so these are taken from
+   * the persisted state. High-water marks and terms are taken from memory.
    */
   handshake(core: RaftView | null, saved: GuardState): Omit<Handshake, 'version' | keyof Health> {
     const standing = this.standing(core);

@@ -31,7 +31,10 @@ export function commitPosition(core: RaftView): Position {
   return { term: termAt(logOf(core), core.commitIndex) ?? 0, index: core.commitIndex };
 }
 
-/** The node's current term and last index. If this is before its high-water mark, it has lost data. */
+/**
+ * Returns the node's current term and last log index. If this position is before the high-water mark that the cluster
+ * has recorded for the node, the node has lost data.
+ */
 export function localPosition(core: RaftView): Position {
   return { term: core.currentTerm, index: lastIndex(logOf(core)) };
 }

@@ -31,7 +31,7 @@ export const latest = (a: Position, b: Position): Position => (isBefore(a, b) ? 
  */
 export interface Binding {
   readonly node: string;
-  /** How often the name was released. */
+  /** The number of times that the name was released for reuse after its member was removed. */
   readonly generation: number;
   /** The id of the directory; null while the name is vacant. */
   readonly directory: string | null;
@@ -39,7 +39,10 @@ export interface Binding {
   readonly isAdmitted: boolean;
   /** The last committed entry when the name was claimed or released. */
   readonly since: Position;
-  /** The high-water mark: the directory has reached this term, with a durable log up to this index in that term. */
+  /**
+   * The high-water mark: the latest term that the member is known to have persisted, and the last log index that it is
+   * known to have persisted in that term.
+   */
   readonly mark: Position;
 }
 
@@ -53,7 +56,7 @@ export interface ClusterRecord {
   readonly terms: readonly TermRecord[];
 }
 
-/** The maximum number of vacant names to remember. */
+/** The maximum number of removed members' names that the cluster record retains. */
 const maxVacancies = 32;
 
 export const bindingOf = (record: ClusterRecord | null, node: string): Binding | undefined =>
@@ -64,14 +67,17 @@ export function unbound(node: string): Binding {
   return { node, generation: 0, directory: null, isAdmitted: false, since: origin, mark: origin };
 }
 
-/** Whether two bindings are the same claim, admitted or not. */
+/** Whether two bindings have the same directory and generation, regardless of `isAdmitted`. */
 export const isSameClaim = (a: Binding, b: Binding | undefined): b is Binding =>
   a.generation === b?.generation && a.directory === b.directory;
 
 const progressOf = ({ generation, directory, isAdmitted }: Binding): number =>
   3 * generation + (isAdmitted ? 2 : directory === null ? 0 : 1);
 
-/** Merges two bindings of a name. A member keeps the first of two competing claims, so only one gets a majority. */
+/**
+ * Merges two bindings of the same member name. If two directories claim the name, each member keeps the claim that it
+ * saw first, so at most one claim can reach a majority.
+ */
 export function mergeBinding(own: Binding, other: Binding): Binding {
   const further = progressOf(other) > progressOf(own) ? other : own;
   if (!isSameClaim(own, other)) return further;
@@ -92,7 +98,7 @@ export function withBindings(record: ClusterRecord, updates: readonly Binding[])
   return { ...record, bindings: all.filter((binding) => !oldest.includes(binding)) };
 }
 
-/** @param other a record of the same cluster */
+/** Merges two records of the same cluster. */
 export function mergeRecords(own: ClusterRecord, other: ClusterRecord): ClusterRecord {
   return { ...withBindings(own, other.bindings), terms: mergeTerms(own.terms, other.terms) };
 }

@@ -60,7 +60,10 @@ export function clusterMismatch(
   );
 }
 
-/** Rejects a non-empty directory whose name is bound to a different directory: it cannot be a wiped member. */
+/**
+ * Returns a rejection message if a node has data, but the cluster has bound its name to a different directory. Such a
+ * node cannot be a wiped member, whose directory would be empty.
+ */
 function directoryMismatch(
   { node, directory, contents }: NodeIdentity,
   cluster: ClusterRecord | null,

@@ -17,7 +17,10 @@ import type { ClusterRecord } from './record.ts';
 export interface RepairApproval {
   /** A description of the corruption. */
   readonly damage: string;
-  /** The node's new directory starts with this record, so it can neither bootstrap a cluster nor join another. */
+  /**
+   * The cluster record for the node's new directory. It prevents the empty node from bootstrapping a new cluster or
+   * joining a different one.
+   */
   readonly cluster: ClusterRecord;
 }
 

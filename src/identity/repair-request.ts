@@ -29,7 +29,11 @@ export interface SurvivingIdentity {
   readonly cluster: ClusterRecord | null;
 }
 
-/** @throws ReadFailure */
+/**
+ * Reads the directory ID and the cluster record from a corrupt directory, as far as they are intact.
+ *
+ * @throws ReadFailure
+ */
 export async function readSurvivingIdentity(disk: Disk): Promise<SurvivingIdentity> {
   const lost = (error: unknown) => (readFailureOf(error) === null ? null : Promise.reject(error));
   const readIdentity = async () => (await examineIdentity(disk, await disk.list())).identity;
@@ -49,7 +53,7 @@ export interface RepairRequestOptions {
   readonly isPetitioning: boolean;
   readonly network: Network;
   readonly clock: Clock;
-  /** A random id of this run. */
+  /** The random run ID that identifies this repair request. */
   readonly run: string;
   /** Called periodically with the reason why the request has not been approved yet. */
   readonly onWaiting: (obstacle: string) => void;
@@ -90,7 +94,7 @@ export class RepairRequest implements Gate {
       version: 1,
       directory: identity?.store ?? bindingOf(cluster, node)?.directory ?? run,
       contents: 'empty',
-      // The high-water marks in this record let the others detect that they have lost data too.
+      // Peers compare their logs with the high-water marks in this record, to detect whether they have lost data too.
       cluster,
       proposal: null,
       pledge: null,
@@ -163,7 +167,10 @@ export class RepairRequest implements Gate {
       this.#end({ damage, cluster });
   }
 
-  /** Returns a peer's record if the surviving IDs prove that it describes this node's cluster; otherwise null. */
+  /**
+   * Returns the cluster record that a peer has reported, if the IDs still readable on this node's disk prove that both
+   * are in the same cluster; otherwise null.
+   */
   #ownCluster(reported: ClusterRecord | null): ClusterRecord | null {
     const { cluster, directory } = this.#handshake;
     if (reported === null) return null;
@@ -183,7 +190,7 @@ export class RepairRequest implements Gate {
       ([, it]) => it?.cluster && !this.#ownCluster(it.cluster),
     );
     const busy = [...handshakes.values()].filter((handshake) => isChecking(handshake, run));
-    // Peers do not verify their files for a requester whose name is vacant.
+    // Peers do not verify their files for a requester that is no longer a member.
     const isChecked = busy.some((it) => bindingOf(it?.cluster ?? null, node)?.directory !== null);
     if (foreignPeers.length > 0)
       onWaiting('its files do not prove that it belongs to the same cluster as its peers');

@@ -12,7 +12,7 @@ import type { ClusterRecord } from './record.ts';
 export interface GuardState {
   readonly cluster: ClusterRecord | null;
   readonly pledge: Pledge | null;
-  /** The node has asked to replace its previous incarnation, and has not regained its role yet. */
+  /** Whether the node has asked to rejoin after data loss, and has not regained its role as voter or learner yet. */
   readonly isRejoining: boolean;
 }
 
@@ -39,7 +39,8 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   const { format: stated = 0, state, checksum } = file;
   const hasValidChecksum = state !== undefined && checksum === checksumOf(state);
   if (hasValidChecksum && stated === format) return state;
-  // A later format must include its number in the checksum. Otherwise it looks like a corrupted digit.
+  // Future formats must include the format version in the checksum. Otherwise this check mistakes their version number
+  // for a corrupted digit.
   if (hasValidChecksum) return { ...damage, what: 'its format version is corrupt' };
   if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
   const what = `it has format ${stated}, but this version only supports formats up to ${format}`;
@@ -76,7 +77,7 @@ export class StateSaver {
     this.#onDone = onDone;
   }
 
-  /** Does nothing while another state is being saved, or if nothing has changed. */
+  /** Starts to write the state to cluster.json, unless a write is already in flight or nothing has changed. */
   save(state: GuardState): void {
     if (this.#saving !== null) return;
     if (!this.#isStale && JSON.stringify(state) === JSON.stringify(this.saved)) return;
@@ -97,7 +98,7 @@ export class StateSaver {
     const expected = encodeState(saved);
     const bytes = expected.length;
     const repaired = await differenceOf(this.#disk, stateFile, expected);
-    // A save replaces the file anyway.
+    // No repair is needed if the file is intact, or if a concurrent save replaces it anyway.
     if (repaired === null || this.#isStale || this.saved !== saved) return { bytes };
     this.#isStale = true;
     this.save(saved);

@@ -1,4 +1,4 @@
-/** Starts a node: connects a machine, a store and a network with a replica. */
+/** Starts a node by wiring its state machine, log store and network to a Raft replica. */
 
 import { randomInt } from 'node:crypto';
 import { randomIncarnation } from '../raft/incarnation.ts';
@@ -169,7 +169,8 @@ function commandEvents<Command, Result>(
     // A self-healing node replays the log. Do not report those commands twice.
     if (indexOf() <= lastIndex) return;
     lastIndex = indexOf();
-    // Both are decoded again, because the machine may keep the command and a part of its result.
+    // Give the observer freshly decoded copies, because the state machine may hold references to the original command
+    // and result.
     observer.onCommand?.(
       formats.command.decode(bytesOf(command)),
       decodeResult(result, formats),

@@ -1,4 +1,4 @@
-/** Takes backups of a running node. Commands continue meanwhile. */
+/** Takes backups of a running node, without blocking its commands. */
 
 import { resolve } from 'node:path';
 import type { Outcome } from '../replica/index.ts';

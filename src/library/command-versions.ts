@@ -1,10 +1,10 @@
 /**
- * Assigns a machine version to each command, so that versions never decrease along the log.
+ * Assigns a state machine version to each command, so that versions never decrease along the log.
  *
- * The leader decides. It derives the version from its whole log, including the entries that it has
- * not applied yet, so the result does not depend on how far any node has replayed. A leader of
- * 0.5.0 appends commands unchanged. So the proposing node also assigns a version, as a lower bound,
- * and holds its commands after a start until it has caught up.
+ * The leader chooses the final version. It derives the version from its whole log, including the entries that it has
+ * not applied yet, so the result does not depend on how far any node has replayed the log. A leader that runs 0.5.0
+ * assigns no versions, so the proposing node also assigns one, as a lower bound. To know that bound, a restarted node
+ * delays its commands until it has caught up.
  */
 
 import { type Entry, hasQuorum, type Membership, membersOf, type RaftView } from '../raft/index.ts';
@@ -19,20 +19,26 @@ export interface CommandVersionsOptions {
   readonly machine: { readonly registry: MachineRegistry };
   /** Returns null until the log is loaded. */
   readonly core: () => RaftView | null;
-  /** See `Maintenance`. */
+  /**
+   * Whether this node has registered its state machine version in the log, and whether the other members have had time
+   * to do so: see `Maintenance`.
+   */
   readonly registration: { readonly isRegistered: boolean; readonly isGracePeriodOver: boolean };
 }
 
 export class CommandVersions {
   readonly #options: CommandVersionsOptions;
-  /** The registry at an index of the leader's log. It stays valid for the term, because a leader only appends. */
+  /**
+   * A cache of the machine registry as of `index` in the leader's log. It stays valid for the whole term, because a
+   * leader never truncates its log.
+   */
   #scanned: { readonly term: number; index: number; registry: MachineRegistry } | null = null;
 
   constructor(options: CommandVersionsOptions) {
     this.#options = options;
   }
 
-  /** The lowest version that a new command can get. */
+  /** The lowest state machine version that can be assigned to a new command. */
   get current(): number {
     return this.#proposedVersion() ?? this.#options.machine.registry.usedVersion;
   }
@@ -48,7 +54,8 @@ export class CommandVersions {
     const core = this.#options.core();
     if (core?.role.kind !== 'leader') return command;
     const registry = this.#registryAtEndOfLog(core);
-    // A leader with an outdated machine stops as soon as it applies the newer commands.
+    // Append nothing if the log has commands that are too new for this leader's state machine. The leader will stop as
+    // soon as it tries to apply them.
     if (registry === null || registry.usedVersion > this.#options.version) return null;
     const version = this.#nextVersion(registry);
     return version === null ? null : withVersionAtLeast(version, command);
@@ -56,7 +63,8 @@ export class CommandVersions {
 
   #proposedVersion(): number | null {
     const { version, machine, registration } = this.#options;
-    // In a new cluster, the registration also records the initial state, which must precede all commands.
+    // In a new cluster, commands must wait until this node has registered its version, because that log entry also
+    // records the initial state, which must precede all commands.
     if (machine.registry.usedVersion === version && !machine.registry.isNew) return version;
     return registration.isRegistered ? this.#nextVersion(machine.registry) : null;
   }
@@ -70,7 +78,10 @@ export class CommandVersions {
     return common === null ? null : Math.min(version, common);
   }
 
-  /** Null while the machine restores a snapshot, whose registry is not known yet. */
+  /**
+   * Returns the machine registry as of the last log entry. Returns null while a snapshot is being restored, because the
+   * snapshot's registry is not known yet.
+   */
   #registryAtEndOfLog({ log, currentTerm, appliedIndex }: RaftView): MachineRegistry | null {
     if (appliedIndex < log.baseIndex) return null;
     if (this.#scanned?.term !== currentTerm || this.#scanned.index < log.baseIndex) {
@@ -89,7 +100,8 @@ export class CommandVersions {
 }
 
 /**
- * The lowest version of all members, but at least the version in use. Null if it is not known yet.
+ * Returns the lowest state machine version among the members, but not less than the version that commands already use.
+ * Returns null while too few members have reported their versions.
  *
  * @param mayIgnoreAbsent whether a quorum may decide without the members that have never reported
  */
@@ -103,7 +115,8 @@ function commonVersion(
   const lowest = Math.min(...reported);
   if (lowest <= usedVersion) return usedVersion;
   if (reported.length === members.length) return lowest;
-  // In a cluster that runs without versions, a member reports only when it is upgraded.
+  // In an existing unversioned cluster, a member reports a version only once it is upgraded. A missing report therefore
+  // means version 0.
   if (usedVersion === 0 && !isNew) return 0;
   return mayIgnoreAbsent && hasQuorum(membership, (voter) => versions.has(voter)) ? lowest : null;
 }

@@ -34,7 +34,7 @@ export interface ControlClientOptions {
   readonly tell: (to: string, message: ControlMessage) => void;
   /** Executes a request on this node. */
   readonly carryOut: (request: ControlRequest) => Promise<Failure | null>;
-  /** Creates a failure that names this node. */
+  /** Creates a `Failure` whose message is prefixed with this node's ID. */
   readonly failed: typeof failed;
 }
 

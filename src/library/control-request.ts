@@ -27,7 +27,10 @@ export type ControlMessage =
       readonly kind: 'ask';
       /** The term in which the recipient is expected to be leader. In any other term it rejects the request. */
       readonly term: number;
-      /** The number of the oldest unanswered attempt. The leader can discard the outcomes of earlier ones. */
+      /**
+       * The sequence number of the sender's oldest unanswered request. The leader can discard the stored outcomes of
+       * earlier requests.
+       */
       readonly oldest: number;
       readonly request: ControlRequest;
     } & Attempt)

@@ -11,13 +11,13 @@ export interface ControlServerOptions {
   readonly status: () => RaftStatus;
   readonly tell: (to: string, message: ControlMessage) => void;
   readonly carryOut: (request: ControlRequest) => Promise<Failure | null>;
-  /** Creates a failure that names this node. */
+  /** Creates a `Failure` whose message is prefixed with this node's ID. */
   readonly failed: typeof failed;
 }
 
 type RequestMessage = Extract<ControlMessage, { kind: 'ask' }>;
 
-/** Deduplication state for one incarnation of a requesting node. There are few, so they are never evicted. */
+/** Deduplication state for one incarnation of a requesting node. These records are few, and are never evicted. */
 interface Requester {
   oldest: number;
   /** The outcome of each attempt, by sequence number. */
@@ -61,7 +61,7 @@ export class ControlServer {
     return requester;
   }
 
-  /** Returns the reason to reject a new attempt that is addressed to this term, or null to execute it. */
+  /** Returns the reason to reject a new request that is addressed to the leader of `term`, or null to execute it. */
   #refusalIn(term: number): Failure | null {
     const { status, failed } = this.#options;
     const { role, currentTerm } = status();

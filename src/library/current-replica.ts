@@ -25,9 +25,9 @@ export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
   readonly blank: RaftStatus;
-  /** Notified of operations that end here instead of in a replica. */
+  /** Notified of operations that this class fails itself, and that no replica therefore reports. */
   readonly observer: Pick<Observer, 'onAnswered'>;
-  /** Whether the machine's state is known to be wrong. Operations are then refused. */
+  /** Whether the state machine is known to have diverged from the majority. Operations are then rejected. */
   readonly isWrong: () => boolean;
 }
 
@@ -56,7 +56,10 @@ export class CurrentReplica<Query> {
     this.#wake();
   }
 
-  /** Stops the replica, in order to replace it. Operations that definitely had no effect wait for the next one. */
+  /**
+   * Stops the replica in order to replace it. Pending operations that definitely had no effect are resubmitted to the
+   * next replica.
+   */
   retire(): void {
     const replica = this.#replica;
     if (replica === null) return;
@@ -97,10 +100,10 @@ export class CurrentReplica<Query> {
           undefined,
           limitMs - usedMs,
         );
-        // A query may have waited for the entries that prove the state wrong.
+        // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
         if (operation.kind === 'query' && outcome.kind === 'done' && isWrong()) return unavailable;
         if (replica === this.#replica || !isStoppedOutcome(outcome)) return outcome;
-        // The node has not stopped, but the answer will never come.
+        // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
         if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });
       } else if (this.#lastStatus.haltReason !== null)
         return end({ kind: 'refused', reason: 'stopped' });

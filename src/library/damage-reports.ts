@@ -11,10 +11,13 @@ const quietMs = 2000;
 
 /** Emits one event per recovery step, suppressing repeats. */
 export class DamageReports {
-  /** The last step; null while the node is intact. */
+  /** The latest corruption or recovery event; null while the node's files are intact. */
   current: DamageEvent | null = null;
   readonly #onEvent: (event: DamageEvent) => void;
-  /** The message of the last `found`. A node finds the same corruption again whenever it tries to start. */
+  /**
+   * The message of the last `found` event. Used to suppress repeats, because a node detects the same corruption at
+   * every attempt to start.
+   */
   #found: string | null = null;
   readonly #directory: string;
 
@@ -23,7 +26,7 @@ export class DamageReports {
     this.#onEvent = onEvent;
   }
 
-  /** Reports corruption. Returns a message that names the file and the remedy. */
+  /** Reports corruption. Returns a message that names the corrupt file and says how to recover. */
   damaged({ damage, prospect, petition }: DamageStatus): string {
     const { where } = damage;
     const found = `${damageText(damage)}. ${remedyOf(prospect, this.#directory)}`;

@@ -1,4 +1,4 @@
-/** Compares the states of the nodes' machines, and describes a difference. */
+/** Compares the nodes' state machines, and describes any divergence between them. */
 
 import type { StateHash } from './internal-commands.ts';
 import { type Comparison, majorityState } from './machine-registry.ts';
@@ -17,8 +17,8 @@ export interface Divergence {
    */
   readonly nodes: readonly string[];
   /**
-   * Whether `nodes` are known to be wrong, because a majority has other values. If false, the states
-   * may differ only in their order or encoding.
+   * Whether `nodes` have definitely diverged, because their decoded values differ from the majority's. If false, the
+   * snapshots may differ only in ordering or encoding.
    */
   readonly isConclusive?: boolean;
   /** The hash of the majority's state, or null when there is no majority. */
@@ -30,8 +30,8 @@ export interface Divergence {
 }
 
 /**
- * Returns null when no difference is known yet. States of different machine versions are not
- * compared, because their snapshots may have different formats.
+ * Describes the divergence that a state comparison has found, or returns null if it has found none so far. States of
+ * different machine versions are not compared, because their snapshots may have different formats.
  *
  * @param own this node's state, if it is known
  * @param isOver no more states will be reported

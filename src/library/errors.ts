@@ -1,4 +1,4 @@
-/** The errors of operations. */
+/** The errors with which commands, queries and administrative requests fail. */
 
 import type { RaftStatus, Refusal } from '../raft/index.ts';
 import { check, flag, object } from '../raft/parsing/fields.ts';

@@ -21,7 +21,10 @@ const maxVisits = 5_000_000;
 /** Matches base64 and hexadecimal strings, which may be one of several encodings of a value. */
 const encodedBytes = /[\w+/-]{24}/;
 
-/** Null for bytes and strings that are not JSON, and for circular values. */
+/**
+ * Returns the fingerprint of a snapshot. Returns null if the snapshot is circular, or is a string or byte array that
+ * does not contain JSON.
+ */
 export function fingerprintOfSnapshot(snapshot: unknown): Fingerprint | null {
   if (typeof snapshot !== 'string' && !isUint8Array(snapshot)) return fingerprintOf(snapshot);
   try {
@@ -31,7 +34,10 @@ export function fingerprintOfSnapshot(snapshot: unknown): Fingerprint | null {
   }
 }
 
-/** Ignores null, undefined, bytes and instances of classes. Returns null for a circular value. */
+/**
+ * Returns the fingerprint of a value, ignoring null, undefined, byte arrays and class instances. Returns null for a
+ * circular value.
+ */
 export function fingerprintOf(root: unknown): Fingerprint | null {
   const names = new Set<number>();
   let values = 0;
@@ -56,7 +62,7 @@ export function fingerprintOf(root: unknown): Fingerprint | null {
   return [[...names].reduce((sum, name) => (sum + mix(name)) | 0, 0), values];
 }
 
-/** Also true for the plain objects of another realm. */
+/** Whether a value is a plain object, including one from another realm, such as a `vm` context. */
 export function isPlainObject(value: unknown): value is { readonly [key: string]: unknown } {
   if (typeof value !== 'object' || value === null) return false;
   const prototype: object | null = Object.getPrototypeOf(value);
@@ -80,7 +86,7 @@ function hashOfScalar(value: unknown): number | null {
   }
 }
 
-/** Ignores the order of the characters, because a string may be a joined list. */
+/** Hashes a string regardless of character order, because the string may be a list that was joined in any order. */
 function hashOfCharacters(text: string): number {
   let hash = 1;
   for (let at = 0; at < text.length; at++) hash = (hash + mix(text.charCodeAt(at))) | 0;

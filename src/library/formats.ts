@@ -1,4 +1,4 @@
-/** The formats of a machine's values. The default is JSON. */
+/** The serialization formats of a state machine's commands, results and snapshots. The default is JSON. */
 
 import { messageOf } from '../common/message-of.ts';
 import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
@@ -7,9 +7,9 @@ import { jsonFormat } from '../machine/json-format.ts';
 /** Converts values to bytes and back. `jsonFormat(parse)` and `bytesFormat` create formats. */
 export type Format<T> = SnapshotFormat<T>;
 
-/** The formats of a machine's values. They must be the same on all nodes. */
+/** The serialization formats of commands, results and snapshots. They must be the same on all nodes. */
 export interface Formats<Command, Result, Snapshot> {
-  /** `decode` may refuse invalid commands, which then never get into the log. */
+  /** The format of commands. Its `decode` may throw to reject an invalid command before it is appended to the log. */
   readonly command: Format<Command>;
   readonly result: Format<Result>;
   readonly snapshot: Format<Snapshot>;
@@ -30,7 +30,7 @@ function anyJson<T>(): Format<T> {
   return jsonFormat((value) => value as T);
 }
 
-/** Also accepts undefined, because `apply` may return nothing. */
+/** Extends a format to encode undefined as zero bytes, because `apply` may return nothing. */
 function orUndefined<T>(format: Format<T>): Format<T> {
   return {
     encode: (value) => (value === undefined ? new Uint8Array(0) : format.encode(value)),
@@ -63,7 +63,7 @@ function withErrorContext<T>(
   return {
     encode: explain('written', (value: T) => format.encode(value)),
     decode: explain('read', (data: Uint8Array) => format.decode(data)),
-    // Parts are encoded lazily, while the machine applies further commands. Only some formats support that.
+    // Some formats can encode a snapshot lazily in parts, while the state machine applies further commands.
     ...(format.encodeParts === undefined
       ? {}
       : { encodeParts: (value: T) => format.encodeParts?.(value) ?? [format.encode(value)] }),

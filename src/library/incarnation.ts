@@ -1,6 +1,6 @@
 /**
- * A replica and the parts that share its lifetime: its sessions, log store, guard, connection and background tasks. A
- * node has one incarnation, and one more each time that it heals.
+ * An incarnation is a replica and the components that share its lifetime: sessions, log store, identity guard,
+ * connection and background tasks. A node starts a new incarnation each time that it recovers from file corruption.
  */
 
 import { Shutdown } from '../common/shutdown.ts';
@@ -57,7 +57,7 @@ export interface SharedNodeParts<Query> {
 }
 
 export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
-  /** Determines the replica's session ID, so it must differ between incarnations. */
+  /** The random seed. It determines the replica's session ID, so it must differ between incarnations. */
   readonly seed: number;
   /** The path of the backup to restore if the log is empty, or null. */
   readonly backup: string | null;
@@ -65,7 +65,7 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   /** Called when the replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onApproval: (consent: RepairApproval) => void;
-  /** Called after `watch` has examined the files. */
+  /** Called each time that the file monitor has polled the health of the node's files. */
   readonly onFilesChecked: () => void;
 }
 
@@ -139,13 +139,17 @@ export class Incarnation<Query> {
       mayRejoin: Boolean(node.rejoinAs),
       onApproval: options.onApproval,
       onRepaired: (damage) => options.reports.repaired(damage),
-      // The next scrub tries again.
+      // Ignore a failed scrub, because the next periodic scrub checks the files again.
       onFailure: () => {},
     });
     directory.ofMachine?.watch((damage) => this.watch?.noteDamage(damage));
   }
 
-  /** @throws see `startNode`. Call `close` after a failure too */
+  /**
+   * Loads the log and starts the replica. The caller must call `close` even if this fails.
+   *
+   * @throws the same errors as `startNode`
+   */
   async start(): Promise<TextReplica<Query>> {
     const { host, node, directory, instruments, clock, seed } = this.#options;
     const {

@@ -43,13 +43,17 @@ export class InitialState {
     const { machine, firstSnapshot, node } = options;
     const maxMessageBytes = node.network?.maxMessageBytes ?? Number.POSITIVE_INFINITY;
     const fits = firstSnapshot.length <= Math.min(maxRecordedBytes, maxMessageBytes / 4);
-    // A node in memory never replays its log, and `MachineFiles.open` resets declared files.
+    // Two kinds of node need no recorded initial state: a node with in-memory storage never replays its log, and a
+    // state machine with `files` is reset by `MachineFiles.open`.
     const isNeeded = node.storage !== 'memory' && machine.files === undefined;
     this.record = isNeeded && fits ? Buffer.from(firstSnapshot).toString('base64') : null;
     this.#options = options;
   }
 
-  /** Returns the record that a majority of the initial members agree on. Any single node's machine may be stale. */
+  /**
+   * Returns the initial state that a majority of the initial members have recorded. A majority is required because any
+   * single node's state machine may hold data from an earlier run.
+   */
   majorityOf(records: readonly InitialRecord[]): InitialRecord | undefined {
     const { length } = this.#options.node.nodes;
     return records.find(
@@ -67,7 +71,7 @@ export class InitialState {
     const recorded = (): unknown => format.decode(Buffer.from(state, 'base64'));
     if (machine.files !== undefined || !this.#isStale(recorded, version)) return;
     machine.restore(recorded());
-    // A newer version may migrate the record.
+    // Verify the restore only if the versions match, because a newer state machine may migrate the recorded state.
     if (
       version === (node.machineVersion ?? 0) &&
       hasLeftovers(recorded(), this.#stateOf(machine))
@@ -95,19 +99,23 @@ export class InitialState {
         version === recordedVersion && (version > 0 || hasSameLayout(recorded(), current));
       return isSameProgram || this.#outlivesInstances(recorded(), current);
     } catch {
-      // The program has changed so much that it cannot read the record.
+      // The application has changed so much that it cannot read the recorded initial state, so do not restore it.
       return false;
     }
   }
 
-  /** Whether restoring one instance changes the state with which the next one begins. */
+  /**
+   * Detects state that is stored outside the state machine object, such as in a file: restores one instance, and checks
+   * whether that changes the initial state of the next instance.
+   */
   #outlivesInstances(recorded: unknown, current: unknown): boolean {
     const create = this.#options.node.machine;
     let next: Machine;
     try {
       create().restore(recorded);
     } finally {
-      // Also after a failure, because a correct machine clears its file when it is created.
+      // Create the next instance even if the restore failed, because a correct state machine clears its file when it is
+      // created.
       next = create();
     }
     return !isDeepStrictEqual(this.#stateOf(next), current);
@@ -135,8 +143,8 @@ function hasSameLayout(initial: unknown, current: unknown): boolean {
 }
 
 /**
- * Whether a collection has kept items through a restore. A different scalar proves nothing, because it may be local to
- * the node, as a timestamp is.
+ * Whether an array or object still has old items after a restore. Scalars are not compared, because they may
+ * legitimately be local to the node, like a timestamp.
  */
 function hasLeftovers(restored: unknown, actual: unknown): boolean {
   if (Array.isArray(restored) && Array.isArray(actual)) return actual.length > restored.length;

@@ -1,4 +1,4 @@
-/** Metrics of a node: those of every replica in docs/maelstrom/metrics.md, and those of its log. */
+/** Registers a node's metrics: the Raft metrics listed in docs/maelstrom/metrics.md, and the WAL metrics. */
 
 import { registerRaftMetrics } from '../observe/instruments/raft.ts';
 import type { Scraped } from '../observe/instruments/raft-source.ts';

@@ -20,10 +20,10 @@ export type InternalCommand =
     }
   /** The voters must compare their states as of this entry. */
   | { readonly kind: 'compare'; readonly voters: readonly string[] }
-  /** The state of a node at the comparison of this index. */
+  /** Reports a node's state hash for the comparison that started at log index `index`. */
   | ({ readonly kind: 'state'; readonly node: string; readonly index: number } & StateHash);
 
-/** The state of a node at a comparison. */
+/** The hashes of a node's state machine, which are compared with those of other nodes to detect divergence. */
 export interface StateHash {
   /** The version of the node's machine; 0 for none. Only states of one version are comparable. */
   readonly version: number;
@@ -32,7 +32,10 @@ export interface StateHash {
   /** The fingerprints of the snapshot and of the latest results. Null if unknown, as for nodes of 0.5.0. */
   readonly state: Fingerprint | null;
   readonly results: Fingerprint | null;
-  /** Whether a restore may have changed how the state is represented, since all voters last had the same bytes. */
+  /**
+   * Whether the node has restored a snapshot since all voters last had identical snapshot bytes. A restore may change
+   * the representation of the state without changing its meaning.
+   */
   readonly isRestored: boolean;
 }
 

@@ -54,7 +54,7 @@ export class LeaderControls {
       case 'done':
         return null;
       case 'stopped':
-        // The replica also stops when the node heals, and the node then keeps running.
+        // The replica is also stopped to repair corrupt files. The node keeps running then, so report lost leadership.
         if (!this.#options.isStopped())
           return failed('leadershipLost', true, leadershipLostMessage);
         return failed('stopped', true, unknownOutcomeMessages.stopped);
@@ -110,9 +110,8 @@ export class LeaderControls {
   }
 
   /**
-   * Waits until the last entry of a change is committed. The change itself is committed by old and
-   * new voters together. The entry after it, which releases the old voters, may not be committed
-   * yet.
+   * Waits until the final configuration entry of a membership change is committed. The joint configuration is already
+   * committed at this point, but the old voters are needed until the final entry is committed too.
    */
   async #untilCommitted(index: number): Promise<Failure | null> {
     const { clock, isStopped } = this.#options;

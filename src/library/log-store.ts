@@ -21,7 +21,11 @@ import { hasCompleteRegistry } from './registry-snapshot.ts';
 /** A store, with a function to close it if it needs one. */
 export type ClosableLogStore = LogStore<LoggedCommand> & { close?(): Promise<void> };
 
-/** @param disk the disk of `storage.directory` */
+/**
+ * Creates the log store that the `storage` option selects.
+ *
+ * @param disk the disk of `storage.directory`
+ */
 export function createLogStore(
   { createId }: Host,
   options: CommonOptions,
@@ -95,7 +99,10 @@ async function readSnapshotPrefix(
   }
 }
 
-/** Adds the option's name to an error of the file system, which names only a file and a call. */
+/**
+ * Prefixes a file system error with `storage.directory`, because the original message names only a file and a system
+ * call.
+ */
 function withDirectory(error: unknown, storage: Storage): unknown {
   const isFileSystemError = isError(error) && 'syscall' in error;
   if (!isFileSystemError || storage === 'memory' || !('directory' in storage)) return error;

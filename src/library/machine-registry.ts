@@ -11,7 +11,7 @@ import {
 } from './internal-commands.ts';
 import { type Text, versionOf } from './text.ts';
 
-/** The voters' states at one index of the log. */
+/** A comparison of the voters' state hashes, all taken at the same log index. */
 export interface Comparison {
   readonly index: number;
   readonly voters: readonly string[];
@@ -22,9 +22,9 @@ export interface Comparison {
 export interface MachineRegistry {
   /** The latest version that each node has reported. */
   readonly versions: ReadonlyMap<string, number>;
-  /** The highest version that any command was written for, or that of the restored backup. */
+  /** The highest state machine version of any command so far, or the version of the restored backup. */
   readonly usedVersion: number;
-  /** True until the first command of a client in this cluster. */
+  /** True until the cluster has applied its first client command. */
   readonly isNew: boolean;
   readonly comparison: Comparison | null;
 }
@@ -49,7 +49,7 @@ export function withCommand(
   return isUnchanged ? registry : { ...registry, usedVersion, isNew: false };
 }
 
-/** @param index the log index of the internal command */
+/** Returns the registry after applying the internal command at log index `index`. */
 export function withInternalCommand(
   registry: MachineRegistry,
   internal: InternalCommand,
@@ -81,8 +81,8 @@ export function withInternalCommand(
 }
 
 /**
- * Returns a report whose version and `field` are shared by a majority of the voters, or null if there is none yet.
- * Prefers a report whose `isRestored` is false.
+ * Returns a state hash whose version and `field` are shared by a majority of the voters, or null if there is no such
+ * majority yet. Prefers a state hash whose `isRestored` is false.
  */
 export function majorityState(
   { voters, states }: Comparison,

@@ -79,13 +79,16 @@ export class Maintenance<Query> {
     this.#stopPolling();
   }
 
-  /** Whether this node has caught up since its start, and the log has its version and the initial state. */
+  /**
+   * Whether this node has caught up since it started, and the log records both the node's state machine version and the
+   * cluster's initial state.
+   */
   get isRegistered(): boolean {
     if (this.#options.machine.awaitsInitialState && !this.isGracePeriodOver) return false;
     return this.#replica?.hasCaughtUp === true && !this.#mustReportVersion();
   }
 
-  /** Whether the members that started with this one have had time to report their versions. */
+  /** Whether the other members, if started at the same time, have had time to report their state machine versions. */
   get isGracePeriodOver(): boolean {
     return this.#graceEndMs !== null && this.#options.clock.now() >= this.#graceEndMs;
   }
@@ -95,14 +98,15 @@ export class Maintenance<Query> {
     const { versions, isNew } = machine.registry;
     if (machine.missingInitialState !== null) return true;
     if (versions.has(id)) return versions.get(id) !== version;
-    // In a new cluster, the others cannot tell a node without a version from an absent one.
+    // In a new cluster with versioned members, an unversioned node must report version 0. Otherwise its peers could not
+    // distinguish it from a node that is down.
     return version > 0 || (isNew && [...versions.values()].some((other) => other > 0));
   }
 
   #poll(replica: AnyReplica<Query>): void {
     this.#graceEndMs ??= this.#options.clock.now() + graceTimeouts * replica.patienceMs();
     const { leader, membership, appliedIndex } = replica.status();
-    // The leader's machine computes the results for the clients of all nodes.
+    // A diverged leader must step down, because its state machine computes the command results for all clients.
     if (leader === this.#options.id && this.#options.check.wrongState !== null) {
       void replica.transferLeadership(this.#successor(replica.status()));
     }
@@ -116,7 +120,7 @@ export class Maintenance<Query> {
     });
   }
 
-  /** The most up-to-date voter that is not known to be wrong. */
+  /** Returns the leadership transfer target: the most up-to-date voter that is not known to have diverged. */
   #successor({ peers, membership }: RaftStatus): NodeId | null {
     const { comparison } = this.#options.machine.registry;
     const candidates = peers.filter(({ peer }) => {

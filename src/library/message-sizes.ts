@@ -8,7 +8,7 @@ type Limit = { readonly maxMessageBytes: number } | undefined;
 /** Encoding an entry or snapshot chunk into a message increases its size by at most this factor. */
 const maxEncodingFactor = 2;
 
-/** @throws TypeError when a command of that length could be too long for a message */
+/** @throws TypeError if a command of `maxCommandBytes` might not fit into a network message */
 export function checkCommandBytes(network: Limit, maxCommandBytes: number): void {
   const isCount = Number.isSafeInteger(maxCommandBytes) && maxCommandBytes > 0;
   if (isCount && maxEncodingFactor * maxCommandBytes <= (network?.maxMessageBytes ?? Infinity))
@@ -20,11 +20,10 @@ export function checkCommandBytes(network: Limit, maxCommandBytes: number): void
 }
 
 /**
- * The settings of a node: the given ones, and the defaults, reduced if the network needs smaller
- * messages.
+ * Merges the given Raft settings with the defaults. Default message sizes are reduced to fit the network's limit.
  *
- * @throws TypeError when a given setting is not valid, or allows messages that the network cannot
- * carry, because a node that needs one would wait for ever
+ * @throws TypeError if a given setting is invalid, or allows messages that are too large for the network. A follower
+ * that needed such a message would never catch up
  */
 export function settingsWithin(network: Limit, given: Partial<Settings> = {}): Settings {
   const present = Object.entries(given).filter(([, value]) => (value ?? null) !== null);

@@ -1,4 +1,4 @@
-/** Creates the machine of a node, and tests it before its first command. */
+/** Creates a node's state machine, and validates it before it applies any command. */
 
 import { isAsyncFunction } from 'node:util/types';
 import { describeValue, memberNames, nearest } from '../common/options.ts';
@@ -7,7 +7,7 @@ import type { StateMachine } from '../machine/machine.ts';
 import { fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Formats } from './formats.ts';
 
-/** The machines in use. They have state, so no other node may use them. */
+/** The state machine instances that have been given to a node. They hold state, so no other node may use them. */
 const usedMachines = new WeakSet<object>();
 
 /**
@@ -88,7 +88,11 @@ function checkMethods(machine: object): void {
   }
 }
 
-/** @throws TypeError when a snapshot in parts differs from `whole` */
+/**
+ * Checks that `snapshotParts` and `restoreParts` are consistent with `whole`, the output of `snapshot`.
+ *
+ * @throws TypeError if they are not
+ */
 function checkParts(
   machine: Required<
     Pick<StateMachine<never, never, never, Uint8Array>, 'snapshotParts' | 'restoreParts'>

@@ -13,9 +13,9 @@ import type { Folders } from '../startup/folders.ts';
 
 export class NodeDirectory {
   readonly disk: Disk;
-  /** Null if the machine has no files that the node can check. */
+  /** The state machine's own files; null if it has none that the node can check for corruption. */
   readonly ofMachine: HealableFiles | null;
-  /** False if the machine has files that the node can neither check nor open again. */
+  /** Whether self-healing is possible. False if the state machine has files that the node cannot verify and reopen. */
   readonly isHealable: boolean;
   readonly damagedFiles: DamagedFiles;
   /** The paths are absolute, because the process may change its working directory. */

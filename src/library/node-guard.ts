@@ -22,7 +22,8 @@ export function createGuard(
     checkFiles,
     clock,
     createId,
-    // The option `backup` may be left set, so a wiped member of a running cluster may restore the backup again.
+    // A restored backup does not imply a new cluster. The application may leave the option `backup` set, in which case
+    // a wiped member of a running cluster restores the backup again.
     isRestoreNew: false,
     rejoinsAs: rejoinAs ?? null,
     onChange(standing) {

@@ -21,9 +21,9 @@ export type Storage =
    * Give the new node another name, and add it by a membership change.
    */
   | 'memory'
-  /** In its own directory, which is created if necessary. */
+  /** In a directory that only this node uses. The directory is created if necessary. */
   | { readonly directory: string; readonly segmentBytes?: number }
-  /** In your own store. `raftwright/storage` has a conformance suite for it. */
+  /** In a custom `LogStore` implementation. `raftwright/storage` has a conformance suite for such stores. */
   | { readonly store: LogStore<LoggedCommand> };
 
 /** The options of `startNode`. */
@@ -91,9 +91,8 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    */
   readonly relaying?: boolean;
   /**
-   * Whether this node, while it leads, makes the nodes compare their machines' states from time to
-   * time, and whether it stops serving if its own state is wrong. See docs/library/checks.md.
-   * Default: true.
+   * Enables divergence detection. As leader, this node periodically makes all nodes compare their state machines. It
+   * also stops serving requests if its own state has diverged. See docs/library/checks.md. Default: true.
    */
   readonly compareStates?: boolean;
   /** Settings of the core, such as `snapshotEntries`. */

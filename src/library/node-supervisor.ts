@@ -1,4 +1,7 @@
-/** Keeps one node object usable across incarnations: see startup/life-cycle.ts. */
+/**
+ * Runs a node's replica, and replaces it after file corruption, while the application keeps using the same `RaftNode`
+ * object: see startup/life-cycle.ts.
+ */
 
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
@@ -21,7 +24,7 @@ export interface NodeSupervisorOptions<Query> extends SharedNodeParts<Query> {
   readonly seed: number;
   /** Returns the machine to its initial state. */
   readonly resetMachine: () => void;
-  /** Ends the work that uses the replica. */
+  /** Called at shutdown, to stop the administrative requests and backups that use the replica. */
   readonly onEnding: () => Promise<void> | undefined;
 }
 
@@ -35,7 +38,7 @@ export class NodeSupervisor<Query> {
   incarnation: Incarnation<Query> | null = null;
   readonly #options: NodeSupervisorOptions<Query>;
   readonly #cycle: LifeCycle;
-  /** The step after this incarnation, if the node keeps running. */
+  /** The life cycle step to run after the current replica has stopped; null if the node stops with it. */
   #next: Step | null = null;
   #incarnations = 0;
   #running: Promise<void> | undefined;
@@ -97,7 +100,7 @@ export class NodeSupervisor<Query> {
     });
   }
 
-  /** @param reason default: a normal stop */
+  /** Begins to shut the node down. `reason` describes the failure, and is omitted for a normal stop. */
   stop(reason?: string): void {
     if (this.ending.hasBegun) return;
     const { onEnding, instruments } = this.#options;
@@ -107,7 +110,7 @@ export class NodeSupervisor<Query> {
     this.#cycle.stop();
   }
 
-  /** Why the node is excluded from its cluster, and the remedy; null if it is participating or has stopped. */
+  /** Why the node is excluded from its cluster, and how to fix that; null if it is participating or has stopped. */
   get exclusion(): string | null {
     if (this.ending.hasBegun) return null;
     const damage = this.recovery.hasState ? undefined : this.#options.reports.current?.message;
@@ -116,7 +119,7 @@ export class NodeSupervisor<Query> {
     );
   }
 
-  /** See `StateCheck`. */
+  /** The error message if this node's state machine has diverged; otherwise null. See `StateCheck`. */
   get wrongState(): string | null {
     return this.incarnation?.check.wrongState ?? null;
   }
@@ -134,7 +137,10 @@ export class NodeSupervisor<Query> {
     };
   }
 
-  /** Also requires this node's version to be in the log, so an upgrade is in effect once the last node is ready. */
+  /**
+   * Whether this node has caught up, and its state machine version is in the log. The second condition ensures that a
+   * rolling upgrade is in effect once the last node is ready.
+   */
   get hasCaughtUp(): boolean {
     return this.incarnation?.maintenance.isRegistered ?? false;
   }
@@ -198,19 +204,22 @@ export class NodeSupervisor<Query> {
       this.#onStarted();
       await incarnation.stopped;
     } catch (error) {
-      // The life cycle decides from the error whether another start follows.
+      // `LifeCycle` examines the rethrown error to decide whether to start the replica again.
       this.#retire({ kind: 'start' });
       throw error;
     } finally {
       const failure = await incarnation.close();
-      // Corrupt files may fail to close.
+      // Report a failure to close only at shutdown. During recovery, corrupt files may well fail to close.
       if (this.#next !== null) await directory?.ofMachine?.close();
       else if (failure !== null) this.ending.note(failure);
     }
     return this.#next ?? { kind: 'stop' };
   }
 
-  /** The observers of a replica. They are notified of each operation once, and of a halt only if the node stops. */
+  /**
+   * Combines the metrics observer and the application's observer for a replica. Each operation is reported only once,
+   * and a halted replica is reported only if the whole node stops.
+   */
   #observer(): Observer {
     const { node, instruments } = this.#options;
     const {
@@ -240,7 +249,8 @@ export class NodeSupervisor<Query> {
     if (!directory || !watch || !this.replica.replica) return this.#halt(reason);
     const { damaged } = watch;
     const next = watch.stepAfter(cause);
-    // A machine may use further files, which the node cannot open again.
+    // Retry a failed read only for a file in the node's own directories. The node cannot reopen other files that the
+    // state machine may use.
     const keepsRunning =
       next.kind === 'reread'
         ? directory.isHealable && directory.has(next.failure.path)
@@ -277,7 +287,7 @@ export class NodeSupervisor<Query> {
   }
 }
 
-/** Replaces an error's message. Its class and fields stay, because programs use them. */
+/** Replaces an error's message in place, preserving its class and fields, which applications may inspect. */
 function withMessage(error: Error, message: string): Error {
   const stack = error.stack?.replace(error.message, () => message);
   return Object.assign(error, { message, stack });

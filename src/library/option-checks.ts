@@ -74,16 +74,20 @@ const observer: OptionKinds<NodeObserver> = {
   onHalted: 'function',
 };
 
-/** Limited because each command begins with the version. */
+/** The maximum `machineVersion`. It is limited because each logged command is prefixed with the version. */
 const maxVersion = 999_999_999;
 
-/** Limited because each connection begins with the cluster's name. */
+/** The maximum length of the cluster name, which is sent at the start of each connection. */
 const maxClusterLength = 8000;
 
-/** Limited because each message and each session contains names. */
+/** The maximum length of a node name. It is limited because each message and each session contains node names. */
 const maxNameLength = 200;
 
-/** @throws TypeError naming the wrong option, and what to do */
+/**
+ * Validates the options of `startNode`.
+ *
+ * @throws TypeError that names the invalid option, and says how to fix it
+ */
 export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void {
   checkNamesOfOptions(options);
   const { id, nodes, isJoining = false, network, timeoutMs = defaultTimeoutMs, storage } = options;
@@ -197,7 +201,7 @@ export function checkNames(what: string, names: readonly string[]): void {
   }
 }
 
-/** @throws TypeError */
+/** @throws TypeError unless the timeout is a positive, finite number */
 export function checkTimeout(timeoutMs: number): void {
   if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < Infinity) return;
   throw new TypeError(`timeoutMs must be a number of milliseconds above 0: ${timeoutMs}`);

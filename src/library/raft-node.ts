@@ -26,7 +26,7 @@ import { type TimeLimits, timeLimits } from './time-limits.ts';
 
 /** The options of one operation. */
 export interface OperationOptions {
-  /** The time limit in milliseconds. Default: the node's. */
+  /** The timeout in milliseconds. Default: the node's `timeoutMs` option. */
   readonly timeoutMs?: number;
 }
 
@@ -41,7 +41,9 @@ export interface NodeStatus extends RaftStatus {
   readonly damage: DamageEvent | null;
 }
 
-/** The subset of `NodeSupervisor` that `RaftNode` uses. It keeps the rest out of the published declarations. */
+/**
+ * The subset of `NodeSupervisor` that `RaftNode` uses. It keeps the supervisor out of the published type declarations.
+ */
 interface Life<Query> {
   readonly replica: CurrentReplica<Query>;
   readonly ending: Shutdown;
@@ -53,7 +55,7 @@ interface Life<Query> {
   stop(): void;
 }
 
-/** The parts of a node. */
+/** The internal components to which a `RaftNode` delegates. */
 export interface NodeParts<Command, Query, Result> {
   readonly life: Life<Query>;
   /** Queries this node's copy of the machine. */
@@ -108,8 +110,8 @@ export class RaftNode<Command, Query, Result> {
    * any node. It waits for a leader if necessary.
    *
    * @throws OperationError which says whether the command may have happened
-   * @throws TypeError when the command cannot be encoded, and then nothing was done; or when the
-   * machine's result cannot be encoded, and then the message says that the command took effect
+   * @throws TypeError if the command cannot be encoded, in which case it had no effect; or if its result cannot be
+   * encoded, in which case the message says that the command took effect
    */
   async command(command: Command, options: OperationOptions = {}): Promise<Result> {
     return this.#resultOf(await this.#submit({ kind: 'command', command }, options));
@@ -130,9 +132,8 @@ export class RaftNode<Command, Query, Result> {
    * Queries this node's local copy of the machine. The result may be stale if the node is partitioned from the others.
    * After a normal stop, the copy no longer changes.
    *
-   * @throws OperationError when the node has stopped after a failure, because its state is then
-   * unknown; while its state is known to be wrong; and while it heals,
-   * because its copy is then empty or incomplete
+   * @throws OperationError if the local state is unreliable: the node has stopped after a failure, has diverged from
+   * the majority, or is still recovering from file corruption
    * @throws whatever the machine throws
    */
   queryStale(...[query]: Asking<Query>): Result {
@@ -187,7 +188,7 @@ export class RaftNode<Command, Query, Result> {
     return timeLimits(timeoutMs, this.#parts.life.replica);
   }
 
-  /** @throws TypeError which says, for a command, that it has already taken effect */
+  /** @throws TypeError if the result is not decodable. For a command, the message says that it has taken effect */
   #decodeResult(text: Text, kind: Operation<Command, Query>['kind']): Result {
     const fault = faultOf(text);
     if (fault !== null) throw new TypeError(`the command has taken effect, but ${fault}`);

@@ -1,4 +1,4 @@
-/** Tracks a node from the stop of a corrupt replica until the next replica has caught up. */
+/** Tracks a node's recovery, from the time that its corrupt replica stops until the new replica has caught up. */
 
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
@@ -14,11 +14,17 @@ interface IncarnationParts {
 }
 
 export class Recovery {
-  /** False while the machine may be empty, or older than a state that the node has already served. */
+  /**
+   * Whether the state machine is usable for reads. False while it may be empty, or older than a state that the node has
+   * already served.
+   */
   hasState = true;
-  /** The command version to use while `hasState` is false, because an empty registry would give 0. */
+  /**
+   * The command version from before the recovery. It is used while `hasState` is false, because the new replica's empty
+   * machine registry would report version 0.
+   */
   commandVersion = 0;
-  /** False until the node has its state, and has checked its files. */
+  /** Whether recovery is complete: the node has caught up, and has verified its files. */
   #isOver = true;
   readonly #clock: Clock;
   readonly #reports: DamageReports;
@@ -30,7 +36,7 @@ export class Recovery {
     this.#reports = reports;
   }
 
-  /** Call this before the machine loses its state. */
+  /** Marks the start of a recovery. Call this before the state machine is reset. */
   begin(commandVersion: number): void {
     this.#stopPolling();
     this.hasState = false;
@@ -38,7 +44,7 @@ export class Recovery {
     this.commandVersion = commandVersion;
   }
 
-  /** Call this when a new replica has started. */
+  /** Polls a newly started replica, and ends the recovery once the replica has caught up and its files are verified. */
   follow(
     { guard, watch }: IncarnationParts,
     replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,

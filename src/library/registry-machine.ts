@@ -68,7 +68,10 @@ export class RegistryMachine<Query>
     return this.#registry;
   }
 
-  /** Starts a new cluster from a backup of this machine version. No command gets a lower one. */
+  /**
+   * Initializes the registry of a new cluster from the state machine version of its backup. No later command is
+   * assigned a lower version.
+   */
   beginAtVersion(usedVersion: number): void {
     this.#registry = { ...emptyRegistry, usedVersion };
   }
@@ -79,7 +82,7 @@ export class RegistryMachine<Query>
     return this.#isUntouched && !this.#initialRecords.has(id) ? initialState.record : null;
   }
 
-  /** Whether this node records an initial state, and no majority has agreed on one yet. */
+  /** Whether this node is still waiting for a majority to record the same initial state in the log. */
   get awaitsInitialState(): boolean {
     return this.#isUntouched && this.#options.initialState.record !== null;
   }
@@ -123,19 +126,27 @@ export class RegistryMachine<Query>
     return this.#position.index;
   }
 
-  /** Call this before the effects are executed. They are the only source of the commands' log indices. */
+  /**
+   * Records the log indices of the commands that are about to be applied, because `apply` does not receive them. Call
+   * this before the effects are executed.
+   */
   expect(effects: readonly Effect<unknown>[]): void {
     this.#position.expect(effects);
   }
 
-  /** @throws Error after which the node must stop */
+  /**
+   * Applies a logged command, and updates the machine registry.
+   *
+   * @throws Error on a fatal problem, after which the node must stop
+   */
   apply(command: LoggedCommand): LoggedResult {
     const index = this.#position.advance();
     this.#checkVersion(versionIn(command), 'commands');
     const { id, machine, check } = this.#options;
     const internal = internalCommandIn(command);
     if (this.#isUntouched && command.kind === 'command' && internal === null) {
-      // No majority has agreed before the first command.
+      // The first client command has arrived before a majority agreed on the initial state. Fall back to the state that
+      // this node recorded, or else to the first one in the log.
       this.#initialize(this.#initialRecords.get(id) ?? [...this.#initialRecords.values()][0]);
     }
     const result = machine.apply(command);

@@ -5,7 +5,7 @@
 
 import { emptyRegistry, type MachineRegistry } from './machine-registry.ts';
 
-/** Ends with the version of this format. Snapshots without a registry begin with "sessions". */
+/** The magic string, whose last digit is the format version. Snapshots without a registry begin with "sessions". */
 const magic = Buffer.from('ledger1');
 
 export interface RegistrySnapshot {

@@ -7,12 +7,14 @@ import type { Warnings } from './warnings.ts';
 
 export type SnapshotInterval = Pick<Settings, 'snapshotEntries' | 'snapshotBytes'>;
 
-/** The log is in memory, so it may grow to only this many intervals between snapshots. */
+/** The maximum log size while snapshots fail, as a multiple of the snapshot interval. The log is held in memory. */
 const maxIntervals = 4;
 
 /**
- * @param minInterval replaces a shorter configured interval, so that frequent snapshots do not lower the limit
- * @throws Error when the node must stop
+ * Warns that a snapshot has failed.
+ *
+ * @param minInterval a lower bound on the snapshot interval from which the maximum log size is calculated
+ * @throws Error if the log has reached its maximum size, so that the node must stop
  */
 export function reportSnapshotFailure(
   error: unknown,

@@ -42,7 +42,7 @@ type Log = StoredLog<LoggedCommand>;
 
 const firstIndex = asLogIndex(1);
 
-/** Adds the backup's state to the store when that is loaded, unless it has data already. */
+/** Wraps a log store so that loading it first restores the backup, unless the store already has data. */
 export function withStartingState(
   store: LogStore<LoggedCommand>,
   starting: StartingState,
@@ -102,7 +102,7 @@ async function beginWithSurvivor(
     warnings.raise('RAFTWRIGHT_RECOVERED', report);
     return initializedLog;
   } finally {
-    // The replica opens them again, at the new snapshot.
+    // Close the state machine's files. The replica reopens them from the new snapshot.
     await files?.healable?.close();
   }
 }

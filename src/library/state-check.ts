@@ -1,9 +1,9 @@
 /**
  * Evaluates the state comparisons in the log, and decides whether this node's state has diverged.
  *
- * Different snapshot bytes only cause a warning. The state is considered wrong when a majority has different *values*:
- * see fingerprint.ts and verdict.ts. The node then serves no requests. With a machine version, it also stops. Without
- * one, it keeps voting, because it may be the first node of a rolling deployment.
+ * Different snapshot bytes only cause a warning. A node has diverged when its decoded *values* differ from those of a
+ * majority: see fingerprint.ts and verdict.ts. A diverged node serves no requests. If `machineVersion` is set, the node
+ * also stops. Otherwise it keeps voting, because it may just be the first node to be updated in a rolling deployment.
  */
 
 import type { Entry } from '../raft/index.ts';
@@ -24,22 +24,24 @@ const remedy =
 
 export interface StateCheckOptions extends StateHasherOptions {
   readonly id: string;
-  /** If false, differences are only reported. */
+  /** If false, a divergence is only reported, and does not stop the node from serving requests. */
   readonly compareStates: boolean;
   readonly onDiverged: (divergence: Divergence) => void;
 }
 
 export class StateCheck {
-  /** Why this node must not serve, and what to do; null if it may. */
+  /**
+   * The error message, with recovery advice, if this node's state has diverged; null if the node may serve requests.
+   */
   wrongState: string | null = null;
   readonly hasher: StateHasher;
   readonly #options: StateCheckOptions;
   /** This node's state at the latest comparison; null unless this incarnation has hashed it. */
   #own: StateHash | null = null;
   #needsComparison = false;
-  /** Whether the comparison before the latest has found different hashes. */
+  /** Whether the current state comparison follows one in which the nodes' hashes differed. */
   #isFollowUp = false;
-  /** The finding last passed to `onDiverged`, used to suppress repeats. */
+  /** A summary of the divergence that was last passed to `onDiverged`, used to suppress repeats. */
   #reported = '';
   /** The indices of the last entry and the last comparison in the log at startup. */
   #stored = { lastIndex: 0, comparisonIndex: 0 };
@@ -47,7 +49,7 @@ export class StateCheck {
   constructor(options: StateCheckOptions) {
     this.#options = options;
     this.hasher = new StateHasher(options);
-    // An earlier incarnation had another copy of the state.
+    // Clear any divergence warning from an earlier incarnation, because this incarnation rebuilds the state.
     options.warnings.clear('RAFTWRIGHT_STATE_WRONG');
   }
 
@@ -87,9 +89,10 @@ export class StateCheck {
     this.hasher.noteRestored(bytes);
   }
 
-  /** A comparison begins at this index. */
+  /** Handles the start of a state comparison at this log index, by hashing the local state if time allows. */
   begin(index: number, previous: Comparison | null): void {
-    // A replay skips most comparisons, but not the last, which may have found this node wrong.
+    // Log replay skips most comparisons to save time. The last stored comparison is not skipped, because it may have
+    // shown that this node has diverged.
     const isDue = this.hasher.isAffordable || index === this.#stored.comparisonIndex;
     const mayHash = isDue && (this.#options.compareStates || index > this.#stored.lastIndex);
     this.hasher.noteComparison();
@@ -110,12 +113,12 @@ export class StateCheck {
     const { states, voters } = comparison;
     const own = this.#evidenceFor(comparison);
     const divergence = divergenceOf(comparison, own && { node: id, ...own }, isOver);
-    // A follow-up also compares the values of large states.
+    // If the hashes differ, request a follow-up comparison, which compares decoded values even for large states.
     if (!this.#isFollowUp && hasDifferentHashes(comparison)) this.#needsComparison = true;
     if (own !== null) this.#decide(comparison, own, divergence);
-    // Stop only when the report is in the log, so that the others learn of the difference.
+    // A diverged node stops only after its state hash is in the log, so that its peers learn of the divergence.
     const hasReported = isOver || states.has(id) || !voters.includes(id);
-    // If only the state before the restart is known to be wrong, the node waits for the next comparison.
+    // If the divergence was seen only before this node restarted, do not stop yet, but wait for the next comparison.
     const isProven = this.#own !== null && own !== null && isOutvoted(comparison, own);
     if (this.wrongState !== null && version > 0 && isProven && hasReported)
       throw plainError(this.wrongState);
@@ -128,7 +131,10 @@ export class StateCheck {
     }
   }
 
-  /** Returns this node's state hash for a comparison. During log replay, its original report is also considered. */
+  /**
+   * Returns this node's state hash for a comparison. During log replay, this may be the hash that the node reported
+   * before it restarted.
+   */
   #evidenceFor(comparison: Comparison): StateHash | null {
     const { id, version } = this.#options;
     const own = this.#own;
@@ -137,7 +143,8 @@ export class StateCheck {
     if (own === null) return before;
     const wasWrong = before?.version === version && isOutvoted(comparison, before);
     if (wasWrong && !isCleared(comparison, own)) return before;
-    // An unversioned program may have changed since the log was written. Every node would then appear to be wrong.
+    // An application without `machineVersion` may have changed since the log was written. Ignore the fingerprints in
+    // that case, because every node that replays the log would appear to have diverged.
     return version === 0 && isOutvoted(comparison, own)
       ? { ...own, state: null, results: null }
       : own;

@@ -1,4 +1,4 @@
-/** Hashes a node's state for comparisons, and limits what that costs. */
+/** Hashes a node's state machine for divergence checks, and limits the time that is spent on hashing. */
 
 import { createHash } from 'node:crypto';
 import { messageOf } from '../common/message-of.ts';
@@ -12,7 +12,10 @@ import type { Warnings } from './warnings.ts';
 /** Hashing a larger state would block the node for too long. */
 const maxComparedBytes = 4 * 1024 * 1024;
 
-/** A fingerprint triples the time of hashing. So a larger state gets one only after hashes have differed. */
+/**
+ * States above this size are decoded and fingerprinted only after the nodes' hashes have differed, because
+ * fingerprinting triples the hashing time.
+ */
 const maxRoutinelyDecodedBytes = 512 * 1024;
 
 /** Hashing may use at most 1/100 of a node's time, even while it catches up. */
@@ -23,7 +26,7 @@ const comparisonMs = 5000;
 
 const hashLength = 16;
 
-/** How many of the latest results are compared. It must be the same on all nodes. */
+/** How many of the latest command results the nodes compare. The number must be the same on all nodes. */
 const comparedResults = 8;
 
 export interface StateHasherOptions {
@@ -38,11 +41,11 @@ export interface StateHasherOptions {
 
 export class StateHasher {
   readonly #options: StateHasherOptions;
-  /** The latest results, oldest first. Null stands for one that a snapshot has skipped. */
+  /** The latest command results, oldest first. A result is null if it is unknown because a snapshot was restored. */
   #results: (Text | null)[] = [];
   /** Whether the next result is the first after a comparison. */
   #startsWindow = false;
-  /** See `StateHash`. */
+  /** Whether a snapshot restore may have changed the representation of the state: see `StateHash.isRestored`. */
   isRestored = false;
   #mayHashAtMs = 0;
   /** The size of the state when it was last encoded. */
@@ -58,14 +61,17 @@ export class StateHasher {
   }
 
   /**
-   * The time between comparisons. Only encoding a state shows whether it has shrunk, and that blocks all nodes. So
-   * attempts become much rarer as a state grows beyond the limit.
+   * The time between state comparisons. It grows quadratically once the state exceeds `maxComparedBytes`, because
+   * checking whether the state has shrunk again requires encoding it, which blocks all nodes.
    */
   get intervalMs(): number {
     return comparisonMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
   }
 
-  /** Starts a new window of results, so that a node that restored a snapshot soon has a complete window again. */
+  /**
+   * Discards the collected command results when the next result arrives. A node that restored a snapshot does not know
+   * the earlier results, and can compare results again from then on.
+   */
   noteComparison(): void {
     this.#startsWindow = true;
   }
@@ -88,7 +94,7 @@ export class StateHasher {
   }
 
   /**
-   * Warns and returns null if the state is too large, or cannot be encoded.
+   * Hashes the current state. Emits a warning and returns null if the state is too large or cannot be encoded.
    *
    * @param isFollowUp whether the previous comparison has found different hashes
    */
@@ -129,7 +135,7 @@ export class StateHasher {
       hash: hash.digest('hex').slice(0, hashLength),
       state: isDecoded ? fingerprintOfSnapshot(snapshot) : null,
       results: this.#fingerprintOfResults(),
-      // A number has only one representation.
+      // A restore cannot change the representation of a state that is just a number.
       isRestored: this.isRestored && typeof snapshot !== 'number',
     };
   }
@@ -143,7 +149,7 @@ export class StateHasher {
     try {
       return fingerprintOf(results.map((text) => format.decode(bytesOf(text))));
     } catch {
-      // The caller of the command has received this error.
+      // Ignore a result that cannot be decoded. The client that sent the command has already received the error.
       return null;
     }
   }

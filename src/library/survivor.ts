@@ -28,7 +28,7 @@ import { RegistryMachine, type RegistryMachineOptions } from './registry-machine
 import { StateCheck, type StateCheckOptions } from './state-check.ts';
 import { Warnings } from './warnings.ts';
 
-/** The machine that replays the log, with sessions of its own. */
+/** The state machine and options used to replay a surviving node's log. The replay has its own client sessions. */
 export type Replayer = Pick<RegistryMachineOptions<never>, 'machine' | 'initialState'> &
   Pick<StateCheckOptions, 'machine' | 'version' | 'formats' | 'clock' | 'compareStates'>;
 
@@ -111,13 +111,14 @@ export async function replaySurvivor(
         'acknowledged commands may be missing, and unacknowledged ones may have taken effect',
     };
   } catch (cause) {
-    // With corruption as the cause, this node would try to heal its own directory.
+    // Do not attach a corruption error as the cause. This node would mistake it for corruption of its own directory,
+    // and try to repair that.
     const options = damageOf(cause) === null ? { cause } : {};
     throw new Error(`cannot recover from ${path}: ${describe(cause)}`, options);
   }
 }
 
-/** Replaces the advice for corrupt files, which assumes that the cluster still works. */
+/** Formats an error, replacing the usual advice for corrupt files, which assumes that the cluster still works. */
 function describe(error: unknown): string {
   if (!(error instanceof StoreRefusal) || error.problem === 'newerFormat') return messageOf(error);
   return `${error.where}: ${error.what}. Use another survivor, or run \`raftwright wal repair\` on a copy of this one`;
@@ -144,7 +145,7 @@ async function readSurvivor(
   return { identity, replay: reading.replay };
 }
 
-/** Returns the position of the last entry. */
+/** Restores the stored snapshot and applies all later entries. Returns the position of the last entry. */
 async function applyLog(
   disk: Disk,
   { snapshot, entries, hardState }: Replay<LoggedCommand>,
@@ -152,7 +153,7 @@ async function applyLog(
 ): Promise<{ readonly index: number; readonly term: number }> {
   const tail = entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0));
   const last = tail.at(-1) ?? snapshot?.meta;
-  // Term 0 with an entry is an interrupted restore.
+  // A log that has an entry while the current term is 0 was left by an interrupted restore, and counts as empty.
   if (last === undefined || hardState.currentTerm === 0) {
     throw new Error('its log is empty. Use the directory of a node that has kept its data');
   }
@@ -164,7 +165,7 @@ async function applyLog(
     const { stateBytes, manifest } = files
       ? await partsOf(stored)
       : { stateBytes: stored.bytes, manifest: null };
-    // The files are not released, so that an interrupted recovery finds them again.
+    // Do not release the state machine's files afterwards, because an interrupted recovery needs them again.
     await files?.open(manifest);
     await restoreParts(machine, {
       bytes: stateBytes,
@@ -181,7 +182,7 @@ async function applyLog(
   return last;
 }
 
-/** The index up to which the survivor's log is known to be the committed one. */
+/** Returns the highest index in the surviving node's log that is known to be committed. */
 async function committedIndexOf(
   disk: Disk,
   { snapshot, entries }: Replay<unknown>,
@@ -189,7 +190,8 @@ async function committedIndexOf(
   const state = await examineState(disk);
   const terms = 'cluster' in state ? (state.cluster?.terms ?? []) : [];
   const last = entries.at(-1) ?? { index: 0, term: 0 };
-  // The log is a prefix of that of the leader of `last.term`, which has all commits up to its term. (Paper 5.4)
+  // This log is a prefix of the log of the leader of `last.term`. That leader had every entry committed in its own or
+  // an earlier term, so the commit indices of those terms apply to this log too. (Paper 5.4)
   const known = terms
     .filter(({ term }) => term <= last.term)
     .map(({ commitIndex }) => Math.min(commitIndex, last.index));

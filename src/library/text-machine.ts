@@ -16,7 +16,7 @@ export type QueryRequest<Query> = {
   failure: { readonly error: unknown } | null;
 } & (
   | { readonly query: Query }
-  /** Asks for the whole state. Its parts can be read later, while commands are applied. */
+  /** Requests a snapshot for a backup. Its parts can be read later, while further commands are applied. */
   | { readonly take: (parts: Iterable<Uint8Array>) => void }
 );
 
@@ -80,7 +80,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     if (machine.files !== undefined) this.files = machine.files;
   }
 
-  /** @throws Error after which the node must stop, because its state may differ from the others' */
+  /** @throws Error if the state machine throws. The node must then stop, because its state may have diverged */
   apply(text: Text): Text {
     if (isInternalCommand(text)) return internalResult;
     let result: Result;
@@ -117,7 +117,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     return this.#hasVersion ? machine.apply(command, version) : machine.apply(command);
   }
 
-  /** A query that throws has changed nothing, so only its caller gets the error. */
+  /** Runs a query. An exception is passed to the caller and does not stop the node, because queries change no state. */
   query(request: QueryRequest<Query>): Text {
     if (request.failure !== null) return emptyResult; // `prepareQuery` has failed
     try {
@@ -138,7 +138,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   *#untilReplaced(parts: Iterable<Uint8Array>, generation: number): Iterable<Uint8Array> {
     const iterator = parts[Symbol.iterator]();
     for (;;) {
-      // A machine may drop its old state when it is restored.
+      // Abort after a restore, because the state machine may have discarded the state that the iterator reads.
       if (this.#generation !== generation) throw new StateReplaced();
       const next = iterator.next();
       if (next.done === true) return;

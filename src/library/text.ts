@@ -53,7 +53,7 @@ export function faultOf(text: Text): string | null {
   return text.startsWith('e') ? text.slice(1) : null;
 }
 
-/** Converts the text itself to bytes and back. */
+/** Converts a `Text` to UTF-8 bytes and back, without decoding its payload. */
 export const textFormat: SnapshotFormat<Text> = {
   encode: (text) => Buffer.from(text),
   decode: ({ buffer, byteOffset, byteLength }) =>

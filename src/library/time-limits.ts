@@ -9,13 +9,16 @@ export interface TimeLimits {
   readonly limitMs: number;
 }
 
-/** The part of the default time limit that allows for queues and disks. */
+/** The part of the default timeout that allows for queueing and disk latency. */
 const processingAllowanceMs = 4000;
 
 /** While large messages are in transit on slow links, the default timeout is extended up to this limit. */
 const maxDefaultTimeoutMs = 60_000;
 
-/** An explicit limit is used as given. The default adapts to the network, and leaves time for two elections. */
+/**
+ * Returns the timeouts of an operation. An explicit timeout is used as given. The default adapts to network latency,
+ * and leaves time for two elections.
+ */
 export function timeLimits(
   givenMs: number | undefined,
   replica: Pick<Replica<never, never, never>, 'patienceMs'>,

@@ -1,9 +1,12 @@
-/** Decides what a comparison proves about one node. */
+/** Decides from a comparison of state hashes whether a node has diverged from the majority. */
 
 import type { StateHash } from './internal-commands.ts';
 import { type Comparison, majorityState } from './machine-registry.ts';
 
-/** Whether a majority with the same machine version has other values in its state, or other results. */
+/**
+ * Whether a node has diverged: its state values or command results differ from those of a majority that runs the same
+ * state machine version.
+ */
 export function isOutvoted(comparison: Comparison, node: StateHash): boolean {
   return (['state', 'results'] as const).some((field) => {
     const majority = majorityState(comparison, field);
@@ -12,19 +15,19 @@ export function isOutvoted(comparison: Comparison, node: StateHash): boolean {
     // A correct `restore` may change derived values, such as a checksum or the indices of a string table.
     if (field === 'state' && (node.isRestored || majority.isRestored)) return false;
     const [[theirNames, theirValues], [ownNames, ownValues]] = [theirs, own];
-    // Without a version, other property names may come from a newer program that is just as correct.
+    // Without `machineVersion`, different property names prove nothing: they may come from a newer, correct program.
     return ownValues !== theirValues && (node.version > 0 || ownNames === theirNames);
   });
 }
 
-/** Whether a node that was outvoted in an earlier comparison, but not in this one, may serve again. */
+/** Whether a node that diverged in an earlier state comparison may serve requests again after this comparison. */
 export function isCleared(comparison: Comparison, node: StateHash): boolean {
   const agrees = (field: 'hash' | 'state' | 'results'): boolean | null => {
     const majority = majorityState(comparison, field);
     return majority && String(majority[field]) === String(node[field]);
   };
   const [hash, state] = [agrees('hash'), agrees('state')];
-  // If all voters differ, no state is known to be better than this one.
+  // If all voters have reported and no majority agrees, no state is known to be more correct than this node's.
   if (hash === null && state === null) return comparison.states.size === comparison.voters.length;
   return Boolean(hash || state) && (!node.results || agrees('results') === true);
 }

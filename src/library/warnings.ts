@@ -11,7 +11,7 @@ export type WarningCode =
   | 'RAFTWRIGHT_MACHINE_RESET'
   | 'RAFTWRIGHT_RECOVERED';
 
-/** Messages may quote keys of the state, which clients choose. */
+/** Warnings are truncated to this length, because they may quote client-chosen keys from the state. */
 const maxMessageLength = 2000;
 
 /** Emits a process warning when a problem begins, and keeps its message for `explain()` until it ends. */

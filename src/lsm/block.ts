@@ -149,7 +149,7 @@ export class BlockBuilder {
   #keysEnd = 0;
   #values: Uint8Array = new Uint8Array(8192);
   #valuesEnd = 0;
-  /** For each entry, where its key and value end, as in the block. */
+  /** The end offsets of each entry's key and value, in the same encoding as in the block format. */
   #ends = new Int32Array(256);
 
   /** The approximate size of the block, in bytes. */

@@ -38,7 +38,7 @@ function mixed(hash: number, word: number): number {
   return Math.imul((combined << 13) | (combined >>> 19), 5) + 0xe6546b64;
 }
 
-/** Creates the filter for this many keys. */
+/** Creates an empty Bloom filter that is sized for this number of keys. */
 export function createFilter(keys: number): Uint8Array {
   return new Uint8Array(lineBytes * Math.max(1, Math.ceil((keys * bitsPerKey) / (8 * lineBytes))));
 }

@@ -19,8 +19,8 @@ const scratchBytes = 8192;
 const maxScratchBuffers = 64;
 
 /**
- * With n blocks in the cache, the last n / 8 reads are recent. If reads are spread evenly over a larger state, few blocks
- * then qualify by chance.
+ * A block counts as recently read if it was among the last n / 8 disk reads, where n is the number of cached blocks.
+ * The window is short, so that uniformly random reads of a large data set rarely get a block into the cache.
  */
 const recentDivisor = 8;
 

@@ -64,7 +64,7 @@ function pickForDeletions(levels: readonly Tables[]): Compaction | null {
   return null;
 }
 
-/** The progress of a purge: the current level, and the last key processed in it. */
+/** The progress of a purge (a compaction of all tombstones): the current level, and the last key processed in it. */
 export interface PurgePosition {
   readonly level: number;
   readonly after: Uint8Array | null;
@@ -96,8 +96,9 @@ const forDeletions = (compaction: Compaction): Compaction => ({
 });
 
 /**
- * Chooses split keys so that each output table overlaps about `bytes` of the deeper levels. Otherwise a small table,
- * such as one of tombstones, could span all of them, and its compaction would rewrite everything.
+ * Chooses the keys at which a compaction splits its output, so that each output table overlaps about `bytes` of data in
+ * deeper levels. Otherwise a small table, such as one that holds only tombstones, could overlap all deeper tables, and
+ * compacting it later would rewrite them all.
  */
 export function splitKeysFor(
   levels: readonly Tables[],
@@ -136,16 +137,17 @@ function pickForSize(levels: readonly Tables[], limits: LevelLimits): Compaction
 }
 
 /**
- * Small tables come from a `flush` before the memtable was full. They are merged with each other
- * until they are worth a merge with level 1, which may be much larger.
+ * Plans a compaction that merges level 0 tables with each other. Flushing partly filled memtables produces small
+ * tables, for which it is not worth rewriting the much larger level 1.
  */
 function intraLevel0(tables: Tables): Compaction {
   return { inputs: tables, target: 0, overlapped: [], isDeepest: false, isMove: false };
 }
 
 /**
- * Picks the smallest pair of adjacent level 0 tables, for when there is no disk space for the regular compaction.
- * Otherwise each flush would slow reads down. Returns null if level 0 has few tables, or the pair exceeds `maxBytes`.
+ * Picks the two smallest adjacent level 0 tables to merge, when the disk is too full for a regular compaction. This
+ * limits the number of tables that each read must search. Returns null if level 0 has few tables, or if the two tables
+ * exceed `maxBytes`.
  */
 export function pickNeighbours(
   [newest = []]: readonly Tables[],
@@ -216,7 +218,7 @@ export function levelsAfter(
   return left.map((tables, at) => {
     if (at !== target) return tables;
     if (target > 0) return sorted([...tables, ...outputs]);
-    // Level 0 is ordered by age.
+    // Level 0 is ordered by age, so the output tables must take the position of the input tables.
     const place = (levels[0] as Tables).findIndex((table) => gone.has(table));
     return tables.toSpliced(place, 0, ...outputs);
   });

@@ -24,7 +24,7 @@ export interface TableOptions {
   readonly disk: Disk;
   /** The target size of an output table. Tables with very long keys may be larger. */
   readonly tableBytes: number;
-  /** Sorted split keys. No output table has both a key <= a split key and a key greater than it. */
+  /** The sorted keys at which the output is split. The first entry after each of these keys starts a new table. */
   readonly cuts: readonly Uint8Array[];
   /** Whether an older table may have this key. If not, a tombstone for it is obsolete and is dropped. */
   mayHide(key: Uint8Array): boolean;
@@ -43,7 +43,7 @@ export interface TableOptions {
  * Writes all entries from the start of `source`.
  *
  * @returns the new tables. Their contents are fsynced, but their directory entries are not
- * @throws the disk's error. Then the files are removed again
+ * @throws the disk's error, after deleting the tables written so far
  */
 export async function writeTables(
   source: Cursor,

@@ -1,6 +1,6 @@
 /**
- * Runs background compactions until no level is too large. A compaction that lacks disk space waits for the next
- * `start`. A purge that lacks space falls back to space-reclaiming compaction (space-reclaim.ts).
+ * Runs background compactions until no level is too large. A compaction that lacks disk space is retried at the next
+ * call of `start`. If `Engine.purge` lacks space, it falls back to space-reclaiming compaction (space-reclaim.ts).
  */
 
 import { isDiskFull } from '../persistence/disk.ts';
@@ -30,7 +30,7 @@ import type { TableInfo } from './table-format.ts';
 const slowdownFactor = 4;
 const stallFactor = 8;
 
-/** A new table overlaps about this many full tables of deeper levels, at most. */
+/** The approximate maximum number of full-size tables in deeper levels that one output table may overlap. */
 const maxOverlappedTables = 8;
 
 /** When disk space is low, a table may be up to this many times `EngineSpace.fileBytes`. */
@@ -44,7 +44,7 @@ export interface CompactorOptions {
   /** Called when `mustStallWrites` may have become false. */
   onProgress(): void;
   onFailure(error: unknown): void;
-  /** Whether the engine is closed, or a snapshot replaces its tables. No step may then begin. */
+  /** Whether the engine is closed or is installing a snapshot. No compaction may start in either case. */
   isStopped(): boolean;
 }
 
@@ -84,10 +84,10 @@ export class Compactor {
     return this.#level0Count >= slowdownFactor * this.#options.shape.level0Tables;
   }
 
-  /** Whether writes should wait: they outrun the merging, or level 0 makes reads slow. */
+  /** Whether writes must stall, because compaction cannot keep up or level 0 has so many tables that reads are slow. */
   get mustStallWrites(): boolean {
     const { shape, tables } = this.#options;
-    // Do not stall writes: deletions would stall too, and only they free space.
+    // Do not stall writes while compaction lacks disk space. That would also block the deletions that free space.
     if (this.#lacksSpace) return false;
     if (this.isLagging && this.#debtBytes > tables.tableBytes) return true;
     return this.#level0Count >= stallFactor * shape.level0Tables;
@@ -138,7 +138,8 @@ export class Compactor {
     try {
       for (let step = this.#step(); step !== null; step = this.#step()) await step;
     } catch (error) {
-      // The disk can fill up despite a claim. The owner of `space` restarts the work when there is room.
+      // The disk can fill up even though space was reserved. The code that provides `space` restarts compaction once
+      // space is free again.
       if (isDiskFull(error) && this.#options.space !== unlimitedSpace) this.#lacksSpace = true;
       else this.#options.onFailure(error);
       this.#options.onProgress();
@@ -266,7 +267,7 @@ export class Compactor {
         new RunCursor([table], fullRange, false, sequentialReader()),
         {
           ...tables,
-          // Split a table that was written when the disk had more space, so that later steps are smaller.
+          // Split large tables that date from when the disk had more space, so that rewriting them later needs less.
           tableBytes: lowSpaceTableFactor * space.fileBytes,
           cuts: [],
           mayHide: () => true,

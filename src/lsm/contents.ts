@@ -21,7 +21,10 @@ export interface ContentsOptions {
 export class Contents {
   readonly #options: ContentsOptions;
   readonly #loaded = new Set<LoadedView>();
-  /** Each engine has its own registry. A shared one would keep an abandoned engine in memory, through its views' levels. */
+  /**
+   * Releases views that are garbage collected. Each engine has its own registry, because a global one would hold the
+   * views' levels, and would thereby keep an abandoned engine in memory.
+   */
   readonly #finalizer = new FinalizationRegistry<Levels>((levels) => levels.release());
   /** A view that also sees writes made after its creation. */
   #liveView: StoredView;
@@ -74,7 +77,7 @@ export class Contents {
     for (const loaded of this.#loaded) loaded.addMemtable(memtable);
   }
 
-  /** Call it after a change of the memtables or levels. */
+  /** Rebuilds the view that `get` reads. Call this whenever the set of memtables or SSTables changes. */
   refresh(): void {
     const last = this.#liveView;
     this.#liveView = this.#viewOf(this.#parts());

@@ -16,7 +16,7 @@ export interface KeyRange {
 
 export const fullRange: KeyRange = { from: new Uint8Array(0), to: null };
 
-/** Cursors need a range that is not empty. */
+/** Whether a key range is empty. Cursors must not be created for an empty range. */
 export function isEmpty({ from, to }: KeyRange): boolean {
   return to !== null && compareKeys(from, to) >= 0;
 }

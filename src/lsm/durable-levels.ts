@@ -63,7 +63,9 @@ export class DurableLevels {
   #current: Levels;
   /** The manifest as it is on the disk. */
   #manifest: Manifest;
-  /** The corruption of a manifest that was rewritten on opening. Kept until a scrub reports it. */
+  /**
+   * Set if the manifest was corrupt, and was rewritten when the engine opened. The next scrub reports and clears it.
+   */
   #repaired: FileDamage | null = null;
   #nextNumber: number;
   /** The tail of the promise chain that serializes commits. */
@@ -89,7 +91,7 @@ export class DurableLevels {
 
   /**
    * @param snapshotManifest a snapshot to open instead of the latest contents; null to open an empty engine
-   * @throws EngineFault when a file is missing or damaged. Then nothing was changed
+   * @throws EngineFault if a file is missing or corrupt. No files are modified in that case
    */
   static async open(
     disk: Disk,
@@ -169,10 +171,10 @@ export class DurableLevels {
   }
 
   /**
-   * Changes the levels, together with the position if one is given.
+   * Atomically commits a change to the set of SSTables, together with a new log position if one is given.
    *
-   * @param added new tables, which are removed when this fails
-   * @throws EngineFault or the disk's error. Then the levels stay as they are
+   * @param added the new tables, which are deleted if the commit fails
+   * @throws EngineFault or the disk's error, in which case the levels are unchanged
    */
   commit(
     added: readonly TableInfo[],
@@ -217,14 +219,14 @@ export class DurableLevels {
     const repaired = await differenceOf(this.#disk, manifestName, expected);
     if (repaired === null) return { bytes: expected.length };
     const writing = this.#commitNow({ added: [], change: (levels) => levels, position: null });
-    // If the disk refuses writes, the tables are still intact. The next pass tries again.
+    // Ignore a failure to rewrite the manifest. The tables are still intact, and the next scrub retries.
     return await writing.then(
       () => ({ bytes: expected.length, repaired }),
       () => ({ bytes: 0 }),
     );
   }
 
-  /** Durably renames received files to table names of this engine. Readers do not see them until `replace`. */
+  /** Durably renames the files of a received snapshot to local SSTable names. Reads ignore them until `replace`. */
   async adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest> {
     const levels: TableInfo[][] = [];
     let at = 0;
@@ -249,10 +251,10 @@ export class DurableLevels {
   }
 
   /**
-   * Replaces all levels by adopted ones.
+   * Replaces all tables with the snapshot tables that `adopt` has renamed.
    *
-   * @param onReplaced called as soon as they are replaced
-   * @throws EngineFault or the disk's error. The adopted files stay, because others may refer to them
+   * @param onReplaced called as soon as the tables are replaced
+   * @throws EngineFault or the disk's error. The snapshot's files are kept, because they may still be referenced
    */
   async replace({ levels, position }: Manifest, onReplaced: () => void): Promise<void> {
     const added = levels.flat();
@@ -330,7 +332,7 @@ async function removeUnusedFiles(
   return left;
 }
 
-/** @throws EngineFault when one of them is missing or damaged */
+/** @throws EngineFault if an SSTable is missing or corrupt */
 async function openTables(
   disk: Disk,
   cache: BlockCache,

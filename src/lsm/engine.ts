@@ -46,7 +46,7 @@ export class Engine {
   /**
    * Opens the engine in a directory, or creates an empty one. The caller must replay its log after `position`.
    *
-   * @throws EngineFault when a file is missing or damaged. Then nothing was changed
+   * @throws EngineFault if a file is missing or corrupt. No files are modified in that case
    */
   static async open(disk: Disk, options: EngineOptions = {}): Promise<Engine> {
     const all = withDefaults(options);
@@ -62,7 +62,7 @@ export class Engine {
    * @param manifest null for an empty engine
    * @returns the engine, and the snapshot, which the caller must release
    * @throws RangeError when the manifest is invalid
-   * @throws EngineFault when a file is missing or damaged. Then nothing was changed
+   * @throws EngineFault if a file is missing or corrupt. No files are modified in that case
    */
   static async openAt(
     disk: Disk,
@@ -77,7 +77,7 @@ export class Engine {
     return { engine, snapshot };
   }
 
-  /** The position of the last write; after opening, that of the contents on disk. */
+  /** The log position of the last write. Right after opening, it is the position of the data on disk. */
   get position(): Position {
     return this.#writer.position;
   }
@@ -102,14 +102,14 @@ export class Engine {
     return Math.max(0, this.#levels.openBytes - this.diskBytes);
   }
 
-  /** The part of `replacedBytes` that snapshots keep. */
+  /** The total size of the obsolete SSTables that unreleased snapshots still use. It is included in `replacedBytes`. */
   get replacedInSnapshotsBytes(): number {
     const kept = new Set([...this.#snapshots].flatMap(({ tables }) => tables));
     for (const table of this.#levels.current.tables.flat()) kept.delete(table);
     return bytesOf([...kept]);
   }
 
-  /** The size of the largest SSTable. `thin` needs at most this much free space. */
+  /** The size of the largest SSTable. Space-reclaiming compaction (`thin`) needs at most this much free space. */
   get largestTableBytes(): number {
     const tables = this.#levels.current.tables.flat();
     return tables.reduce((max, { info }) => Math.max(max, info.bytes), 0);
@@ -156,7 +156,7 @@ export class Engine {
    * unique. The iterator may reuse its arrays between changes. Reads see the changes once the promise resolves. Later
    * writes take precedence.
    *
-   * @throws EngineFault when they are not sorted, or the disk refuses them. Then none is written
+   * @throws EngineFault if the keys are not sorted or a disk write fails. No change is applied in that case
    */
   writeSorted(changes: Iterable<Change>): Promise<void> {
     return this.#writer.writeSorted(changes);
@@ -170,7 +170,7 @@ export class Engine {
     return this.#writer.room();
   }
 
-  /** Whether flushes or compactions begin to fall behind. If so, `pause` should not throttle them. */
+  /** Whether flushes or compactions are starting to fall behind. If so, the `pause` callback should not delay them. */
   get hasBacklog(): boolean {
     return this.#writer.hasBacklog;
   }
@@ -302,7 +302,8 @@ export class Engine {
   }
 
   /**
-   * Replaces the contents with a snapshot that `Receiving.keep` has stored. On failure, neither is deleted.
+   * Replaces the engine's contents with a snapshot that `Receiving.keep` has stored. A failure deletes neither the old
+   * contents nor the snapshot.
    *
    * @param manifest null to remove everything
    * @returns the snapshot, which the caller must release

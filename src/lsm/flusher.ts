@@ -41,7 +41,7 @@ export class Flusher {
   /** The memtables that are not in tables yet, the newest first. */
   memtables: readonly Memtable[] = [];
   #running: Promise<void> | null = null;
-  /** How much of the oldest memtable counts as flushed. */
+  /** The number of bytes of the oldest memtable that `pendingBytes` treats as already flushed. */
   #flushedBytes = 0;
 
   constructor(options: FlusherOptions) {
@@ -54,8 +54,8 @@ export class Flusher {
   }
 
   /**
-   * The number of memtable bytes that remain to be flushed. Half of an entry is credited when it is written, and the
-   * other half when its table is complete, so that stalled writers can also make progress during the fsyncs.
+   * The number of memtable bytes that remain to be flushed. Half of an entry's size is subtracted when the entry is
+   * written, and the other half just before its table is fsynced. Stalled writers can then proceed during the fsync.
    */
   get pendingBytes(): number {
     return this.memtables.reduce((sum, { size }) => sum + size, -this.#flushedBytes);
@@ -126,7 +126,7 @@ export class Flusher {
       onWritten: creditHalf,
       onEnded: creditHalf,
     });
-    // A small table would never be merged with others in the deepest level.
+    // Only reasonably large tables may skip level 0, because small tables would never be merged in the deepest level.
     const isAppended = ({ info }: Table): boolean =>
       largest !== null &&
       compareKeys(info.smallest, largest) > 0 &&

@@ -10,8 +10,8 @@ export type Change = readonly [key: Uint8Array, value: Uint8Array | undefined];
 export type Entries = readonly (readonly [key: Uint8Array, value: Uint8Array])[];
 
 /**
- * The contents of an engine at one moment, which later writes do not change. A result is a promise
- * only if it must be read from the disk, or takes long.
+ * A point-in-time view of an engine, which later writes do not affect. Its methods return a promise only if they must
+ * wait for the disk or yield to the event loop.
  */
 export interface View {
   /** The value of a key, or undefined. It must not be changed. */
@@ -38,7 +38,7 @@ export interface View {
 export interface Needs {
   readonly keys: Iterable<Uint8Array>;
   readonly ranges: Iterable<KeyRange>;
-  /** The load rejects with `LoadTooLarge` if their blocks take more memory. Default: no limit. */
+  /** The memory limit for the prefetched blocks. Above it, the load rejects with `LoadTooLarge`. Default: no limit. */
   readonly maxBytes?: number;
 }
 
@@ -115,7 +115,7 @@ export interface Receiving {
    */
   finish(): Promise<void>;
   /**
-   * Instead of `finish`: makes the files durable, and changes nothing else.
+   * An alternative to `finish` that makes the received files durable without replacing the engine's contents.
    *
    * @returns a manifest for `Engine.restore` and `Engine.openAt`
    * @throws RangeError when a file is missing

@@ -98,7 +98,7 @@ export class Levels {
     return this.mayContainFrom(key, firstLevel === 0 ? 0 : this.#runIndexOfLevel(firstLevel));
   }
 
-  /** Like `mayContain`, for the runs from index `first` on. */
+  /** Whether any sorted run with index `first` or higher may contain the key, according to its Bloom filter. */
   mayContainFrom(key: Uint8Array, first: number): boolean {
     const hash = hashKey(key, 0, key.length);
     for (let runIndex = first; runIndex < this.#runCount; runIndex++) {
@@ -107,7 +107,7 @@ export class Levels {
     return false;
   }
 
-  /** Whether a run before index `end` has a value or a tombstone for a key. */
+  /** Whether any sorted run that is newer than the run at index `end` has a value or a tombstone for the key. */
   hasBefore(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
     const hash = hashKey(key, 0, key.length);
     for (let runIndex = first; runIndex < end; runIndex++) {
@@ -148,7 +148,7 @@ export class Levels {
     return (this.tables[0] as Tables).length + this.tables.length - 1;
   }
 
-  /** The only table of a run that may have a key. */
+  /** Returns the only table of a sorted run that may contain the key. */
   #tableAt(runIndex: number, key: Uint8Array): Table | undefined {
     const newest = this.tables[0] as Tables;
     if (runIndex < newest.length) return newest[runIndex];
@@ -178,7 +178,7 @@ export class Levels {
     return null;
   }
 
-  /** Returns a cursor for each run that touches the range, newest first. */
+  /** Returns a cursor for each sorted run that overlaps the key range, newest first. */
   cursors(range: KeyRange, isReverse: boolean, getBlock: GetBlock): Cursor[] {
     const [newest = [], ...others] = this.tables;
     const runs = [...newest.map((table) => [table]), ...others].filter((run) =>
@@ -188,7 +188,7 @@ export class Levels {
   }
 }
 
-/** Whether a run has a table that overlaps the range, including its upper bound. */
+/** Whether a sorted run has a table that overlaps the key range, including the range's upper bound. */
 function touchesRange(run: Tables, { from, to }: KeyRange): boolean {
   const table = run[firstEndingFrom(run, from)];
   return table !== undefined && (to === null || compareKeys(table.info.smallest, to) <= 0);

@@ -15,7 +15,7 @@ import type { Memtable } from './memtable.ts';
 import type { GetBlock } from './run.ts';
 import { latestWatermark, type MemtableView, StoredView, stepEntries } from './view.ts';
 
-/** The keys and ranges of a load take more memory than `Needs.maxBytes`. */
+/** Thrown by `Engine.load` if the requested keys and ranges need more memory than `Needs.maxBytes`. */
 export class LoadTooLarge extends Error {
   override readonly name: string = 'LoadTooLarge';
 }
@@ -127,7 +127,7 @@ export class LoadedView implements Loaded {
   }
 }
 
-/** Waits for all loads even if one fails, so that no block is pinned after the release. */
+/** Waits for all block reads even if one fails, so that no late read pins a block after the view is released. */
 async function allEnded(loading: readonly Promise<void>[]): Promise<void> {
   const results = await Promise.allSettled(loading);
   for (const result of results) if (result.status === 'rejected') throw result.reason;

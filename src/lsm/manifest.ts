@@ -46,7 +46,10 @@ const format = 0x314d4c52; // RLM1
 const headerBytes = 8;
 /** The size of the fixed-width fields of a table's record in the manifest. */
 export const tableRecordBytes = 32;
-/** A full table is at least as long as this many of its keys. Otherwise the manifest would repeat most long keys. */
+/**
+ * A table is not considered full until its size is this multiple of its key length. The manifest stores two keys per
+ * table, so with very long keys it would otherwise duplicate most of the data.
+ */
 export const minKeysPerTable = 16;
 
 export function encodeManifest({ nextNumber, position, levels }: Manifest): Uint8Array {
@@ -163,7 +166,10 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
   }
 }
 
-/** A later format has a checksum that covers its format number. This distinguishes it from a flipped bit. */
+/**
+ * Whether a newer version wrote the manifest. Future formats include the format number in their checksum, which
+ * distinguishes them from a current manifest with a flipped bit in that number.
+ */
 function hasNewerFormat(bytes: Uint8Array): boolean {
   if (bytes.length < headerBytes) return false;
   const stated = readUint32(bytes, 0);
@@ -191,7 +197,10 @@ export async function prepareManifest(disk: Disk, manifest: Manifest): Promise<s
   }
 }
 
-/** Renames a prepared manifest into place. After a failure, which one is in effect is unknown until reopening. */
+/**
+ * Renames a prepared manifest into place. If this fails, either the old or the new manifest may be in effect when the
+ * engine is reopened.
+ */
 export async function installManifest(disk: Disk, name: string): Promise<void> {
   await disk.rename(name, manifestName);
   await disk.syncNames();

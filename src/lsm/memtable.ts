@@ -54,18 +54,20 @@ export class Memtable {
   words: Int32Array;
   /** The first free offset in the arena, in words. */
   #used: number = head + keyOffset;
-  /** A Bloom filter: most reads are for keys that are not here. */
+  /**
+   * A Bloom filter that avoids most skip list searches, because most reads are for keys that are not in the memtable.
+   */
   readonly #filter: Uint8Array;
   #levels = 1;
-  /** The highest watermark given to a view. Nodes below it must not be updated in place. */
+  /** Nodes below this arena offset may be visible to a point-in-time view, and must not be updated in place. */
   #pinnedWatermark = 0;
   /** The last node before the searched key, for each level. */
   readonly #before = new Int32Array(maxLevels);
   /** Whether the last search has found the key itself. */
   #isFound = false;
   /**
-   * The finger for each first key byte. At each level it holds the last inserted node, or a predecessor if that node
-   * does not reach the level.
+   * The position of the last insert (the "finger") for each first key byte. For each skip list level, it holds the last
+   * inserted node, or that node's predecessor if the node does not reach the level.
    */
   readonly #fingers = new Map<number, Int32Array>();
   #random = 0x9e3779b9;
@@ -80,7 +82,7 @@ export class Memtable {
     this.#filter = createFilter(capacity / expectedBytes);
   }
 
-  /** How much memory its entries take. */
+  /** The memory used by the memtable's entries, in bytes. */
   get size(): number {
     return 4 * this.#used;
   }
@@ -99,7 +101,7 @@ export class Memtable {
     return this.#pinnedWatermark;
   }
 
-  /** Sets or, with undefined, deletes a key. Copies both. */
+  /** Sets a key, or writes a tombstone if `value` is undefined. The key and value are copied. */
   set(key: Uint8Array, hash: number, value: Uint8Array | undefined): void {
     const length = value === undefined ? 0 : value.length;
     this.#reserve(4 * (maxLevels + keyOffset + 2) + key.length + length);
@@ -127,7 +129,10 @@ export class Memtable {
     this.words = new Int32Array(larger.buffer);
   }
 
-  /** Whether a key belongs directly after the finger of its group. If so, sets `#before` as a search would. */
+  /**
+   * Whether a key belongs directly after the last inserted key with the same first byte, so that no search is needed.
+   * If so, sets `#before` as a search would.
+   */
   #followsFinger(key: Uint8Array): boolean {
     const finger = this.#fingers.get(key[0] ?? 0);
     if (finger === undefined) return false;
@@ -167,7 +172,7 @@ export class Memtable {
   #linkBefore(key: Uint8Array, level: number): number {
     const link = nextOffset - level;
     let node = this.#before[level] as number;
-    // A finger may be stale at higher levels. Level 0 is exact, because `#followsFinger` has checked it.
+    // The cached predecessors may be stale at higher levels. Level 0 is exact, because `#followsFinger` has checked it.
     if (level === 0) return node + link;
     let next = this.words[node + link] as number;
     while (next !== none && this.compare(next, key) < 0) {
@@ -177,7 +182,7 @@ export class Memtable {
     return node + link;
   }
 
-  /** Saves `#before`, the position of the node just inserted, as the finger of the key's group. */
+  /** Remembers the position of the node just inserted, to speed up the next insert with the same first key byte. */
   #updateFinger(key: Uint8Array): void {
     const group = key[0] ?? 0;
     let finger = this.#fingers.get(group);

@@ -15,7 +15,7 @@ export class MergingCursor extends Cursor {
   readonly #all: readonly Cursor[];
   readonly #isReverse: boolean;
 
-  /** @param sources the newest first */
+  /** @param sources the cursors to merge, ordered from newest to oldest data */
   constructor(sources: readonly Cursor[], isReverse: boolean) {
     super();
     this.#all = sources;
@@ -55,7 +55,10 @@ export class MergingCursor extends Cursor {
     return this.#reposition(first, 0);
   }
 
-  /** Reinserts a source that has advanced. `free` is a vacant slot, and all sources before it have earlier keys. */
+  /**
+   * Moves a cursor that has advanced to its sorted position in `#sources`. `free` is the index of a vacant slot, and
+   * all cursors before that slot have earlier keys.
+   */
   #reposition(moved: Cursor, free: number): Promise<void> | null {
     const sources = this.#sources;
     let source = moved;

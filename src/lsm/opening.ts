@@ -15,7 +15,7 @@ export interface OpenedFiles {
 
 /**
  * @param kept the manifest of a snapshot to open: see `DurableLevels.open`
- * @throws EngineFault when a file is missing or damaged. Then nothing was changed
+ * @throws EngineFault if a file is missing or corrupt. No files are modified in that case
  */
 export async function openFiles(
   disk: Disk,

@@ -31,7 +31,7 @@ export interface ReceivedFiles {
   readonly earlier: EarlierFiles;
   /** Renames the received files to table names of this engine. `parts` lists them in manifest order. */
   adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest>;
-  /** Replaces the contents by adopted files. */
+  /** Replaces the engine's contents with the tables that `adopt` has returned. */
   replace(manifest: Manifest): Promise<void>;
 }
 
@@ -40,11 +40,16 @@ interface Part {
   readonly info: TableInfo;
   received: number;
   file: DiskFile | null;
-  /** This engine has the table already. A caller that does not look at `missing` may send it anyway. */
+  /**
+   * Whether this engine already has an identical table. If the caller sends the file anyway, its chunks are ignored.
+   */
   isOwn?: boolean;
 }
 
-/** The name includes size and checksum, so that it cannot be confused with a different file of another snapshot. */
+/**
+ * Returns the temporary file name of a received table. It includes the size and checksum, to distinguish tables of
+ * different snapshots that have the same number.
+ */
 function partName({ number, bytes, checksum }: TableInfo): string {
   return `received-${number}-${bytes}-${checksum}.part`;
 }
@@ -184,7 +189,10 @@ export class SnapshotReceiver implements Receiving {
   }
 }
 
-/** The checksum covers the index, which has the checksum of each block. */
+/**
+ * Whether two tables are identical. Comparing footer checksums covers all data, because they include the index, which
+ * holds each block's checksum.
+ */
 const areEqual = (a: TableInfo, b: TableInfo): boolean =>
   a.checksum === b.checksum &&
   a.bytes === b.bytes &&

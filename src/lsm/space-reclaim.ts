@@ -35,7 +35,7 @@ const entryCost = 500;
 /** The overhead of an entry in a table, in bytes. */
 const entryBytes = 5;
 
-/** The tables that may have garbage. */
+/** The queue of SSTables to check for overwritten values and obsolete tombstones. */
 export class ReclaimQueue {
   /** The tables to process, each with the minimum free space that it is known to need. */
   readonly #pending = new Map<Table, number>();
@@ -65,14 +65,14 @@ export class ReclaimQueue {
     this.#pending.set(table, neededBytes);
   }
 
-  /** Records that a merge has replaced tables. The new ones may have the garbage of the old ones. */
+  /** Queues a compaction's output tables if any input table was queued, because the garbage may have been copied. */
   noteMerged(inputs: Tables, outputs: Tables): void {
     if (inputs.filter((table) => this.#pending.delete(table)).length > 0) this.add(outputs);
   }
 
   /**
    * Records that a table has no garbage left.
-   * @param newer if garbage was dropped, the tables whose tombstones may have hidden it
+   * @param newer the newer overlapping tables, which are queued again because their tombstones may now be obsolete
    */
   noteClean(table: Table, newer: Tables = []): void {
     this.#pending.delete(table);
@@ -94,7 +94,7 @@ export function newerThan(table: Table, levels: readonly Tables[]): Tables {
     .filter(({ info }) => compareKeys(info.largest, smallest) >= 0);
 }
 
-/** Finds the garbage of a table. Null if there is too little. */
+/** Finds the shadowed entries and obsolete tombstones in a table. Returns null if a rewrite would free too little. */
 export async function scanGarbage(
   table: Table,
   levels: Levels,

@@ -4,17 +4,17 @@
 export interface SpaceClaim {
   /** Records that the task has written `bytes` more. */
   use(bytes: number): void;
-  /** Releases the unused rest of the claim. */
+  /** Releases the unused part of the reservation. */
   end(): void;
 }
 
 /** Manages an engine's disk space. Flushes reserve none, so the caller must keep `Engine.unwrittenBytes` free. */
 export interface EngineSpace {
-  /** New memtables and tables have at most about this size, so that each step needs little space. */
+  /** The approximate maximum size of new memtables and tables. It limits the free space that a compaction needs. */
   readonly fileBytes: number;
-  /** Reserves space for a merge. Null if there is too little. */
+  /** Reserves disk space for a compaction. Returns null if there is not enough. */
   claim(bytes: number): SpaceClaim | null;
-  /** Like `claim`, for a small step that frees space or keeps reads fast. It may use up all remaining space. */
+  /** Like `claim`, but may use all remaining space. For small compactions that free space or keep reads fast. */
   claimUrgently(bytes: number): SpaceClaim | null;
 }
 

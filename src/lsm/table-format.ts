@@ -16,15 +16,15 @@ import { readUint32, writeUint32 } from './bytes.ts';
 
 /** A table's metadata, as stored in the manifest. */
 export interface TableInfo {
-  /** The number in its file name. */
+  /** The number in the table's file name. */
   readonly number: number;
   /** The length of the file. */
   readonly bytes: number;
-  /** The number of its entries, tombstones included. */
+  /** The number of entries in the table, including tombstones. */
   readonly entries: number;
-  /** How many of these are tombstones. */
+  /** The number of tombstones in the table. */
   readonly deletions: number;
-  /** The checksum of its footer. */
+  /** The checksum of the table's footer. */
   readonly checksum: number;
   readonly smallest: Uint8Array;
   readonly largest: Uint8Array;

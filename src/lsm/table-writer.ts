@@ -25,7 +25,7 @@ import {
 const blockBytes = 4096;
 /** How much is written to the disk at a time. */
 const chunkBytes = 256 * 1024;
-/** How many keys are added to the filter without a pause. */
+/** The number of keys to add to the Bloom filter before yielding to the event loop. */
 const sliceKeys = 10_000;
 
 export class TableWriter {
@@ -86,7 +86,7 @@ export class TableWriter {
    */
   #beginBlock(key: Uint8Array, start: number, end: number): void {
     let indexEnd = end;
-    // The `slice` of a Buffer would not copy.
+    // Copy the key explicitly, because `slice` does not copy if the key is a Buffer.
     if (this.#entries === 0) this.#smallest = new Uint8Array(key.subarray(start, end));
     else
       indexEnd = start + 1 + commonPrefixLength(key, start, end, this.#last, 0, this.#lastLength);
@@ -123,7 +123,7 @@ export class TableWriter {
   }
 
   /**
-   * Ends the table, and makes it durable. Its name is durable after the next `syncNames`.
+   * Completes the table and fsyncs it. Its directory entry becomes durable with the next `syncNames`.
    *
    * @param pause yields to the event loop
    */

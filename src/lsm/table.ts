@@ -215,8 +215,8 @@ export class Table {
   }
 
   /**
-   * Reads the blocks one after the other, without the cache. Call it for each block in order. While
-   * the caller works on some blocks, the next ones are read. A block is valid until the next call.
+   * Returns a function that reads blocks sequentially, with readahead and without the block cache. It must be called
+   * for each block in order. A returned block is valid until the next call.
    */
   reader(): (at: number) => Block | Promise<Block> {
     let chunk: Chunk | null = null;
@@ -239,7 +239,7 @@ export class Table {
     );
   }
 
-  /** Reads some blocks, at least one. */
+  /** Reads about `chunkBytes` of consecutive blocks, and at least one block, starting at index `first`. */
   #readChunk(first: number, free?: Uint8Array): Promise<Chunk> {
     const start = this.#handle(first).at;
     let end = first;
@@ -266,9 +266,9 @@ export class Table {
 
 /** Blocks that were read together. */
 interface Chunk {
-  /** Where it starts in the file. */
+  /** The file offset of the chunk. */
   readonly start: number;
-  /** The number of the first block after it. */
+  /** The index of the first block after the chunk. */
   readonly end: number;
   readonly bytes: Uint8Array;
   /** The backing buffer, which is reused for a later chunk to reduce garbage collection. */
@@ -285,7 +285,7 @@ async function readMetadata(
   file: ReadableFile,
   { bytes, checksum, entries }: TableInfo,
 ): Promise<TableMetadata> {
-  // One byte more, to notice a file that is too long.
+  // Read one byte past the footer, to detect a file that is too long.
   const end = await file.read(bytes - footerBytes, footerBytes + 1);
   const footer = decodeFooter(end);
   if (footerChecksum(end) !== checksum || footer.entries !== entries) {

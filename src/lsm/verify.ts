@@ -52,7 +52,8 @@ export async function faultOf(
 }
 
 /**
- * Opens a table by its name and checks it. An open handle would hide that the file was deleted or replaced.
+ * Verifies a table. The file is reopened by name, because an existing handle would still work after the file was
+ * deleted or replaced.
  *
  * @throws EngineFault when it is missing or damaged
  */

@@ -117,7 +117,7 @@ export class StoredView implements View {
     const starting = cursor.start();
     const ending = starting === null ? run() : starting.then(() => run() ?? undefined);
     if (ending === null) return null;
-    // The view may be released meanwhile.
+    // Retain the tables until the asynchronous scan ends, because the caller may release the view before then.
     this.#levels.retain();
     return ending.finally(() => this.#levels.release());
   }

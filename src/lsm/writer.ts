@@ -94,7 +94,7 @@ export class Writer {
       const last = this.position.index;
       throw new RangeError(`position ${position.index} comes before the last one, ${last}`);
     }
-    // An iterator can be read only once.
+    // Copy an iterable into an array, because the changes are traversed twice.
     const all: readonly Change[] = Array.isArray(changes) ? changes : [...changes];
     for (const change of all) checkChange(change);
     for (const [key, value] of all) {
@@ -162,7 +162,7 @@ export class Writer {
   #rotateMemtable(onDurable?: () => void): void {
     this.#flusher.add(this.#memtable, this.position, onDurable);
     this.#beginMemtable();
-    // Callers of `flush` get the failure, and so do later writes.
+    // The error can be ignored here, because it is reported to callers of `flush` and to later writes.
     this.#flush().catch(() => {});
   }
 
@@ -189,8 +189,8 @@ export class Writer {
     this.#checkEntryComplete();
     const position = this.position;
     if (this.#failure !== null) {
-      // Background work may still fail for the same reason, so wait for it. Writes are refused until the retry
-      // succeeds.
+      // Before retrying, wait for running flushes and compactions, which may still fail with the earlier disk error.
+      // Writes are rejected until the retry succeeds.
       await this.#ended();
       this.#checkOpen();
       await this.#flush();

@@ -36,8 +36,8 @@ export class Share {
   }
 
   /**
-   * Whether a small item fits. So that it need not wait behind large ones, it may exceed its connection's share, and
-   * the pool by a quarter.
+   * Whether a small allocation is allowed. It may exceed the connection's share, and may exceed the pool's limit by 25
+   * %, so that small allocations need not wait behind large ones.
    */
   hasRoomForSmall(bytes: number): boolean {
     return this.hasRoom(bytes) || this.pool.heldBytes + bytes <= 1.25 * this.pool.limitBytes;
@@ -46,13 +46,17 @@ export class Share {
   protected fits(bytes: number): boolean {
     const { limitBytes, heldBytes } = this.pool;
     const freeBytes = limitBytes - heldBytes;
-    // Closed connections may still hold their allowances, so allowances stop at twice the pool's limit.
+    // Deny even the guaranteed allowance once the pool holds twice its limit. Closed connections may still hold memory,
+    // so the allowances could otherwise add up without bound.
     if (this.heldBytes + bytes <= guaranteedBytes) return freeBytes > -limitBytes;
     // An empty pool accepts any size. Otherwise an item larger than the pool would never fit.
     return heldBytes === 0 || this.heldBytes + bytes <= freeBytes;
   }
 
-  /** Whether unconditional `add` calls have pushed the pool far over its limit, and this share over its allowance. */
+  /**
+   * Whether the pool is more than 50 % over its limit, and this connection holds more than its guaranteed allowance.
+   * This can happen because `add` does not check the limit.
+   */
   get isOverdrawn(): boolean {
     const { limitBytes, heldBytes } = this.pool;
     return heldBytes > 1.5 * limitBytes && this.heldBytes > guaranteedBytes && !this.hasRoom(0);
@@ -65,7 +69,7 @@ export class Share {
     return true;
   }
 
-  /** Counts memory that is in use already. */
+  /** Charges memory that is already allocated, without checking the limit. */
   add(bytes: number): void {
     this.heldBytes += bytes;
     this.pool.heldBytes += bytes;
@@ -78,17 +82,17 @@ export class Share {
 
 /** The memory that a server spends on one connection. */
 export interface Account {
-  /** Open calls and their associated state. */
+  /** The memory used by open calls and their associated state. */
   readonly calls: Share;
-  /** Partially received requests. */
+  /** The memory used by partially received requests. */
   readonly arriving: Share;
-  /** Requests that are waiting to be executed. */
+  /** The memory used by requests that are waiting to be executed. */
   readonly requests: Share;
-  /** Responses that are being built, or that the client has not read. */
+  /** The memory used by responses that are being built, or that the client has not read. */
   readonly answers: Share;
   /** After this time without progress, the client has stalled. */
   readonly stalledMs: number;
-  /** Counts a response until the client has read it. */
+  /** Charges the bytes of a sent response to this connection until the client has read them. */
   sent(bytes: number): void;
   /** Returns the error for a call that is rejected for lack of memory. */
   refuse(): GrpcError;

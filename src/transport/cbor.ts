@@ -7,8 +7,8 @@ import { interned } from '../common/interned.ts';
 import { isUint8Array } from '../common/realm.ts';
 
 /**
- * This list is append-only, because nodes of adjacent versions must interoperate. Any other string is encoded as a CBOR
- * text string.
+ * The strings that have a compact encoding. This list is append-only, because nodes of adjacent versions must
+ * interoperate. Any other string is encoded as a CBOR text string.
  */
 const names: readonly string[] = `
   type relay survey told origin number path message heard kind

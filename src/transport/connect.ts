@@ -1,4 +1,4 @@
-/** Connects a replica with the others, over a network. */
+/** Connects a replica to its peers over a `Network`. */
 
 import { messageOf } from '../common/message-of.ts';
 import { randomIncarnation } from '../raft/incarnation.ts';
@@ -29,17 +29,20 @@ export interface ConnectOptions<Command, Result> {
   readonly cluster: string;
   /** See `NetworkPlace`. */
   readonly isDurable: boolean;
-  /** Left out for a cluster of one node. */
+  /** The network, which may be omitted for a single-node cluster. */
   readonly network?: Network;
   /** Checks the identity of peers, and withholds messages that are not for this node. */
   readonly guard?: Gate & { admits(message: PeerMessage<unknown, unknown>): boolean };
-  /** Whether messages are sent around broken links. */
+  /** Whether messages are relayed through other nodes when a direct link is broken. */
   readonly relaying: boolean;
   readonly clock: Clock;
   readonly seed: number;
   readonly format: BinaryFormat<Command, Result>;
   readonly receive: (message: PeerMessage<Command, Result>) => void;
-  /** Throws if a command is not valid. In the log, it would stop every node that applies it. */
+  /**
+   * Validates a forwarded command, and throws if it is invalid. Once appended to the log, an invalid command would stop
+   * every node that applies it.
+   */
   readonly checkCommand: (command: Command) => void;
   readonly lost: (peer: NodeId) => void;
   /** See `NetworkPlace`. */

@@ -9,7 +9,7 @@ import { pingIntervalMs } from './tcp/options.ts';
 export interface Pong {
   /** The total bytes received on this connection. */
   readonly receivedBytes: number;
-  /** A long message is arriving slowly. */
+  /** Whether the receiver is in the middle of a large message that is arriving slowly. */
   readonly isSlow: boolean;
 }
 
@@ -19,7 +19,7 @@ const maxPings = 1024;
 export class SendingMeter {
   #writtenBytes = 0;
   #receivedBytes = 0;
-  /** The pings without a pong, oldest first: where each ends in the stream, and when it was written. */
+  /** The unanswered pings, oldest first, each with its end offset in the byte stream and the time it was written. */
   readonly #pings: { readonly endBytes: number; readonly atMs: number }[] = [];
 
   get receivedBytes(): number {
@@ -57,7 +57,10 @@ export class SendingMeter {
 /** Chunks of a message that arrive within this many milliseconds count as one burst. */
 const burstGapMs = 10;
 
-/** A frame that takes more bursts than this indicates a slow link. Fewer may be caused by a busy process. */
+/**
+ * A link is considered slow if one frame arrives in more than this many bursts. A few bursts prove nothing, because a
+ * busy process also causes them.
+ */
 const maxFastBursts = 3;
 
 /** The time between pongs while a message arrives slowly, in milliseconds. */
@@ -84,7 +87,7 @@ export class ReceivingMeter {
     this.#pongAtMs = nowMs;
   }
 
-  /** Returns the pong that is due, or null. */
+  /** Records a received chunk. Returns the pong to send in response, or null if none is due. */
   noteArrival({ bytes, hasPing, hasEnd, isUnfinished }: Arrival, nowMs: number): Pong | null {
     this.#receivedBytes += bytes;
     if (hasEnd) this.#bursts = 0;

@@ -1,4 +1,7 @@
-/** Chooses the lane of each packet, and drops large packets on temporary relay routes to avoid sending them twice. */
+/**
+ * Chooses the lane (the main or the bulk connection) for each packet. Large packets are dropped instead of relayed
+ * while a direct link is about to open, to avoid sending them twice.
+ */
 
 import type { Clock, LinkMeasures, Packet, PeerMessageKind } from '../replica/index.ts';
 import { largeMessageBytes } from '../replica/relaying/failure-detector.ts';
@@ -17,8 +20,8 @@ const bulkTypes: ReadonlySet<string> = new Set([
 ] satisfies PeerMessageKind[]);
 
 /**
- * A node that has just started is often reached through a relay first. Its direct link is expected to open within this
- * many response timeouts of that link, or of the relay route's first hop.
+ * How long a direct link may take to open, as a multiple of the response timeout. Until then a relay route counts as
+ * temporary, because a node that has just started is often reached through a relay first.
  */
 export const timeoutsToConnect = 4;
 
@@ -54,7 +57,8 @@ export class Lanes {
     if (packet.kind === 'direct' || packet.origin !== this.#options.id) return lane;
     const receiver = packet.path.at(-1);
     if (!this.#isTemporaryRoute(to, receiver) || lane === 'main') return lane;
-    // Never drop a response: it is not resent, so the command would be forwarded and logged again.
+    // Never drop the response to a forwarded command. Responses are not retransmitted, so the follower would forward
+    // the command again, and the leader would append it twice.
     if (type === 'forwardResponse' && receiver !== undefined) return lane;
     // Even a short message must not overtake data that is still queued on the direct link.
     const directBytes = receiver === undefined ? 0 : this.#options.measures(receiver)?.waitingBytes;
@@ -77,7 +81,7 @@ export class Lanes {
     const sinceMs = this.#relayedSinceMs.get(receiver) ?? clock.now();
     this.#relayedSinceMs.set(receiver, sinceMs);
     const first = measures(next);
-    // A network without link measurements has no connections to open.
+    // A network without link measurements has no connection setup, so there is no direct link to wait for.
     if (first === null) return false;
     const directMs = measures(receiver)?.patienceMs ?? unmeasuredTimeoutMs;
     const waitMs = timeoutsToConnect * Math.max(first.patienceMs, directMs);

@@ -23,7 +23,10 @@ const withLossMs = (medianMs: number): number => 3 * medianMs + 250;
 /** The response timeout, as a multiple of the worst round-trip time. */
 const timeoutRoundTrips = 2;
 
-/** A saturated link drops packets. TCP's first retransmission may then take this long. (RFC 6298, section 2) */
+/**
+ * The minimum response timeout of a saturated link. Such a link drops packets, and TCP's first retransmission may take
+ * this long. (RFC 6298, section 2)
+ */
 export const slowLinkTimeoutMs = 1000;
 
 const maxTimeoutMs = 10_000;
@@ -34,10 +37,16 @@ const slowMemoryMs = 10_000;
 /** The time constant of the throughput's moving average, in milliseconds. */
 const rateWindowMs = 5000;
 
-/** With a smaller backlog, a lane may be idle for lack of data, and not saturated. */
+/**
+ * Throughput is measured only while at least this many bytes are unacknowledged. With fewer, the connection may be
+ * limited by a lack of data rather than by its bandwidth.
+ */
 const minBacklogBytes = 1024;
 
-/** Multiplies the silence timeout if only one of the two lanes is silent, because TCP may just be backing off. */
+/**
+ * Multiplies the silence timeout if only one of the two connections to a peer is silent, because TCP may just be
+ * backing off on that connection.
+ */
 const singleLaneSilenceFactor = 5;
 
 type LaneMeters = { readonly [L in Lane]: SendingMeter };
@@ -55,7 +64,7 @@ export class LinkMeter {
   #slowAtMs = Number.NEGATIVE_INFINITY;
   /** When the current backlog of the bulk lane was first observed; null if there is none. */
   #backlogSinceMs: number | null = null;
-  /** The last pong of the bulk lane, if that lane has been saturated since. */
+  /** The start of the current throughput sample: the bulk connection's last pong. Null unless it is saturated. */
   #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
   /** The bytes that the saturated lane has carried, and the time that took. Older samples have less weight. */
   readonly #transferred = { bytes: 0, ms: 0 };
@@ -69,7 +78,9 @@ export class LinkMeter {
     return this.#lanes;
   }
 
-  /** Call this when the connection ends. The estimates stay until the next connection has its own samples. */
+  /**
+   * Resets the meter when the connection ends. The estimates are kept until the next connection has its own samples.
+   */
   restart(): void {
     this.#lanes = createLanes();
     this.#samples = [];
@@ -109,7 +120,10 @@ export class LinkMeter {
     this.#slowAtMs = this.#clock.now();
   }
 
-  /** Detects saturation, even by many small messages. A backlog that is left by an outage clears too fast to count. */
+  /**
+   * Whether the bulk connection has a sustained backlog, which indicates saturation even if all messages are small. The
+   * backlog after an outage drains too quickly to qualify.
+   */
   #hasLastingBacklog(): boolean {
     const nowMs = this.#clock.now();
     this.#backlogSinceMs =
@@ -138,7 +152,7 @@ export class LinkMeter {
     return Math.max(byRoundTrips, isSlow ? slowLinkTimeoutMs : 0);
   }
 
-  /** The peer counts as gone after this much silence on both lanes. */
+  /** The peer is considered dead once both connections to it have been silent for this long. */
   get silenceMs(): number {
     return Math.max(silenceMs, 3 * this.#timeoutMs);
   }
@@ -152,12 +166,12 @@ export class LinkMeter {
     );
   }
 
-  /** An idle bulk lane has fewer pings than the main lane, because they serve only as keepalives. */
+  /** Whether to ping on the bulk connection. While it is idle, it needs only occasional keepalive pings. */
   needsBulkPing(silentMs: number): boolean {
     return this.#lanes.bulk.waitingBytes > 0 || silentMs >= silenceMs;
   }
 
-  /** Null before the first round trip. */
+  /** The link's current measurements; null until the first round trip has been measured. */
   get measures(): LinkMeasures | null {
     const roundTripMs = this.#medianMs;
     if (roundTripMs === null) return null;

@@ -8,7 +8,7 @@ import type { Links, Network, NetworkPlace } from './network.ts';
 
 /** The options of a network within one process. */
 export interface LocalNetworkOptions {
-  /** How long a message takes, in milliseconds. Default: 0, which is one turn of the timers. */
+  /** The message delay, in milliseconds. Default: 0, which still delivers each message asynchronously, from a timer. */
   readonly delayMs?: number;
 }
 

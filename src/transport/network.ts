@@ -25,10 +25,10 @@ export interface NetworkPlace {
   readonly id: string;
   /** The name of the cluster. Nodes of different clusters do not receive each other's messages. */
   readonly cluster: string;
-  /** False when the node loses its data when it stops. It must then not reuse its name. */
+  /** Whether the node keeps its data across restarts. If false, it must not restart under the same name. */
   readonly isDurable: boolean;
   readonly clock: Clock;
-  /** For random delays, which must differ between nodes. */
+  /** The random number generator for jittered delays. It must be seeded differently on each node. */
   readonly random: Random;
   /** Checks the identity of peers, for a node with a directory. A network may ignore it. */
   readonly gate?: Gate;
@@ -73,8 +73,8 @@ export interface Links {
 const borrowers = new WeakSet<NetworkPlace['receive']>();
 
 /**
- * Marks a `receive` callback that does not retain messages, so that the network need not copy them. The mark belongs to
- * the function itself, because a wrapper around it might retain them.
+ * Marks a `receive` callback that does not retain message buffers, so that the network need not copy them. A wrapper
+ * around the callback does not inherit the mark, because the wrapper might retain the buffers.
  */
 export function borrowing(receive: NetworkPlace['receive']): NetworkPlace['receive'] {
   borrowers.add(receive);

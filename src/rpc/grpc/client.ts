@@ -17,7 +17,7 @@ export interface CallOptions {
 
 /** The callbacks for a stream's responses. */
 export interface ResponseReceiver {
-  /** The bytes are valid only until this callback returns. */
+  /** Called for each received message. Its bytes are valid only until this callback returns. */
   onMessage(message: Buffer): void;
   /** Called when part of a large message has arrived. */
   onPart?(): void;
@@ -29,7 +29,10 @@ export interface ClientStream {
   send(message: Uint8Array): void;
   end(): void;
   cancel(): void;
-  /** When a large message last made progress: either this call's message, or one that it may be queued behind. */
+  /**
+   * The time at which a large transfer last made progress on this connection. The transfer is either this call's
+   * message, or a message that this call may be queued behind.
+   */
   movedMs(): number;
 }
 

@@ -48,7 +48,7 @@ interface MessageStreamOptions {
   readonly maxMessageBytes: number;
   /** The peer's `grpc-encoding` header. */
   readonly encoding: string;
-  /** The bytes are valid only until this callback returns. */
+  /** Called for each received message. Its bytes are valid only until this callback returns. */
   readonly onMessage: (message: Buffer) => void;
   readonly onFault: (error: GrpcError) => void;
   /** The memory account that is charged for a partially received message. */

@@ -31,7 +31,7 @@ export interface UnaryCall {
   metadata(name: string): string | undefined;
   /** The client's timeout, in milliseconds; infinite if it set none. */
   readonly timeoutMs: number;
-  /** How much of that time has passed. Default: none. */
+  /** The time since the call started, in milliseconds. Default: 0. */
   readonly elapsedMs?: number;
   /** Whether the call has completed or was cancelled. */
   readonly isOver: boolean;
@@ -77,7 +77,7 @@ export interface StreamCall extends UnaryCall {
   /** Sends a message, which may come in several parts. */
   send(...parts: readonly Uint8Array[]): void;
   end(): void;
-  /** Ends a call that has had no effect with REFUSED_STREAM of HTTP/2. */
+  /** Resets the HTTP/2 stream with REFUSED_STREAM. Use this only if the call has had no effect. */
   refuseStream?(): void;
   /** Fails the call from outside its handler, and notifies the handler through `onCancel`. */
   abort(error: { readonly code: number; readonly message: string }): void;
@@ -90,7 +90,7 @@ export interface StreamMethod {
 }
 
 export interface MessageReceiver {
-  /** The bytes are valid only until this callback returns. */
+  /** Called for each received message. Its bytes are valid only until this callback returns. */
   onMessage(message: Buffer): void;
   /** Called when the client has half-closed the stream. */
   onEnd(): void;
@@ -158,7 +158,7 @@ export class ServerCall implements StreamCall {
   onCancel: (() => void) | null = null;
   onOver: OnCallEnd | null = null;
   identity: UnaryCall['identity'] = undefined;
-  /** Reassembles the client's messages. Null as long as each has arrived in exactly one frame, the common case. */
+  /** Reassembles fragmented request messages. Null as long as every message has arrived in exactly one DATA frame. */
   messages: MessageStream | null = null;
 
   constructor(

@@ -51,7 +51,7 @@ export interface ConnectionOptions {
   /** Called when the peer opens a stream. If it returns null, the stream's data is ignored. */
   readonly onStream?: (stream: Stream, headers: Headers) => StreamReceiver | null;
   readonly onClose?: () => void;
-  /** Counts the memory of the streams that the other side has opened. */
+  /** The memory budget that is charged for streams opened by the peer. */
   readonly streams?: Share;
   /** Called on GOAWAY. Streams that the peer has not started to process are reset afterwards. */
   readonly onGoAway?: () => void;
@@ -131,9 +131,12 @@ export class Connection implements StreamConnection {
     return this.sendWindow.waitingBytes + this.output.waitingBytes - this.#socket.writableLength;
   }
 
-  /** Whether to apply backpressure to a client that is not reading. Being blocked by flow control does not count. */
+  /**
+   * Whether a client has left so much output unread that the server should stop reading its requests. This applies only
+   * if the socket's buffer is full, and not if output is merely blocked by HTTP/2 flow control.
+   */
   #isFull(): boolean {
-    // A client never stops reading, because both sides could then wait forever.
+    // Only servers pause reading. If clients did too, the two sides could deadlock.
     if (!this.#options.isServer || !this.output.isBusy) return false;
     return this.output.waitingBytes + this.sendWindow.waitingBytes > maxUnreadBytes;
   }
@@ -226,7 +229,7 @@ export class Connection implements StreamConnection {
   #ping(payload: Buffer, isAck: boolean): void {
     if (!isAck) {
       this.output.ping(payload, true);
-      // gRPC's clients slow down when they read this text.
+      // gRPC clients ping less often after a GOAWAY with the text "too_many_pings".
       if (this.#pings.add()) throw new ConnectionFault(errors.enhanceYourCalm, 'too_many_pings');
     } else if (payload.equals(closingPing)) this.#onPong?.();
   }
@@ -436,7 +439,7 @@ export class Connection implements StreamConnection {
     this.output.flush();
     this.#isEnded = true;
     this.#socket.end();
-    // The other side may go on sending and never close.
+    // Destroy the socket after a timeout, because the peer may keep sending and never close its side.
     const cancel = after(closeTimeoutMs, () => this.#socket.destroy());
     this.#socket.once('close', cancel);
   }

@@ -24,7 +24,7 @@ export class FrameReader {
   #prefaceLeft: string;
   /** The bytes of a partially received frame. */
   readonly #pending = new ReassemblyBuffer();
-  /** The size of that frame, as far as it is known. */
+  /** The total size of the partially received frame, or the header size until the header is complete. */
   #neededBytes = 0;
 
   /** @param hasPreface whether the other side is a client */

@@ -106,7 +106,7 @@ export class HeaderTable {
     this.#evict(0);
   }
 
-  /** An entry that is larger than the table only empties it. */
+  /** Adds an entry to the dynamic table. An entry that exceeds the table's maximum size empties the table instead. */
   add(field: Field): void {
     this.#evict(field.bytes);
     if (field.bytes > this.#maxBytes) return;

@@ -117,7 +117,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
     }
     // At the end there may be fewer than eight bits. They are padded with zeros for the lookup.
     const isEnd = heldBits < 8;
-    // The rest is padding with ones.
+    // The string is complete if the remaining bits are all ones, which is HPACK's padding.
     if (isEnd && held === (1 << heldBits) - 1) return latin1(text, 0, length);
     const entry = shortCodeTable[
       isEnd ? held << (8 - heldBits) : held >>> (heldBits - 8)

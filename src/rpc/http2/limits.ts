@@ -19,7 +19,10 @@ export const maxQueuedBytes: number = 256 * 1024;
 /** Once this many bytes of responses are unread, a client may send only `trickleBytes` per `drain` event. */
 export const maxUnreadBytes: number = 4 * 1024 * 1024;
 
-/** The input allowance under backpressure. It is enough for pings, window updates and lease renewals. */
+/**
+ * The number of bytes that a client may still send while the server applies backpressure. It is enough for pings,
+ * window updates and lease renewals.
+ */
 export const trickleBytes: number = 4 * 1024;
 
 /** After reading this many bytes, a connection yields to the event loop. */

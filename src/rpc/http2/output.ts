@@ -122,7 +122,7 @@ export class Output {
     const buffer = this.#buffer;
     const isBlock = this.#isBlock();
     const length = this.#at;
-    // The socket keeps a block until it is sent.
+    // Do not reuse a pooled buffer, because the socket references it until its data is sent.
     if (isBlock) this.#buffer = emptyBuffer;
     this.#at = 0;
     this.#frameAt = null;
@@ -132,7 +132,8 @@ export class Output {
     this.#socket.write(buffer.subarray(0, length), (error) => {
       if (isWaiting && !error) releaseBlock(buffer);
     });
-    // Release the block now if possible. The callback runs after this turn, which may write to hundreds of sockets.
+    // Return the buffer to the pool now if the write completed synchronously. The write callback runs only after this
+    // event loop turn, which may need buffers for hundreds of other sockets.
     isWaiting = this.#socket.writableLength > 0;
     if (!isWaiting) releaseBlock(buffer);
   }

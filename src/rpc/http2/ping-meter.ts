@@ -1,6 +1,6 @@
 /** Detects a client that pings too often, following gRPC's keepalive enforcement policy. */
 
-/** More early pings than this end a connection. */
+/** The number of pings that may violate the minimum ping interval before the connection is closed. */
 const maxEarlyPings = 2;
 
 export class PingMeter {
@@ -21,7 +21,9 @@ export class PingMeter {
     return this.#earlyPings > maxEarlyPings;
   }
 
-  /** Called after data was sent. Clients answer data with pings, to measure the network. */
+  /**
+   * Resets the count after data was sent, because clients legitimately respond to data with pings to measure the link.
+   */
   clear(): void {
     this.#earlyPings = 0;
     this.#lastMs = null;

@@ -5,7 +5,7 @@ export const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 
 export const frameHeaderBytes = 9;
 
-/** The longest payload of a frame, unless the other side allows more. This side never does. */
+/** The default maximum frame payload of HTTP/2. This implementation never advertises a larger one. */
 export const maxFrameBytes = 16_384;
 
 export const defaultWindowBytes = 65_535;

@@ -1,12 +1,12 @@
 /** Pauses and resumes reading from a socket, for backpressure and for fairness between connections. */
 
 import type { Socket } from 'node:net';
-// Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
+// Do not use the global `setImmediate`: fake timers in an application's tests replace it, which would stall all I/O.
 import { setImmediate } from 'node:timers';
 import { maxTurnBytes, trickleBytes } from './limits.ts';
 import { readBudget } from './turn-budgets.ts';
 
-/** A chunk of up to this size, such as a ping or a lease renewal, never waits for other connections. */
+/** Chunks up to this size, such as pings and lease renewals, are exempt from the time limit on reading per turn. */
 const urgentBytes = 64;
 
 export class ReadThrottle {
@@ -14,7 +14,7 @@ export class ReadThrottle {
   readonly #isFull: () => boolean;
   /** The bytes received since this connection last yielded to the event loop. */
   #turnBytes = 0;
-  /** The bytes received while the connection is full, minus the allowance that the peer gets for reading. */
+  /** The number of bytes received while too much output is buffered. Each `drain` event subtracts `trickleBytes`. */
   #excessBytes = 0;
 
   /** @param isFull whether too much output is buffered. If it is true, the socket must emit `drain` later */

@@ -8,16 +8,19 @@
 import { initialReceiveWindowBytes, maxReceiveWindowBytes } from './limits.ts';
 import { ConnectionFault, errors, maxFrameBytes } from './protocol.ts';
 
-/** The queueing delay that a full window may cause. This margin also lets the window grow. */
+/** The queueing delay that a full window may cause. The headroom also lets throughput, and thus the window, grow. */
 const queueMs = 600;
 
-/** The window allows for at least this round trip, in milliseconds, because the route may change. */
+/** The minimum round-trip time that is assumed when sizing the window, because the network route may change. */
 const minRoundTripMs = 400;
 
-/** The cap on the measured round trip. A later acknowledgement means a busy peer, not a distant one. */
+/** The cap on the measured round-trip time. A longer measurement indicates a busy peer rather than network latency. */
 const maxRoundTripMs = 2000;
 
-/** Within this time of a WINDOW_UPDATE, the next waits until 1/8 of the window is used, as each wakes the peer. */
+/**
+ * For this long after a WINDOW_UPDATE, another is sent only once 1/8 of the window is used. This limits how often the
+ * peer is woken up.
+ */
 const creditMs = 100;
 
 export class ReceiveWindow {
@@ -27,7 +30,7 @@ export class ReceiveWindow {
   /** The bytes that the peer may send without more credit. */
   #leftBytes = initialReceiveWindowBytes;
   #renewedMs: number;
-  /** The bytes received since `sinceMs`. A new sample begins after `untilMs`. */
+  /** The current throughput sample: the bytes received since `sinceMs`. A new sample begins after `untilMs`. */
   #sample = { bytes: 0, sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   /** @param nowMs when this side sends its settings */
@@ -54,7 +57,10 @@ export class ReceiveWindow {
     }
   }
 
-  /** Whether to send WINDOW_UPDATE. A slow link gets one per full frame, which also serves as a liveness signal. */
+  /**
+   * Whether to send a WINDOW_UPDATE. On a slow link, an update follows each full DATA frame, which also shows the
+   * sender that the connection is alive.
+   */
   isCreditDue(nowMs: number): boolean {
     const isRecent = nowMs - this.#renewedMs < creditMs;
     return this.#sizeBytes - this.#leftBytes >= (isRecent ? this.#sizeBytes / 8 : maxFrameBytes);
@@ -65,7 +71,8 @@ export class ReceiveWindow {
     const windowMs = Math.max(this.roundTripMs, minRoundTripMs) + queueMs;
     const sampleMs = windowMs / 2;
     if (nowMs >= this.#sample.untilMs) {
-      // A sample includes the pause before it: after a lost packet, TCP delivers seconds of data at once.
+      // Include the preceding idle time in the sample. After a packet loss, TCP delivers seconds of data at once, which
+      // would otherwise inflate the measured throughput.
       this.#sample = { bytes: 0, sinceMs: this.#renewedMs, untilMs: nowMs + sampleMs };
     }
     this.#renewedMs = nowMs;

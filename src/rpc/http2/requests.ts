@@ -12,7 +12,7 @@ const forbidden: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
-/** Names that most gRPC calls have. They need no check. */
+/** Whether this is a header name that most gRPC calls use. These names are known to be valid, and skip validation. */
 const isCommonName = (name: string): boolean =>
   name === 'content-type' ||
   name === 'user-agent' ||

@@ -1,6 +1,6 @@
 /** One stream of a connection: a request and its response. */
 
-// Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
+// Do not use the global `setImmediate`: fake timers in an application's tests replace it, which would stall all I/O.
 import { setImmediate } from 'node:timers';
 import { releaseBlock } from '../block-pool.ts';
 import type { FrameWriter } from './frame-writer.ts';

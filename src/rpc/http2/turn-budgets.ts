@@ -3,11 +3,14 @@
  * quick, but thousands of them in a row would delay Raft's heartbeats beyond the election timeout.
  */
 
-// Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
+// Do not use the global `setImmediate`: fake timers in an application's tests replace it, which would stall all I/O.
 import { setImmediate } from 'node:timers';
 import { writing } from '../../common/end-of-turn.ts';
 
-/** The read budget per turn. It exceeds other time slices, because load shedding must read a request to reject it. */
+/**
+ * The time that all connections together may spend on reading per event loop turn. It is longer than other time slices,
+ * because an overloaded server must still read a request in order to reject it.
+ */
 const readingMs = 20;
 
 const writingMs = 10;
@@ -23,7 +26,8 @@ class ReadBudget {
 
   spend(ms: number): void {
     this.#usedMs += ms;
-    // Renew only an exhausted budget: renewing in every turn would cost more than an occasional needless pause.
+    // Reset the elapsed read time only once it reaches the limit. Scheduling a reset in every event loop turn would
+    // cost more than the occasional unnecessary pause.
     if (!this.isUsedUp || this.#isRenewalDue) return;
     this.#isRenewalDue = true;
     setImmediate(() => {
@@ -33,7 +37,7 @@ class ReadBudget {
     });
   }
 
-  /** Calls `resume` when the used-up budget is renewed. Callbacks run in FIFO order. */
+  /** Calls `resume` in a later event loop turn, when sockets may be read again. Callbacks run in FIFO order. */
   whenRenewed(resume: () => void): void {
     this.#paused.push(resume);
   }
@@ -43,7 +47,7 @@ export const readBudget: ReadBudget = new ReadBudget();
 
 const flushes: (() => void)[] = [];
 
-/** Calls `flush` at the end of this turn, or in a later one if earlier flushes use up its time. */
+/** Calls `flush` at the end of this event loop turn, or in a later turn if earlier flushes take over `writingMs`. */
 export function flushSoon(flush: () => void): void {
   if (flushes.push(flush) === 1) writing.add(flushSome);
 }

@@ -88,7 +88,7 @@ function valueFromJson(
   switch (kind) {
     case 'bytes':
     case 'view': {
-      // Both alphabets of base64 are used, with and without padding. Some programs break lines.
+      // Accept standard and URL-safe base64, with or without padding and line breaks.
       const digits = typeof value === 'string' ? value.replace(/[\r\n]/g, '') : '?';
       const isBase64 = /^[\w+/-]*={0,2}$/.test(digits);
       if (!isBase64 || digits.replace(/=+$/, '').length % 4 === 1) throw wrong('not in base64');

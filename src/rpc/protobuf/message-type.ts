@@ -33,7 +33,7 @@ export interface Field {
   readonly isInOneof: boolean;
   /** The names of an enum's values, by number. */
   readonly names: readonly string[];
-  /** The type of a message. A function, because types may contain each other. */
+  /** Returns the type of a nested message. It is a function because message types may be mutually recursive. */
   readonly type: (() => MessageType<object>) | null;
 }
 
@@ -47,7 +47,7 @@ type Value = string | number | bigint | boolean | object | undefined | readonly 
 
 interface NamedField extends Field {
   readonly name: string;
-  /** As in the .proto file. */
+  /** The field's name as spelled in the .proto file. */
   readonly protoName: string;
   readonly tag: number;
   /** The field's value in a message that leaves it out. */

@@ -39,7 +39,7 @@ export class Reader {
     throw new ProtobufFault(Number.isNaN(value) ? 'truncated varint' : 'varint is too long');
   }
 
-  /** A tag, a length, or another number of 32 bits. Higher bits are dropped. */
+  /** Reads a varint, such as a tag or a length, and truncates it to 32 bits. */
   uint32(end: number): number {
     const value = this.#varint(end);
     return typeof value === 'number' ? value >>> 0 : Number(BigInt.asUintN(32, value));

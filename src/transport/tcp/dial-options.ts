@@ -9,7 +9,10 @@ type Tls = NonNullable<TcpNetworkOptions['tls']>;
 /** Contexts are cached, because loading many CAs is slow and a down node is dialed several times a second. */
 const contexts = new WeakMap<Tls, SecureContext>();
 
-/** The CA is verified as usual, but the host name only on request, because the hello frame identifies the node. */
+/**
+ * Returns the TLS options for dialing a peer. The CA is verified as usual. The host name is verified only if
+ * `checkServerIdentity` is set, because the hello frame identifies the node.
+ */
 export function dialOptions(tls: Tls, host: string): ConnectionOptions {
   const secureContext = contexts.get(tls) ?? createSecureContext({ ...tls, ...tls.asCaller });
   contexts.set(tls, secureContext);

@@ -22,7 +22,7 @@ export type ConnectionFaultCode =
   | 'distrusted'
   | 'handshake';
 
-/** A connection has failed, although neither node has refused the other. */
+/** A connection failure at the network or TLS level, as opposed to a deliberate rejection by either node. */
 export class ConnectionFault extends Error {
   readonly fault: ConnectionFaultCode;
 
@@ -43,12 +43,12 @@ const certificateFaults = new Map([
   ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', untrustedCa],
   ['SELF_SIGNED_CERT_IN_CHAIN', untrustedCa],
   ['DEPTH_ZERO_SELF_SIGNED_CERT', untrustedCa],
-  // Another CA has the same name as a trusted one.
+  // This code occurs when the issuing CA has the same name as a trusted CA, but a different key.
   ['CERT_SIGNATURE_FAILURE', untrustedCa],
 ]);
 
 /**
- * What is wrong with the other side's certificate, as the end of a sentence; null if no check has failed.
+ * Describes why the peer's certificate failed verification, such as "has expired". Returns null if it passed.
  *
  * @param purpose the extended key usage that the certificate must allow
  */
@@ -57,7 +57,7 @@ export function certificateFault(
   purpose: 'serverAuth' | 'clientAuth',
 ): string | null {
   if (!socket.authorizationError) return null;
-  // Despite its type, it is the code of the error.
+  // `authorizationError` is typed as an Error, but holds an error code string at run time.
   const code = String(socket.authorizationError);
   if (code === 'INVALID_PURPOSE') return `does not allow ${purpose}`;
   return certificateFaults.get(code) ?? `cannot be verified (${code})`;
@@ -100,7 +100,8 @@ export function dialFault(socket: Socket, error: NodeJS.ErrnoException | null): 
     case 'EPIPE':
       return hungUp(socket);
   }
-  // With `rejectUnauthorized: false`, a connection continues after a check has failed.
+  // Blame the certificate only if the error codes match. With `rejectUnauthorized: false`, a connection survives failed
+  // verification, and may fail later for another reason.
   if (socket instanceof TLSSocket && error.code === String(socket.authorizationError)) {
     return new Error(`its certificate ${certificateFault(socket, 'serverAuth')}`);
   }

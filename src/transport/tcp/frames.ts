@@ -104,7 +104,7 @@ export function pongFrame({ receivedBytes, isSlow }: Pong): Uint8Array {
   return frame('pong', body);
 }
 
-/** Null for an empty pong, which nodes before 0.4.0 send. */
+/** Parses the body of a pong frame. Returns null for an empty body, which nodes before 0.4.0 send. */
 export function parsePong(body: Uint8Array): Pong | null {
   if (body.length <= countBytes) return null;
   const receivedBytes = Number(Buffer.from(body).readBigUInt64BE());
@@ -123,7 +123,7 @@ export interface Frame {
 
 /** Assembles frames from chunks of any size. */
 export class FrameReader {
-  /** A longer body is refused as soon as its length is known. */
+  /** The maximum body size. A larger frame is rejected as soon as its header has been read. */
   maxBodyBytes: number;
   /** The incomplete frame. The buffer grows as data arrives, because the declared length cannot be trusted. */
   #partial: Buffer = Buffer.alloc(0);

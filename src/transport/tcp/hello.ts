@@ -21,7 +21,7 @@ import type { TcpNetworkOptions } from './options.ts';
 const protocolVersion = 2;
 const oldestVersion = 2;
 
-/** The longest hello, and the longest answer to it, in bytes. */
+/** The maximum size of a hello frame and of the response to it, in bytes. */
 export const maxHelloBytes: number = 64 * 1024;
 
 const maxLoggedLength = 1000;
@@ -44,8 +44,8 @@ export interface Hello {
 }
 
 /**
- * How long one address of a host name is tried before the next, in milliseconds. Node.js gives it up after 250,
- * which is less than a round trip between continents.
+ * How long to try one IP address of a host name before trying the next, in milliseconds. The Node.js default of 250 ms
+ * can be shorter than an intercontinental round trip.
  */
 const addressAttemptMs = 1000;
 
@@ -110,7 +110,7 @@ export function parseHello(body: Uint8Array): Hello {
   return value as Hello;
 }
 
-/** The first frame of a bulk lane. The token is that of the main lane's welcome. */
+/** The first frame on a bulk connection. It repeats the token from the main connection's `welcome` frame. */
 export interface Join {
   readonly from: string;
   readonly token: string;
@@ -136,7 +136,7 @@ export function sanitizeForLog(text: string): string {
 }
 
 export interface Address extends SocketAddress {
-  /** Without TLS, even if the network has it. */
+  /** Whether this address is used without TLS, even if the network is configured with TLS. */
   readonly isPlain: boolean;
 }
 

@@ -91,7 +91,7 @@ export interface Verifier {
 export interface TcpObserver {
   /** This node is connected to a peer. Messages to it arrive from now on. */
   onConnected?(peer: string): void;
-  /** The connection to a peer has ended or has failed. It is tried again. `cause` is the error behind the reason. */
+  /** Called when the connection to a peer closes or fails. The network reconnects. `cause` is the underlying error. */
   onDisconnected?(peer: string, reason: string, cause?: Error): void;
   /** A peer has refused this node, for example because the cluster's name differs. */
   onRefused?(peer: string, reason: string): void;

@@ -6,12 +6,12 @@ import { inNextTick } from '../../common/timers.ts';
 import type { SendingMeter } from '../lane-meter.ts';
 import { type FrameKind, frame, frameHeader, frames, headerBytes } from './frames.ts';
 
-/** Messages up to this many bytes in all are copied into one buffer. Longer ones are not copied. */
+/** A batch of messages up to this total size is copied into one buffer. Larger batches are written without copying. */
 const maxJoinedBytes = 64 * 1024;
 
 export class OutgoingLane {
   readonly socket: Socket;
-  /** The number of checks in a row without any data from the peer. */
+  /** The number of consecutive keepalive intervals without any data from the peer. */
   silentPolls = 0;
   readonly #meter: SendingMeter;
   readonly #onFlushed: () => void;
@@ -30,7 +30,7 @@ export class OutgoingLane {
     return this.socket.writableLength + this.#unsentBytes;
   }
 
-  /** Sends a message at the end of this turn, together with the others. */
+  /** Queues a message. All messages of one event loop turn are written to the socket together. */
   send(message: Uint8Array): void {
     if (this.#unsent.length === 0) withOtherWrites(() => this.flush(), inNextTick);
     this.#unsent.push(message);

@@ -45,9 +45,9 @@ export interface OutgoingLinkOptions {
   readonly isDurable: boolean;
   readonly about: TcpNetworkOptions['about'];
   readonly gate: Gate | undefined;
-  /** Read for each connection, because the peer may move. */
+  /** Returns the peer's address. It is called for each new connection, because the address may change. */
   readonly address: () => Address;
-  /** Read for each connection, because certificates expire. */
+  /** Returns the TLS options. It is called for each new connection, because certificates may be rotated. */
   readonly tls: () => TcpNetworkOptions['tls'];
   readonly limits: TcpLimits;
   readonly clock: Clock;
@@ -121,13 +121,14 @@ export class OutgoingLink {
     this.#connect();
   }
 
-  /** Closes the connections after the last messages, for example a transfer of leadership. */
+  /** Flushes the queued messages, such as a final leadership transfer, and then closes the connections. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelTimer();
     const lanes = this.#lanes;
     for (const lane of lanes) lane.flush();
-    // Send the final high-water mark, so that the peer can detect a restart from any older copy of the directory.
+    // Send a final identity handshake with this node's last log position. The peer can then detect if this node later
+    // restarts from an older copy of its data directory.
     const last =
       this.#isAccepted && this.#hasPeerHandshake ? this.#checkpoint?.greeting() : undefined;
     if (last !== undefined) this.#main?.writeFrame('greeting', Buffer.from(last));
@@ -177,13 +178,16 @@ export class OutgoingLink {
     this.#isAccepted = false;
     const timeoutMs = this.#helloTimeoutMs;
     this.#cancelTimer = clock.after(timeoutMs, () => {
-      // The host has accepted the connection, so the link may only be slow.
+      // If TCP connected but the reply timed out, the link may just be slow, so allow more time on the next attempt.
       if (!socket.connecting) this.#helloTimeoutMs = Math.min(2 * timeoutMs, maxHelloTimeoutMs);
       socket.destroy(timeoutOf(socket, timeoutMs));
     });
   }
 
-  /** Opens the bulk lane. `join` has no reply, so messages are buffered only until the certificate is verified. */
+  /**
+   * Opens the second connection, for bulk data. The peer does not reply to the `join` frame, so messages can be sent as
+   * soon as the connection is established and any certificate is verified.
+   */
   #join(token: string): void {
     const lane = this.#openLane('bulk', () => lane.socket.uncork());
     lane.socket.cork();
@@ -241,14 +245,14 @@ export class OutgoingLink {
       this.#onAccepted(lane, Buffer.from(body).toString());
     } else if (kind === 'refused') {
       const reason = sanitizeForLog(Buffer.from(body).toString());
-      // Frequent attempts would not help.
+      // Use the maximum backoff, because the peer would most likely reject a quick retry too.
       this.#retryMs = maxRetryMs;
       if (isMain) observer.onRefused?.(to, reason);
       throw new Error(`rejected by the peer: ${reason}`);
     } else throw new Error(`unexpected ${kind} frame on an outbound connection`);
   }
 
-  /** @param token lets the bulk lane join; empty if the peer does not support a bulk lane */
+  /** @param token identifies the bulk connection to the peer; empty if the peer supports no bulk connection */
   #onAccepted(main: OutgoingLane, token: string): void {
     const { clock, observer, to, meter } = this.#options;
     if (!this.#hasPeerHandshake) this.#checkHandshake(null);

@@ -43,7 +43,7 @@ export interface PeerListenerOptions {
   readonly addresses: readonly Address[];
   readonly tls: TcpNetworkOptions['tls'];
   readonly maxMessageBytes: number;
-  /** Includes peers, unidentified clients, and connections whose TLS handshake is not complete. */
+  /** The limit on inbound connections, including unidentified clients and incomplete TLS handshakes. */
   readonly maxConnections: number | undefined;
   readonly clock: Clock;
   readonly observer: TcpObserver;
@@ -53,27 +53,27 @@ export interface PeerListenerOptions {
   readonly isPeer: (name: string) => boolean;
   /** A peer has connected and was accepted. */
   readonly onWelcomed: (peer: string) => void;
-  /** The silence after which a peer counts as gone. */
+  /** Returns how long a peer may be silent before it is considered dead. */
   readonly silenceMs: (peer: string) => number;
-  /** A long message from a peer arrives slowly. */
+  /** Called while a large message from a peer is arriving slowly. */
   readonly onSlow: (peer: string) => void;
-  /** The bytes are valid only until this callback returns. */
+  /** Called for each received message. Its bytes are valid only until this callback returns. */
   readonly receive: (from: string, message: Uint8Array) => void;
 }
 
 /** A peer's inbound connections, and the IDs of its current and earlier incarnations. */
 interface InboundPeer {
   readonly name: string;
-  /** The main lane. */
+  /** The peer's main connection. */
   readonly socket: Socket;
-  /** The token that a bulk lane must send to join. */
+  /** The token with which the peer's bulk connection proves that it belongs to this main connection. */
   readonly token: string;
   bulk: Socket | null;
   readonly checkpoint: Checkpoint | undefined;
   readonly changes: HandshakeDeltas;
   readonly life: string;
   readonly earlierIncarnations: string[];
-  /** The number of checks in a row without any data from the peer. */
+  /** The number of consecutive keepalive intervals without any data from the peer. */
   silentPolls: number;
 }
 
@@ -274,7 +274,7 @@ export class PeerListener {
         throw new FrameFault(`unexpected ${received.kind} frame before hello`);
       hello = parseHello(received.body);
       this.#checkNames(hello);
-      // Pass handshakes of unknown nodes to the gate too, because this node may have lost its own member list.
+      // Run the identity check even for unknown nodes, because this node may have lost its own member list.
       checkpoint = gate?.watch(hello.from, {
         isOutgoing: false,
         tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
@@ -312,7 +312,11 @@ export class PeerListener {
       this.#options.observer.onCallEnded?.(inbound.name);
   }
 
-  /** @throws Error when the main lane of this bulk lane is gone */
+  /**
+   * Attaches a bulk connection to the peer's main connection.
+   *
+   * @throws Error if no open main connection matches the token
+   */
   #join({ from, token }: Join, socket: Socket): InboundPeer {
     const inbound = this.#peers.get(from);
     if (inbound?.token !== token || inbound.bulk !== null || !inbound.socket.writable) {
@@ -325,7 +329,8 @@ export class PeerListener {
   }
 
   /**
-   * Answers a discovery request. The cluster name is not checked, because the client may not know all of it yet.
+   * Answers a member discovery request. The cluster name is not checked, because the requesting node may not know the
+   * full name yet.
    *
    * @throws Error saying why the request is refused
    */

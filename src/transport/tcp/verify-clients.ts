@@ -11,7 +11,7 @@ type Checks = Pick<NonNullable<TcpNetworkOptions['tls']>, 'checkCaller' | 'verif
 /** Resolves to the reason for rejecting a client, or to null. A check that throws rejects the client. */
 export type VerifyClient = (socket: TLSSocket) => Promise<string | null>;
 
-/** @param current the checks, which change when certificates are renewed */
+/** @param current returns the current verification callbacks, which may change when certificates are rotated */
 export function createClientVerifier(server: Server, current: () => Checks): VerifyClient {
   const results = new WeakMap<TLSSocket, Promise<string | null>>();
   const verify: VerifyClient = (socket) => {
@@ -23,8 +23,8 @@ export function createClientVerifier(server: Server, current: () => Checks): Ver
     results.set(socket, result);
     return result;
   };
-  // A verifier must see the socket before Node.js, which drops the intermediate CAs in versions such as 24.21
-  // and 26.8. No other event has the socket before its handshake ends.
+  // A custom verifier must run before Node.js's own handler, which discards the intermediate CAs in versions such as
+  // 24.21 and 26.8. `keylog` is the only event that exposes the socket before the handshake ends.
   server.on('keylog', (_line, socket) => {
     if (!current().verifier || results.has(socket)) return;
     socket.prependOnceListener('secure', () => current().verifier && verify(socket));

@@ -31,13 +31,13 @@ test('a majority of the initial members bootstraps a cluster, but a single node 
   assert.ok(await scenario.write(n3, 'x'));
 });
 
-test('a late member is admitted only after a majority of the others has recorded its directory ID', async () => {
+test('a member that starts after bootstrap is admitted only once a majority has recorded its directory ID', async () => {
   const scenario = new Scenario();
   const [n1, n2, n3] = scenario.site();
   await scenario.start(n1, n2);
   scenario.stop(n2);
   await scenario.start(n3);
-  // If it were admitted now, n2 could not distinguish it from a wiped member later.
+  // If n3 were admitted now, n2 could not later distinguish it from a wiped member.
   assert.equal(admissionStatusOf(n3), 'waiting');
   assert.equal(await scenario.write(n1, 'x'), false);
   await scenario.start(n2);
@@ -96,7 +96,7 @@ test('a member of another cluster is rejected with a message that names both clu
   );
 });
 
-test('an empty node reports peers of two different clusters that use the same member name', async () => {
+test('a node without data reports a conflict if peers from two different clusters use the same member name', async () => {
   const scenario = new Scenario();
   const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
   const greetings = [a[1], b[1]].map(handshakeOf);
@@ -119,7 +119,7 @@ test('an empty node does not join a cluster from which it has only inbound conne
   assert.equal(identityOf(a3), undefined);
 });
 
-test('a wiped sole initial member does not bootstrap a second cluster while its peers dial it', async () => {
+test('the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped', async () => {
   const scenario = new Scenario();
   const machines = scenario.site();
   const [n1, n2, n3] = machines;
@@ -128,7 +128,7 @@ test('a wiped sole initial member does not bootstrap a second cluster while its 
   await scenario.changeVoters(machines, machines);
   assert.ok(await scenario.write(n2, 'x'));
   wipe(n1);
-  // As with kubeadm, it knows no address but its own.
+  // As in a kubeadm cluster, the first member is configured with only its own address.
   n1.addresses = new Map([['n1', n1.address]]);
   await scenario.clock.advance(3000);
   await scenario.start(n1);

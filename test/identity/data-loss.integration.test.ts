@@ -44,7 +44,7 @@ test('two wiped members that have bootstrapped a new cluster reject the third me
   assert.equal(await scenario.read(n3), 'new');
 });
 
-test('a leader detects a directory rolled back by one entry, and accepts the current one again', async () => {
+test('a leader detects a member whose data is rolled back by one entry, and readmits it with current data', async () => {
   const scenario = new Scenario();
   const [leader, , member] = byRole(await scenario.cluster());
   const copy = member.copyDisk();
@@ -62,7 +62,7 @@ test('a leader detects a directory rolled back by one entry, and accepts the cur
   assert.equal(await scenario.read(member), 'first-a x y');
 });
 
-test('a follower still detects a rolled-back peer after its own restart', async () => {
+test('a restarted follower still detects a peer whose data directory was rolled back', async () => {
   const scenario = new Scenario();
   const [leader, behind, member] = byRole(await scenario.cluster());
   const copy = member.copyDisk();
@@ -74,7 +74,7 @@ test('a follower still detects a rolled-back peer after its own restart', async 
   member.disk = copy;
   await scenario.start(member, behind);
   assert.equal(await scenario.write(behind, 'later'), false);
-  // The member remembers that it is an old copy, even when no peer runs.
+  // The member remembers that its directory is out of date, even when no peer is running.
   scenario.stop(member, behind);
   await scenario.start(member);
   assert.match(admissionStatusOf(member), /older copy/);
@@ -82,7 +82,7 @@ test('a follower still detects a rolled-back peer after its own restart', async 
   assert.equal(await scenario.read(behind), 'first-a seen precious');
 });
 
-test('members that continued from rolled-back directories stay isolated from the up-to-date member', async () => {
+test('members that made progress on rolled-back data directories stay isolated from the up-to-date member', async () => {
   for (const lostWrites of [1, 5]) {
     const scenario = new Scenario();
     const machines = await scenario.cluster();
@@ -117,7 +117,7 @@ test('a process on a cloned directory does not disrupt the original member, then
   assert.ok(await scenario.write(member, 'y'));
 });
 
-test('a restarted member displaces a clone that connected while it was down', async () => {
+test('a restarted member disconnects a process that has meanwhile joined with a copy of its data directory', async () => {
   const scenario = new Scenario();
   const [, other, member] = byRole(await scenario.cluster());
   scenario.stop(member);

@@ -51,7 +51,7 @@ async function requestRepairOffline(
   return { consent: result, obstacle };
 }
 
-test("a corrupt follower's repair is not approved while another member is down, and it keeps voting", async () => {
+test('a corrupt follower keeps voting, and gets no approval to replace its files, while another member is down', async () => {
   const scenario = new Scenario();
   const [leader, damaged, other] = byRole(await scenario.cluster());
   scenario.stop(other);
@@ -68,7 +68,7 @@ test("a corrupt follower's repair is not approved while another member is down, 
   );
 });
 
-test("a repair is not approved until a peer's failed file check is retried successfully", async () => {
+test("a corrupt node gets no approval to replace its files until a peer's failed file check succeeds on retry", async () => {
   for (const role of ['leader', 'follower'] as const) {
     const scenario = new Scenario();
     const [leader, damaged, follower] = byRole(await scenario.cluster());
@@ -121,7 +121,7 @@ test('a corrupt leader finds an intact voter to transfer leadership to', async (
   assert.equal(leader.process?.guard.successors[0], intact.node);
 });
 
-test('repair of a node that cannot start is approved if its cluster record or directory ID survives', async () => {
+test('a node too corrupt to start gets repair approval if its cluster record or directory ID is still readable', async () => {
   const scenario = new Scenario();
   const [leader, damaged] = byRole(await scenario.cluster());
   scenario.stop(damaged);
@@ -135,7 +135,7 @@ test('repair of a node that cannot start is approved if its cluster record or di
   }
 });
 
-test('a new cluster at the same addresses cannot approve a repair, because it lacks the writes', async () => {
+test('a new cluster at the same addresses cannot approve the repair of a corrupt node from the old cluster', async () => {
   const scenario = new Scenario();
   const [damaged, ...others] = await scenario.cluster();
   scenario.stop(damaged);
@@ -169,7 +169,7 @@ test('rolled-back members cannot approve the repair of a node that has the last 
   assert.equal(consent, null, others.map(admissionStatusOf).join());
 });
 
-test('a repair request times out if only an empty member responds, so the node can retry startup', async () => {
+test("a corrupt node's repair request times out if only a member without data responds", async () => {
   const scenario = new Scenario();
   const [damaged, wiped, down] = await scenario.cluster();
   scenario.stop(damaged, down);

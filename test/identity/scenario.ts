@@ -18,7 +18,7 @@ export class Scenario implements World {
   readonly onStanding: World['onStanding'] = () => {};
   readonly onHalted: World['onHalted'] = (_, reason) => assert.fail(reason);
 
-  /** Three machines that do not run yet. */
+  /** Creates three simulated hosts, without starting their nodes. */
   site(name = 'a'): [Machine, Machine, Machine] {
     return createSite(this, name, 3) as [Machine, Machine, Machine];
   }
@@ -27,7 +27,7 @@ export class Scenario implements World {
     return createSite(this, 'a', 5) as [Machine, Machine, Machine, Machine, Machine];
   }
 
-  /** Three machines that have bootstrapped a cluster, and have written `first`. */
+  /** Creates three simulated hosts that have bootstrapped a cluster and written the value `first`. */
   async cluster(name = 'a'): Promise<[Machine, Machine, Machine]> {
     const machines = this.site(name);
     await this.start(...machines);
@@ -36,7 +36,7 @@ export class Scenario implements World {
     return machines;
   }
 
-  /** Starts machines, and gives them time to connect. */
+  /** Starts the nodes on these hosts, and gives them time to connect. */
   async start(...machines: readonly Machine[]): Promise<void> {
     for (const machine of machines) machine.start();
     await this.clock.advance(6000);
@@ -46,7 +46,7 @@ export class Scenario implements World {
     for (const machine of machines) machine.stop();
   }
 
-  /** A machine at another address, with a copy of this one's directory. */
+  /** Creates a host at a new address, with a copy of the given host's data directory. */
   cloneOf(machine: Machine): Machine {
     const clone = new Machine(this, machine.node, `${machine.address}-clone`, machine.addresses);
     clone.disk = machine.copyDisk();
@@ -58,7 +58,7 @@ export class Scenario implements World {
     return (await this.#ask(machine, { kind: 'command', command })) !== null;
   }
 
-  /** All writes, or null if there is no linearizable answer. */
+  /** Reads all written values. Returns null if the linearizable read fails. */
   read(machine: Machine): Promise<string | null> {
     return this.#ask(machine, { kind: 'query', query: null });
   }
@@ -68,7 +68,7 @@ export class Scenario implements World {
     return outcome.kind === 'done' ? outcome.result : null;
   }
 
-  /** Has the leader among these machines change the voters. */
+  /** Changes the voters through whichever of these hosts is the leader. */
   async changeVoters(machines: readonly Machine[], voters: readonly Machine[]): Promise<void> {
     const leader = leaderOf(machines).process?.replica;
     const outcome = await this.#until(

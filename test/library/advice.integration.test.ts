@@ -1,4 +1,4 @@
-/** Follows the advice in docs/library and in the library's messages, where no other test does. */
+/** Checks that the recovery advice in docs/library and in error messages works, unless other tests cover it. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -89,7 +89,7 @@ async function addOnes(cluster: DurableCluster, count: number): Promise<void> {
   for (let sent = 0; sent < count; sent++) await cluster.command('a', 1);
 }
 
-test('a node moves to another address after moveNode on its peer', async (t) => {
+test('a node can move to a new address after its peer has called moveNode', async (t) => {
   const site = await startSite(t, 'ab');
   const network = new TcpNetwork({ addresses: site.addresses });
   await site.start('a', { network });
@@ -100,7 +100,7 @@ test('a node moves to another address after moveNode on its peer', async (t) => 
   await assertSum(site, 'ab', 5);
 });
 
-test('a node that was started on an empty directory votes again on its original one', async (t) => {
+test('a node that was started on an empty directory votes again once restarted on its original directory', async (t) => {
   const site = await startSite(t, 'abc');
   await site.start('c', { storage: { directory: join(site.root, 'empty') } });
   await untilExplained(site, 'c', /Start it on its up-to-date directory/);
@@ -167,7 +167,7 @@ test('a cluster with a corrupt majority can write a backup and replace its nodes
   await assertSum(site, 'abc', 5);
 });
 
-test('a corrupt node heals once its peer is started, and its old files can be deleted', async (t) => {
+test('a corrupt node heals once a stopped peer is started, and its quarantined files can then be deleted', async (t) => {
   const site = await startSite(t, 'abc', rejoining);
   await stop(site, 'bc');
   await site.damageLog('c');
@@ -180,7 +180,7 @@ test('a corrupt node heals once its peer is started, and its old files can be de
   await assertSum(site, 'c', 5);
 });
 
-test('a node with unidentifiable files rejoins after its directory is moved away', async (t) => {
+test('a node that cannot verify that it owns its corrupt files rejoins after its directory is moved away', async (t) => {
   const site = await startSite(t, 'abc', rejoining);
   const directory = join(site.root, 'c');
   await stop(site, 'c');
@@ -210,7 +210,7 @@ test('a corrupt node without TcpNetwork can be replaced', async (t) => {
 test('a single node starts after its corrupt cluster.json is deleted', async (t) => {
   const site = await startSite(t, 'a');
   const file = join(site.root, 'a', 'cluster.json');
-  // Without that file, the node counts every address as a voter.
+  // Without cluster.json, the node assumes that every configured address is a voter, so list only its own.
   site.addresses = await freeAddresses('a');
   await stop(site, 'a');
   await flipBit(file, 30);
@@ -229,7 +229,7 @@ test('a node starts after a missing log segment is put back', async (t) => {
   assert.equal(await (await site.start('a')).command(1, longTimeout), 6);
 });
 
-test('a lossless repair can be undone, and peers accept the repaired node', async (t) => {
+test('a lossless wal repair can be undone, and peers accept the repaired node', async (t) => {
   const site = await startSite(t, 'ab');
   const directory = join(site.root, 'b');
   const file = join(directory, 'store.json');
@@ -291,7 +291,7 @@ test('a cluster with an unencodable state can be recovered after its snapshot me
   await assertSum(site, 'a', 5);
 });
 
-test('leadership returns to a preferred node until it restarts without its priority', async () => {
+test('leadership returns to the highest-priority node, until that node restarts without the priority setting', async () => {
   const cluster = new DurableCluster({ machine });
   await cluster.start('ab');
   for (const [priority, leader] of [
@@ -353,7 +353,7 @@ for (const version of [{}, { machineVersion: 1 }]) {
   });
 }
 
-test('an upgrade that stopped all nodes is rolled back, and succeeds with a new machineVersion', async () => {
+test('a state machine change that halted all nodes can be rolled back, and works with a new machineVersion', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   await cluster.start('abc');
   await cluster.command('a', 5);
@@ -370,7 +370,7 @@ test('an upgrade that stopped all nodes is rolled back, and succeeds with a new 
   assert.equal(await cluster.command('a', 1), 7);
 });
 
-test('a node with a local value in its snapshot serves again with compareStates: false', async () => {
+test('a node that halted on node-specific data in its snapshot serves again with compareStates: false', async () => {
   const withZone = (zone: number) => () => {
     const sum = new Sum();
     return {

@@ -91,7 +91,7 @@ test('a new cluster starts from a backup that a follower has written', async (t)
 test('a node restored into a directory restarts without the backup file', async (t) => {
   const backup = await backupOfSix(t);
   const storage = { directory: join(directoryFor(t), 'a') };
-  // Files take real time.
+  // Use a long timeout, because file I/O takes real time while the virtual clock advances.
   const options = { storage, backup, timeoutMs: 60_000 };
   const first = await startAlone(options);
   assert.equal(await first.command(1), 7);
@@ -121,7 +121,7 @@ test('a node does not delete backups in its data directory, whatever their names
   );
 });
 
-/** Fails every operation from a certain one on. */
+/** Wraps a log store so that write number `operation`, and every later write, fails. */
 function failingFrom(
   operation: number,
   store: MemoryStore<LoggedCommand>,
@@ -255,7 +255,7 @@ test('nodes restored from different backups never mix their states', async (t) =
     if (id === 'a') return { backup: six };
     return id === 'b' ? { backup: path } : {};
   });
-  // Depending on the first leader, a command may take effect on one of the two states, or on none.
+  // Depending on which node is elected first, a command may apply to either backup's state, or may fail.
   for (const node of cluster.nodes) {
     await advanceUntilSettled(cluster.clock, node.command(1)).catch((error: unknown) => {
       assert.ok(error instanceof OperationError);
@@ -360,7 +360,7 @@ test('stopping a node during a backup leaves the previous backup file intact', a
   await backup;
 });
 
-test('a backup restarts when a snapshot from the leader replaces the state', async (t) => {
+test('a backup in progress starts over when the node installs a snapshot from the leader', async (t) => {
   const path = join(directoryFor(t), 'backup');
   const parts = new Parts();
   for (const byte of [1, 2, 3]) parts.apply(byte);

@@ -1,4 +1,4 @@
-/** The machine version that a command gets, without any polling by the program. */
+/** Tests which state machine version is assigned to each command. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -71,7 +71,7 @@ test('a command that is sent before its node has joined gets the current machine
   assert.equal(await advanceUntilSettled(cluster.clock, early), 2);
 });
 
-test('the leader raises the machine version of a command from a follower that missed the upgrade', async () => {
+test('a command forwarded by a follower that is unaware of an upgrade still gets the new state machine version', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2, relaying: false });
   await cluster.start('ab');
   await cluster.start('c', { machineVersion: 1 });
@@ -84,7 +84,7 @@ test('the leader raises the machine version of a command from a follower that mi
   assert.equal(await advanceUntilSettled(cluster.clock, delayed), 2);
 });
 
-test('a restored cluster keeps its machine version while one of its nodes is absent', async () => {
+test("a cluster restored from a backup keeps the backup's state machine version while one node is absent", async () => {
   const backup = join(temporaryDirectory(), 'backup');
   const options = { machine, machineVersion: 2 };
   const old = await startNode({ ...options, id: 'a', nodes: ['a'], storage: 'memory' });

@@ -75,7 +75,7 @@ test("the leader's rejection of a forwarded admin request reaches the caller unc
 test('a forwarded admin request is retransmitted if responses are lost, and executed only once', async () => {
   const { clock, network, leader, follower, other } = await elected();
   const asked = follower.transferLeadership(other.id);
-  // Its request is in flight, and no answer will arrive.
+  // Isolate the follower after it has sent the request, so that the response is lost.
   await clock.advance(1);
   network.isolate(follower.id);
   await clock.advance(1000);

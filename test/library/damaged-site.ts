@@ -84,7 +84,7 @@ export class Site<C, Q, R, S> {
     return this.#started.get(id)?.events ?? [];
   }
 
-  /** The kinds of a node's events. `waiting` is left out, because it depends on the machine's speed. */
+  /** The kinds of a node's `onDamage` events. `waiting` is omitted, because it depends on the speed of the host. */
   stepsOf(id: string): string[] {
     return this.eventsOf(id).flatMap(({ kind }) => (kind === 'waiting' ? [] : kind));
   }
@@ -95,7 +95,7 @@ export class Site<C, Q, R, S> {
     );
   }
 
-  /** The reasons of the checks that fail. */
+  /** The failure reasons of a node's health checks. */
   probe(id: string, name: 'livez' | 'readyz'): string {
     const results = this.#started
       .get(id)

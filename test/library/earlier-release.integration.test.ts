@@ -49,7 +49,7 @@ test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async
   for (const id of 'abc') {
     const node = await site.start(id, more);
     assert.equal(await node.command(note, longTimeout), 2);
-    // Leaves time for a comparison between the releases.
+    // Wait long enough for nodes of the two releases to compare their states.
     await new Promise<void>((resolve) => eventLoopClock.after(7000, resolve));
   }
   site.library = earlier;

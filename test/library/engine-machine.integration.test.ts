@@ -87,9 +87,9 @@ test('a node that needs a second snapshot gets only the files that are new', asy
       }),
   });
   let [a, , c] = [await start('a'), await start('b'), await start('c')];
-  // A leader changes no membership before it has committed an entry.
+  // Commit a command first, because a leader rejects membership changes until it has committed an entry.
   await a.command(['first', '']);
-  // Each leader has different SSTables.
+  // Make `a` the only voter so that it stays leader. Another leader would send different SSTables.
   await a.changeMembership(['a'], ['b', 'c']);
   const catchUp = async (prefix: string, value: string): Promise<number> => {
     await stop('c', c);

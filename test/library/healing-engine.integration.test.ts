@@ -29,7 +29,7 @@ function diskAt(path: string): Disk {
 }
 
 async function words(t: TestContext, rejoinAs?: 'voter') {
-  // A node uses the first of the machines that it creates.
+  // startNode creates several state machine instances, and runs the first one.
   const engines = new Map<string, MachineEngine>();
   const site = new Site(t, (directory) => {
     let isFirst = true;

@@ -126,7 +126,7 @@ test('startNode names any corrupt file and suggests rejoinAs, and heals the node
   assert.equal(await (await site.start('c', rejoining)).query('sum', longTimeout), 7);
 });
 
-test('without rejoinAs a corrupt node is not ready, gives up leadership permanently, and still votes', async (t) => {
+test('a corrupt node without rejoinAs fails readiness and permanently gives up leadership, but still votes', async (t) => {
   const site = await sums(t);
   const roles: string[] = [];
   const a = await site.start('a', {
@@ -183,7 +183,7 @@ test('if two of three nodes are corrupt, they keep their files, form no new clus
   assert.deepEqual(site.foldersOf('c'), []);
 });
 
-test('a repair is not approved if a peer has corruption that it had not yet detected', async (t) => {
+test("a corrupt node's repair is not approved if a peer turns out to have previously undetected corruption", async (t) => {
   const site = await sums(t, rejoining);
   await site.nodeOf('c').stop();
   await site.damageLog('c');
@@ -262,7 +262,7 @@ test('self-healing resumes after a restart, keeps added peer addresses, and igno
 
 test('a corrupt metadata file is rewritten from memory, and the node stays ready', async (t) => {
   const site = await sums(t, {}, ['a']);
-  // While the log grows, cluster.json is replaced anyway.
+  // Wait until the node is idle. While the log grows, regular saves would overwrite the corrupt cluster.json.
   await sleep(1000);
   for (const name of ['store.json', 'cluster.json']) await flipBit(join(site.root, 'a', name), 30);
   await site.untilReported('a', /store\.json.* is damaged.*rewritten it/);

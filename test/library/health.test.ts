@@ -144,7 +144,7 @@ test('a removed node fails /readyz, and its errors say that it is not a member',
   assert.equal(removed.leader, null);
   assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is not a member of/);
   assert.equal(await cluster.probe(removed, 'livez'), 'ok');
-  // Once it has missed an entry, it can no longer catch up.
+  // Commit an entry that the removed node never receives, so that it cannot catch up.
   await advanceUntilSettled(cluster.clock, leader.command(1));
   await assert.rejects(
     advanceUntilSettled(cluster.clock, removed.query('sum')),

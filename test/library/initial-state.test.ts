@@ -67,7 +67,7 @@ for (const { name, Machine, before, after } of restarts) {
   });
 }
 
-test('a joining node is reset if its machine has the file of an earlier node', async () => {
+test('a joining node resets a state machine that has loaded a file left by an earlier node', async () => {
   const cluster = new DurableCluster({ machine: () => new Account() });
   await cluster.start('abc');
   await cluster.command('a', 100);
@@ -98,7 +98,7 @@ for (const stale of 'abc') {
   });
 }
 
-test('a node stops if restore does not remove the state that its machine has kept', async () => {
+test("a node stops if its state machine's restore method does not remove data left by an earlier run", async () => {
   const rows = new Set<unknown>();
   const machine = () => ({
     apply: (row: unknown) => rows.add(row).size,
@@ -115,7 +115,7 @@ test('a node stops if restore does not remove the state that its machine has kep
   await assert.rejects(cluster.query('a'), /restore does not reset it/);
 });
 
-test('starting on a locked directory fails before a state machine is created that could clear files', async (t) => {
+test('startNode rejects a locked directory before it creates a state machine, which might clear files in use', async (t) => {
   const options = { id: 'a', nodes: ['a'], storage: { directory: temporaryDirectory() } };
   const running = await startNode({ ...options, machine: () => new Account() });
   const machine = t.mock.fn(() => new Account());

@@ -22,7 +22,7 @@ for (const ids of ['a', 'abc']) {
   });
 }
 
-test('an upgrade is in effect at all nodes as soon as the last one is ready', async () => {
+test('a new state machine version is in effect on all nodes as soon as the last upgraded node is ready', async () => {
   const machine = () => Object.assign(new Sum(), { apply: (_: unknown, version = 0) => version });
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   await cluster.start('abc');

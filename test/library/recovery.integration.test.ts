@@ -16,7 +16,7 @@ const sums = () => ({ machine: () => new Sum(), rejoinAs: 'voter' as const });
 const raftwright = (...args: string[]) =>
   spawnSync(process.execPath, [repositoryFile('bin/raftwright'), ...args], { encoding: 'utf8' });
 
-/** Changes with any write to a directory, even one that leaves the same bytes. */
+/** The modification times in a directory, which reveal any write, even one that leaves the contents unchanged. */
 const modificationTimes = (directory: string): string[] =>
   ['.', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })].map(
     (name) => `${name} ${statSync(join(directory, name), { bigint: true }).mtimeNs}`,
@@ -147,7 +147,7 @@ test('raftwright restore refers the user to startNode when given a library direc
   assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
 });
 
-test('recovery to a state that contradicts the logged state hashes requires compareStates: false', async (t) => {
+test('recovering from the directory of a diverged node requires compareStates: false', async (t) => {
   const site = new Site(t, sums, ['a']);
   await site.found(5);
   const changed = {

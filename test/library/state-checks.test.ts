@@ -121,7 +121,7 @@ test('a node with an unencodable state warns once with the property path, and ke
   assert.doesNotMatch(cluster.node('b').explain(), /undefined/);
 });
 
-test('a node whose snapshots fail stops at the log size limit, and restarts once they are fixed', async () => {
+test('a node whose snapshots keep failing stops at the log size limit, and restarts with a fixed state machine', async () => {
   const minSnapshotInterval = { snapshotEntries: 10, snapshotBytes: 0 };
   const cluster = new DurableCluster({ machine, settings, nodes: ['a'] }, { minSnapshotInterval });
   await cluster.start('a');
@@ -235,7 +235,7 @@ test('a log of 0.6.0 opens, and its initial state and fingerprints are understoo
   );
 });
 
-test('a diverged state above 512 KiB is found by a follow-up comparison, without more commands', async () => {
+test('divergence in a state above 512 KiB is detected by a second comparison, even without further commands', async () => {
   const cluster = new DurableCluster({ machine });
   const instances: Bookings[] = [];
   await cluster.start('ab');
@@ -250,7 +250,7 @@ test('a diverged state above 512 KiB is found by a follow-up comparison, without
   assert.equal(cluster.node('a').status().lastIndex, lastIndex);
 });
 
-test('values that depend on the order of a restored state only cause a warning', async () => {
+test('snapshot values that differ only because a restore reordered the state cause just a warning', async () => {
   class Indexed extends Bookings {
     override snapshot(): unknown {
       return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };

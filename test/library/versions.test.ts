@@ -149,7 +149,7 @@ test('a running node with an outdated machine version refuses commands of a newe
   );
 });
 
-test('a snapshot records the machine version that wrote it', async () => {
+test('a snapshot records the version of the state machine that wrote it', async () => {
   const { clock, start } = storedNodes();
   const settings = { snapshotEntries: 5, trailingEntries: 1 };
   const options = { nodes: ['a'], settings };
@@ -166,7 +166,7 @@ test('a snapshot records the machine version that wrote it', async () => {
   assert.equal(await advanceUntilSettled(clock, again.query('anna')), 20);
 });
 
-test('data of 0.1.0 opens, with or without a machine version', async (t) => {
+test('a data directory written by 0.1.0 opens with or without machineVersion', async (t) => {
   const parent = await mkdtemp(join(tmpdir(), 'raftwright-released-'));
   t.after(() => rm(parent, { recursive: true }));
   for (const version of [{}, { machineVersion: 3 }]) {

@@ -21,7 +21,7 @@ test('compaction drops tombstones only if no deeper level overlaps any of the me
   const [top, next] = [tableOf('a', 'f', 200), tableOf('e', 'z', 10)];
   const pick = (deeper: Table): Compaction | null =>
     pickCompaction([[], [top], [next], [deeper]], shape);
-  // In the range of the second table, which reaches further than the first.
+  // The deeper table overlaps only the table `next`, whose key range is wider than that of `top`.
   assert.equal(pick(tableOf('m', 'n', 10))?.isDeepest, false);
   assert.equal(pick(tableOf('zz', 'zzz', 10))?.isDeepest, true);
 });

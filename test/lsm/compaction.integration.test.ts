@@ -111,7 +111,7 @@ test('long compactions and scans yield to the event loop', async () => {
   engine.write(changes, { index: 1, metadata });
   await engine.flush();
   assert.ok(pauses >= 20, `${pauses} pauses in a flush`);
-  // The first time, it waits for the disk.
+  // Warm the block cache, because the first scan waits for the disk.
   await engine.view().count(everything);
   pauses = 0;
   assert.equal(await engine.view().count(everything), 20_000);

@@ -50,7 +50,7 @@ test('a writer that outpaces compaction never stalls for a whole compaction', as
   assert.ok(longest <= 15, `it has waited for ${longest} steps`);
 });
 
-test('memtable-sized keys do not make the manifest as large as the SSTables', async () => {
+test('the manifest stays smaller than the SSTables even if each key is as large as a memtable', async () => {
   const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 70_000, tableBytes: 70_000 });
   for (let at = 0; at < 200; at++) {
     engine.write([[Buffer.from(`${(at * 769) % 200}`.padEnd(70_000)), new Uint8Array(0)]]);

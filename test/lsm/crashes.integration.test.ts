@@ -66,7 +66,7 @@ async function recordPoints(plain: ReferenceEngine, writes: number): Promise<Eng
   await engine.flush();
   await engine.compacted();
   position.durable = engine.durablePosition.index;
-  // Until then, old tables are removed.
+  // Closing waits for the background deletion of obsolete tables.
   await engine.close();
   points.push({ disk: disk.copy(), next: 'nothing', write: null, ...position });
   return points;
@@ -182,7 +182,7 @@ test('after a crash at any byte, the engine opens at its last snapshot', async (
 
 function lastDisk(points: readonly EnginePoint[]): SimulatedDisk {
   const disk = (points.at(-1) as EnginePoint).disk.copy();
-  // The removal of old tables need not be durable.
+  // Sync the directory, because the engine does not fsync the deletion of obsolete tables.
   disk.syncNames(disk.nameChanges);
   disk.crash(nothingSurvives);
   return disk;

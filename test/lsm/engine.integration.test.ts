@@ -117,7 +117,7 @@ class Session {
     } else await this.#fillDisk();
   }
 
-  /** The next flush must write the data whose write has failed. */
+  /** Injects a disk write failure. The next flush must persist the data that could not be written. */
   async #fillDisk(): Promise<void> {
     let left = nextInteger(this.#random, 0, 6);
     this.#disk.onChange = (what) => {
@@ -249,7 +249,7 @@ test('writeSorted allows the caller to reuse one buffer for all changes', async 
       for (const text of 'abc') yield [bytes.fill(text), bytes] as const;
     })(),
   );
-  // Compactions choose tables by these keys.
+  // Check the key bounds in the manifest too, because compactions use them to choose tables.
   const snapshot = await engine.snapshot();
   const tables = decodeManifest(snapshot.manifest).levels.flat();
   const bounds = tables.map(({ smallest, largest }) => [smallest, largest].map(textOf));
@@ -268,7 +268,7 @@ test('stalled writers do not wait forever after a compaction has failed', async 
   disk.openToRead = async (name) => {
     const file = await openToRead(name);
     const read: typeof file.read = async (offset, ...rest) => {
-      // Only a merge reads the first entries.
+      // Only a compaction reads from offset 0, so this blocks compactions and no other reads.
       if (offset === 0) await merging;
       return file.read(offset, ...rest);
     };
@@ -291,7 +291,7 @@ test('stalled writers do not wait forever after a compaction has failed', async 
 
 test('writers that outpace a flush are unblocked incrementally, and memtable memory stays bounded', async () => {
   const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 1_000_000 });
-  /** For each wait, whether a flush has ended in it. */
+  /** For each write stall, whether a flush completed during the stall. */
   const waits: boolean[] = [];
   for (let index = 1; index <= 6000; index++) {
     engine.write([[Buffer.from(`key ${index}`), new Uint8Array(1000)]], { index, metadata });

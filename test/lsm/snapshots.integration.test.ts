@@ -117,7 +117,7 @@ test('SSTables shared with an earlier snapshot are not transferred again, and ar
   assert.equal(opened.mock.callCount(), 0);
   await follower.close();
 
-  // After a restart they are verified again.
+  // After a restart, the received files are verified again.
   const [part = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.part'));
   disk.files.set(part, Buffer.alloc(disk.files.get(part)?.length ?? 0));
   follower = await Engine.open(disk, options);

@@ -8,7 +8,10 @@ import { MemoryDisk } from '../persistence/memory-disk.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${1000 + number}`);
 
-/** An engine that gets `limits.mergeBytes` for a merge, and `limits.urgentBytes` for a small step. */
+/**
+ * Opens an engine that may reserve `limits.mergeBytes` for a regular compaction, and `limits.urgentBytes` for an urgent
+ * one.
+ */
 async function tightEngine() {
   const disk = new MemoryDisk();
   const limits = { mergeBytes: 0, urgentBytes: Number.POSITIVE_INFINITY };
@@ -55,7 +58,7 @@ test('purge falls back to space-reclaiming compaction if a regular compaction do
   assert.equal(await engine.view().count({ from: keyOf(0), to: null }), 150);
 });
 
-test('an all-garbage SSTable is dropped without free space, while other tables wait for space', async () => {
+test('an SSTable with only obsolete entries is dropped on a full disk, while other tables wait for free space', async () => {
   const { engine, fill, limits } = await tightEngine();
   await fill(600);
   limits.urgentBytes = 0;

@@ -39,7 +39,7 @@ test('the block pool ignores buffers that it did not allocate', () => {
   assert.notEqual(acquireBlock().buffer, other.buffer);
 });
 
-test('an output block returns to the pool exactly when the kernel has accepted its bytes', () => {
+test('an HTTP/2 output buffer returns to the pool exactly when the kernel has accepted its bytes', () => {
   for (const isSlow of [false, true]) {
     const block = acquireBlock();
     releaseBlock(block);

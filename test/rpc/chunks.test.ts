@@ -14,7 +14,7 @@ import { framed } from './framed.ts';
 const texts = ['first', '', 'second', 'third'];
 const messages = Buffer.concat(texts.map((text) => framed(Buffer.from(text))));
 
-/** A call whose data has two frames, the first with `firstBytes`. */
+/** Encodes a gRPC call whose body is split into two DATA frames, the first of which has `firstBytes` bytes. */
 function callWith(firstBytes: number): Buffer {
   const socket = new FakeSocket();
   const writer = new FrameWriter(socket as unknown as Socket);

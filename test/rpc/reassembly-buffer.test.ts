@@ -1,4 +1,4 @@
-/** A sender that sends byte by byte needs no more memory than any other. */
+/** Tests that receiving a message byte by byte does not inflate memory use. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -9,7 +9,7 @@ test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and clo
   window.left = 0;
   const sent: string[] = [];
   let calls = 0;
-  /** @param bytes how much it still has to send, and whether its own window allows that */
+  /** Creates a fake stream that has `bytes` left to send, and that may be blocked by its own flow-control window. */
   const add = (name: string, bytes: number, isAllowed: boolean): void => {
     let rest = bytes;
     const stream = {

@@ -1,4 +1,4 @@
-/** Which lane a packet takes. */
+/** Tests whether each packet is sent on the main connection, sent on the bulk connection, or dropped. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -54,7 +54,7 @@ test('a large command result is sent on the bulk connection', () => {
   );
 });
 
-test('a small append is not sent on a new relay route while a large one is queued on the direct link', () => {
+test('a small append is not relayed over a new route while a large append is queued on the direct link', () => {
   const { time, link, relayed, lanes } = setUp();
   link.waitingBytes = 100_000;
   assert.equal(relayed('a', ['b'], 100), null);
@@ -74,7 +74,7 @@ test('a large message is relayed only on an established route, and never duplica
   assert.equal(relayed('a', ['b'], 100_000), null);
 });
 
-test('a large result is relayed even on a new route, as it is never resent, but is not duplicated', () => {
+test('a large command result is relayed even over a new route, but is not duplicated as a link probe', () => {
   const { relayed } = setUp();
   assert.equal(relayed('a', ['b'], 100_000, 'forwardResponse'), 'bulk');
   assert.equal(relayed('a', [], 100_000, 'forwardResponse'), null);

@@ -20,7 +20,7 @@ function meterAfter(...roundTrips: number[]): { meter: LinkMeter; time: { ms: nu
 
 const times = (count: number, ms: number): number[] => Array.from({ length: count }, () => ms);
 
-test("a high-latency link's response timeout is twice its RTT, and its silence limit grows too", () => {
+test('on a high-latency link, the response timeout is twice the RTT, and the dead-peer timeout also grows', () => {
   assert.equal(meterAfter().meter.measures, null);
   const { meter } = meterAfter(600, 600);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [600, 1200]);
@@ -70,7 +70,7 @@ test('after a reconnect, a link keeps its timeout until it has new RTT samples',
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
-test('a link is declared dead later if only one of its two connections is silent', () => {
+test('a peer link takes longer to be declared dead if only one of its two connections is silent', () => {
   const { meter } = meterAfter(1, 1);
   const verdicts = [
     meter.isGone(2000, 2000),
@@ -112,7 +112,7 @@ function isSlow(arrivalsMs: readonly number[], hasEnd = false): boolean {
   return arrivalsMs.some((ms) => meter.noteArrival(piece, ms)?.isSlow);
 }
 
-test('a trickling message is reported as slow, but a process pause or a stream of messages is not', () => {
+test('a link counts as slow if one message trickles in, but not after a process pause or many small messages', () => {
   assert.equal(isSlow([0, 20, 40, 60]), true);
   assert.equal(isSlow([0, 1, 2, 3, 4, 900, 901, 902, 903]), false);
   assert.equal(isSlow([0, 100, 200, 300, 400, 500], true), false);

@@ -119,7 +119,7 @@ for (const fault of ['ends', 'is silent'] as const) {
   });
 }
 
-test('a bulk connection needs the unused token of an open main connection, and closes with it', async (t) => {
+test('a bulk connection must present an unused token from an open main connection, and closes when that does', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const main = new RawClient(addresses['a'] ?? '');

@@ -145,7 +145,7 @@ export const revokePermissionRequest: MessageType<RevokePermissionRequest> = new
   rangeEnd: bytes(3),
 });
 
-/** The roles of a user, or of the store. */
+/** A list of role names: either one user's roles, or all roles in the store. */
 export interface RolesResponse extends WithHeader {
   readonly roles: readonly string[];
 }

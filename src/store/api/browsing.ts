@@ -10,7 +10,7 @@ export const spaceMethod = '/raftwright.Browse/Space';
 
 export interface ListRequest {
   readonly prefix: string;
-  /** The page begins at this key. */
+  /** The key at which this page of results begins. */
   readonly from: string;
 }
 
@@ -41,7 +41,7 @@ const excerpt: MessageType<Excerpt> = new MessageType({
 export interface ListRow {
   /** The whole key, or the prefix of the folder with its slash. */
   readonly name: string;
-  /** Undefined for a folder. */
+  /** The key's latest version. Undefined if the row is a folder. */
   readonly newest: Excerpt | undefined;
   /** The number of keys in a folder. */
   readonly keys: number;
@@ -56,7 +56,7 @@ const listRow: MessageType<ListRow> = new MessageType({
 export interface ListResponse {
   readonly header: ResponseHeader | undefined;
   readonly rows: readonly ListRow[];
-  /** `from` of the next page; empty on the last one. */
+  /** The value to pass as `from` to request the next page. Empty on the last page. */
   readonly next: string;
 }
 
@@ -72,7 +72,7 @@ export const historyRequest: MessageType<{ readonly key: string }> = new Message
 
 export interface HistoryResponse {
   readonly header: ResponseHeader | undefined;
-  /** The newest first, without compacted ones. */
+  /** The key's versions that have not been compacted, newest first. */
   readonly versions: readonly Excerpt[];
   /** Whether older versions exist. */
   readonly more: boolean;
@@ -85,23 +85,23 @@ export const historyResponse: MessageType<HistoryResponse> = new MessageType({
 });
 
 export interface SpaceRequest {
-  /** Whether to measure again although the member has a recent result. */
+  /** Whether to measure the space usage again, even if the member has a recent result cached. */
   readonly fresh: boolean;
 }
 
 export const spaceRequest: MessageType<SpaceRequest> = new MessageType({ fresh: bool(1) });
 
-/** The space that some keys take, in bytes as the quota counts them. */
+/** The space used by one key or by all keys with a prefix. Sizes are in bytes, computed as for the storage quota. */
 export interface Usage {
   /** The keys' common prefix. */
   readonly name: string;
-  /** Whether `name` is a whole key, and only that key is meant. */
+  /** True if this record describes the single key `name`, and false if `name` is a prefix. */
   readonly isKey: boolean;
   /** The number of keys that exist. */
   readonly keys: number;
   /** The total size of all versions of these keys. */
   readonly bytes: number;
-  /** The part of `bytes` that replaced and deleted versions take. */
+  /** How many of the `bytes` are used by history: versions that were overwritten or deleted. */
   readonly historyBytes: number;
 }
 
@@ -113,14 +113,17 @@ const usage: MessageType<Usage> = new MessageType({
   historyBytes: int(5),
 });
 
-/** The last message of the stream has `total`. Earlier ones only report progress, in `readBytes`. */
+/**
+ * One message in a streamed space usage report. Only the last message has `total`. Earlier messages report progress in
+ * `readBytes`.
+ */
 export interface SpaceResponse {
-  /** The header's revision is the one that is measured. */
+  /** The revision in this header is the revision at which the space usage is measured. */
   readonly header: ResponseHeader | undefined;
   readonly readBytes: number;
   /** The usage of all keys that the user may read. */
   readonly total: Usage | undefined;
-  /** The largest prefixes and keys, sorted by name, so each follows the prefixes that contain it. */
+  /** The prefixes and keys that use the most space. They are sorted by name, so a prefix precedes its contents. */
   readonly largest: readonly Usage[];
 }
 

@@ -6,7 +6,7 @@ import { type KeyValue, keyValue, type ResponseHeader, responseHeader } from './
 
 export interface LockRequest {
   readonly name: string;
-  /** With 0, the server grants a lease and keeps it alive during the call. */
+  /** The ID of the lease that holds the lock. If 0, the server grants a lease and keeps it alive during the call. */
   readonly lease: bigint;
 }
 
@@ -67,7 +67,7 @@ export const campaignResponse: MessageType<CampaignResponse> = new MessageType({
   leader: message(2, () => leaderKey),
 });
 
-/** A request of the leader: to change its value, or to resign. */
+/** A request from an election's leader to change its published value, or to resign. */
 export interface ProclaimRequest {
   readonly leader: LeaderKey | undefined;
   readonly value: string;

@@ -1,10 +1,10 @@
 /**
  * The response of the doctor API: whether a cluster is healthy, and if not, what to do. etcd has no such call.
  *
- * The gateway serves it at `POST /v3/maintenance/doctor`, with the body `{}`. As everywhere there, numbers are strings,
- * and a field with 0, false, an empty string or an empty list is left out: see `AsJson`. The member answers within one
- * to three seconds, also without a leader. If the store checks users, each user may ask, but only root sees the causes
- * and remedies that come from the members' logs.
+ * The JSON gateway serves this API at `POST /v3/maintenance/doctor`, with the body `{}`. As in all gateway responses,
+ * numbers are encoded as strings, and fields that are 0, false or empty are omitted: see `AsJson`. The member responds
+ * within one to three seconds, even without a leader. If authentication is enabled, any user may call the API, but only
+ * root sees the causes and suggested fixes that are taken from the members' logs.
  */
 
 import { bool, int, message, repeated, text, unsigned } from '../../rpc/protobuf/fields.ts';
@@ -12,7 +12,7 @@ import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type ResponseHeader, responseHeader } from './kv.ts';
 import { type Member, member } from './maintenance.ts';
 
-/** The method in gRPC. Its request has no fields. */
+/** The gRPC path of the doctor (cluster diagnosis) method. Its request has no fields. */
 export const doctorMethod = '/raftwright.Member/Doctor';
 
 /** The JSON form of a message, as the gateway encodes it. */
@@ -24,13 +24,16 @@ export type AsJson<T> = T extends number | bigint
       ? { readonly [Name in keyof T]?: AsJson<T[Name]> }
       : T;
 
-/** `attention`: the cluster works, but an operator should act. `broken`: writes are rejected or time out. */
+/**
+ * The cluster's overall health. `attention` means that the cluster works, but an operator should act. `broken` means
+ * that writes are rejected or time out.
+ */
 export type Verdict = 'well' | 'attention' | 'broken';
 
 export interface Finding {
-  /** A `note` needs no action, and does not change the verdict. */
+  /** How serious the problem is. A `note` needs no action, and does not affect the cluster's overall health. */
   readonly severity: 'broken' | 'attention' | 'note';
-  /** One sentence without a full stop, which names the members that it concerns. */
+  /** Describes the problem and names the affected members, in one sentence without a full stop. */
   readonly what: string;
   readonly cause: string;
   readonly remedy: string;
@@ -45,12 +48,12 @@ const finding: MessageType<Finding> = new MessageType({
 
 export interface MemberHealth {
   readonly ID: bigint;
-  /** The member's name, or its id in hexadecimal digits until it has started. */
+  /** The member's name. A member that has not started yet has no name, so its hexadecimal ID is used. */
   readonly name: string;
   readonly clientURLs: readonly string[];
-  /** `up`: the member is running. `unreachable`: none of the members that responded can reach it. */
+  /** The member's state. `unreachable` means that none of the members that responded can reach this member. */
   readonly state: 'up' | 'unreachable' | 'not started';
-  /** `voter`: a voting member that has no leader, or whose Raft role is unknown. */
+  /** The member's Raft role. `voter` is used for a voting member that has no leader, or whose role is unknown. */
   readonly role: 'leader' | 'follower' | 'voter' | 'learner';
   /** The member's raftwright version. Empty if unknown. */
   readonly version: string;
@@ -58,7 +61,7 @@ export interface MemberHealth {
   readonly lag: number;
   /** The 99th percentile of the member's recent fsync latency, in microseconds; 0 if unknown. */
   readonly syncMicros: number;
-  /** The size of its state, which the quota limits; 0 if it is not known. */
+  /** The size of the member's data, which is limited by the storage quota; 0 if unknown. */
   readonly stateBytes: number;
 }
 
@@ -82,7 +85,10 @@ export interface KnownMember {
   /** The member's Raft node ID. Unlike the etcd member ID, it does not change when the member joins. */
   readonly node: string;
   readonly listed: Member | undefined;
-  /** Whether the member votes in the latest configuration, and in the outgoing half of a joint configuration. */
+  /**
+   * `isVoter` is true if the member votes in the latest configuration. `isOutgoing` is true if the member votes in the
+   * outgoing (old) half of a joint configuration.
+   */
   readonly isVoter: boolean;
   readonly isOutgoing: boolean;
   /** Whether the member has a CORRUPT alarm. */
@@ -95,7 +101,10 @@ export interface KnownMember {
   readonly version: string;
   /** The feature level that the member's version supports. */
   readonly level: number;
-  /** Only in a leader's report: whether this member responds to replication, and its match index. */
+  /**
+   * Whether this member responds to the leader's replication messages. Like `matchIndex`, this field is only set if the
+   * reporting member is the leader.
+   */
   readonly isFollowing: boolean;
   readonly matchIndex: number;
 }
@@ -117,18 +126,18 @@ export const knownMember: MessageType<KnownMember> = new MessageType(
   'as here',
 );
 
-/** What a member has measured on its link to another one. */
+/** The measurements of the network link from one member to another. */
 export interface Link {
-  /** `from` and `to` are node ids in a report, and member names in a diagnosis. */
+  /** The two ends of the link, `from` and `to`, are node IDs in a `Report` and member names in a `Diagnosis`. */
   readonly from: string;
   readonly to: string;
-  /** The usual round trip, in microseconds. */
+  /** The link's typical round-trip time, in microseconds. */
   readonly roundTripMicros: number;
   /** The bytes of entries, snapshots and requests that are sent but not yet acknowledged. */
   readonly waitingBytes: number;
-  /** How long the oldest waiting bytes have waited, beyond a round trip. */
+  /** The queueing delay: the age of the oldest unacknowledged bytes, minus one round-trip time. */
   readonly backlogMs: number;
-  /** How long the link was saturated in the last 30 s; 0 if it has not been for 15 s. */
+  /** How long the link was saturated during the last 30 s. Reported as 0 after 15 s without saturation. */
   readonly fullMs: number;
   /** The link's throughput when it was last saturated; 0 if it never was. */
   readonly bytesPerSecond: number;
@@ -151,7 +160,7 @@ const link: MessageType<Link> = new MessageType(
 export interface ReportedProblem {
   /** The kind of problem, such as `peer`, `certificate` or `disk`. */
   readonly kind: string;
-  /** The name of the other member that it concerns, if any. */
+  /** The name of the peer that the problem concerns, if any. */
   readonly peer: string;
   readonly what: string;
   readonly cause: string;
@@ -166,10 +175,10 @@ const reportedProblem: MessageType<ReportedProblem> = new MessageType({
   remedy: text(5),
 });
 
-/** A member's schedule of backups. */
+/** The status of a member's scheduled backups. */
 export interface Backups {
   readonly intervalMs: number;
-  /** The age of the last good backup in its directory; -1 without one. */
+  /** The age of the latest valid backup in the backup directory; -1 if there is no backup. */
   readonly ageMs: number;
 }
 
@@ -181,11 +190,14 @@ const backups: MessageType<Backups> = new MessageType(
 /** A member's report of its own state. */
 export interface Report {
   readonly node: string;
-  /** The identity of its cluster. Empty while it has none. */
+  /** The ID of the member's cluster. Empty if the member does not belong to a cluster yet. */
   readonly cluster: string;
-  /** Whether the report was built from etcd's `Status`, which has no data on links, disks, history or problems. */
+  /**
+   * Whether this report is incomplete because it was built from etcd's `Status` RPC, which says nothing about links,
+   * disks, history or problems.
+   */
   readonly isBrief: boolean;
-  /** False while the member has not been admitted to its cluster, or has lost data. */
+  /** Whether the member participates in Raft. False if its cluster has not accepted it yet, or if it has lost data. */
   readonly takesPart: boolean;
   readonly isDrained: boolean;
   readonly hasUsers: boolean;
@@ -194,7 +206,10 @@ export interface Report {
   readonly leader: string;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The commit index a few seconds ago. A member that has not reached it is lagging, however busy the cluster is. */
+  /**
+   * The commit index as it was a few seconds ago. Lag is judged against this index, because in a busy cluster even a
+   * healthy member is slightly behind the current commit index.
+   */
   readonly earlierCommitIndex: number;
   /** Whether an entry has remained uncommitted for several seconds within one term. */
   readonly isStuck: boolean;
@@ -206,22 +221,25 @@ export interface Report {
   /** Whether the member has a NOSPACE alarm. */
   readonly isFull: boolean;
   readonly stateBytes: number;
-  /** 0 if it is not known. */
+  /** The member's storage quota; 0 if unknown. */
   readonly quotaBytes: number;
   readonly revision: number;
   readonly compactRevision: number;
   /** Whether the member is configured to auto-compact the history while it is the leader. */
   readonly compactsRegularly: boolean;
-  /** The time since the last compaction, or since its start, in seconds. */
+  /** The seconds since the last history compaction, or since the member started if there has been none. */
   readonly uncompactedSeconds: number;
-  /** When the first of its certificates expires, in seconds since 1970; 0 without certificates. */
+  /** The earliest expiry time of the member's certificates, in Unix seconds; 0 if it has no certificates. */
   readonly certificateEnd: number;
-  /** Undefined if the member takes no backups by schedule. */
+  /** The status of the member's scheduled backups. Undefined if no backup schedule is configured. */
   readonly backups: Backups | undefined;
   /** All members, including the reporting one. */
   readonly members: readonly KnownMember[];
   readonly problems: readonly ReportedProblem[];
-  /** The links to the connected members. Version 0.3.0 reports none, and drops those of others. */
+  /**
+   * The measurements of the links to connected peers. A member that runs version 0.3.0 reports no links, and drops this
+   * field from the reports of other members.
+   */
   readonly links: readonly Link[];
 }
 
@@ -261,18 +279,20 @@ export const report: MessageType<Report> = new MessageType(
 export interface Diagnosis {
   readonly header: ResponseHeader | undefined;
   readonly verdict: Verdict;
-  /** The verdict and the state of the quorum, in whole sentences. */
+  /** Describes the cluster's overall health and the state of its quorum, in complete sentences. */
   readonly summary: string;
   /** How many more voters may fail before the quorum is lost; -1 if it is lost. */
   readonly spareVoters: number;
   readonly members: readonly MemberHealth[];
   /** The measured links between running members, one for each direction. */
   readonly links: readonly Link[];
-  /** The most severe first. */
+  /** The problems that were found, most severe first. */
   readonly findings: readonly Finding[];
-  /** Whole sentences on the quota, the history, backups and certificates, also if all is well. */
+  /**
+   * Informational sentences about the quota, history, backups and certificates. Included even for a healthy cluster.
+   */
   readonly facts: readonly string[];
-  /** The reports behind this diagnosis. A client can merge the reports from both sides of a partition. */
+  /** The member reports on which this diagnosis is based. A client can merge reports from both sides of a partition. */
   readonly reports: readonly Report[];
 }
 

@@ -94,7 +94,7 @@ export const rangeResponse: MessageType<RangeResponse> = new MessageType({
   count: int(4),
 });
 
-/** A part of a range. Only the last part has a header and a count. */
+/** One chunk of a streamed range response. Only the last chunk has a header and a count. */
 export interface RangeStreamResponse {
   readonly rangeResponse: RangeResponse | undefined;
 }

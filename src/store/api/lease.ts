@@ -5,9 +5,9 @@ import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type ResponseHeader, responseHeader } from './kv.ts';
 
 export interface LeaseGrantRequest {
-  /** In seconds. */
+  /** The lease's requested time to live, in seconds. */
   readonly TTL: number;
-  /** With 0, the server chooses the ID. */
+  /** The requested lease ID. If 0, the server chooses an ID. */
   readonly ID: bigint;
 }
 
@@ -38,7 +38,7 @@ export const leaseRequest: MessageType<LeaseRequest> = new MessageType({ ID: lon
 export interface LeaseKeepAliveResponse {
   readonly header: ResponseHeader | undefined;
   readonly ID: bigint;
-  /** 0 if there is no such lease. */
+  /** The lease's new time to live, in seconds; 0 if the lease does not exist. */
   readonly TTL: number;
 }
 

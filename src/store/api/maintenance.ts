@@ -129,7 +129,7 @@ export const hashResponse: MessageType<HashResponse> = new MessageType({
   hash: uint32(2),
 });
 
-/** A part of a snapshot. */
+/** One chunk of a streamed snapshot. */
 export interface SnapshotResponse {
   readonly remainingBytes: bigint;
   readonly blob: string;
@@ -149,7 +149,7 @@ export interface Member {
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
   readonly isLearner: boolean;
-  /** Not in etcd: `removal` or `promotion`, if that is decided and not complete yet. */
+  /** An extension to etcd's API: `removal` or `promotion` if that change to the member is accepted but incomplete. */
   readonly pending?: string;
 }
 
@@ -176,7 +176,7 @@ export const memberListRequest: MessageType<MemberListRequest> = new MessageType
 export interface MemberListResponse {
   readonly header: ResponseHeader | undefined;
   readonly members: readonly Member[];
-  /** Not in etcd: whether the member that answers a linearizable request is not ready. */
+  /** An extension to etcd's API: true if the responding member is not ready. Only set for linearizable requests. */
   readonly notReady?: boolean;
 }
 
@@ -206,7 +206,7 @@ export const memberAddResponse: MessageType<MemberAddResponse> = new MessageType
   members: repeated(message(3, () => member)),
 });
 
-/** A request that names a member, and perhaps its new addresses. */
+/** A request that identifies a member by ID. A request to update the member also has its new peer URLs. */
 export interface MemberUpdateRequest {
   readonly ID: bigint;
   readonly peerURLs: readonly string[];
@@ -219,7 +219,7 @@ export const memberUpdateRequest: MessageType<MemberUpdateRequest> = new Message
 
 export const snapshotMethod = '/etcdserverpb.Maintenance/Snapshot';
 
-/** Not in etcd: moves leadership and clients away from a member. */
+/** The gRPC path of Drain, an extension to etcd's API that moves leadership and clients away from a member. */
 export const drainMethod = '/raftwright.Member/Drain';
 
 export interface MoveLeaderRequest {

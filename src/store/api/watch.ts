@@ -14,7 +14,7 @@ import {
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type KeyValue, keyValue, type ResponseHeader, responseHeader } from './kv.ts';
 
-/** Clients may choose any id of 64 bits. It is a bigint only if a number would not be exact. */
+/** A watch ID. Clients may choose any 64-bit value, so IDs that a number cannot represent exactly are bigints. */
 export type WatchId = number | bigint;
 
 export const eventTypes = { put: 0, delete: 1 } as const;

@@ -1,9 +1,10 @@
 /**
  * Reads a bbolt file that another process writes, without a lock.
  *
- * A transaction writes only to free pages, so the pages of the newest one stay as they are until a later one is
- * committed. This reader takes a few entries at a time, and keeps them only if nothing was committed meanwhile. So each
- * entry was in the file at some time, but different entries may come from different transactions.
+ * A bbolt transaction writes only to free pages, so the pages of the last committed transaction do not change until the
+ * next commit. This reader reads entries in small batches, and discards a batch if a commit happened during the read.
+ * Every returned entry therefore existed in the file at some time, but different entries may come from different
+ * transactions.
  */
 
 import {
@@ -23,7 +24,7 @@ const maxAttempts = 1000;
 export class ChangingReader implements BoltContents {
   readonly #source: BoltSource;
 
-  /** @param source its size may grow */
+  /** @param source the file to read, which may grow while it is being read */
   constructor(source: BoltSource) {
     this.#source = source;
   }
@@ -51,7 +52,11 @@ export class ChangingReader implements BoltContents {
     }
   }
 
-  /** @throws any error of `read`, unless the file changed during the read */
+  /**
+   * Calls `read`, and retries until no transaction was committed during the call.
+   *
+   * @throws any error from `read`, unless the file changed during the call
+   */
   #betweenCommits<Result>(read: (reader: BoltReader, attempt: number) => Result): Result {
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
       const before = this.transaction;
@@ -67,7 +72,7 @@ export class ChangingReader implements BoltContents {
 }
 
 /**
- * Takes the first entries, at least one if there is any.
+ * Takes one batch from the start of `entries`. The batch is empty only if `entries` is empty.
  * @param share the fraction of `batchLimits` to take
  */
 function firstOf(entries: Iterable<PlacedEntry>, share: number): PlacedEntry[] {

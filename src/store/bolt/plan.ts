@@ -10,7 +10,7 @@ import { elementBytes, pageHeaderBytes } from './format.ts';
 
 export const pageBytes = 4096;
 
-/** The pages before the first bucket: two metas, the list of free pages, and the root bucket. */
+/** The number of pages before the first bucket: two meta pages, the free list and the root bucket. */
 export const firstPages = 4;
 
 export interface BucketPlan {
@@ -18,7 +18,7 @@ export interface BucketPlan {
   readonly rootPage: number;
 }
 
-/** A page, and the first key below it. */
+/** A branch page's reference to a child: the child's page number and the smallest key in its subtree. */
 export interface Child {
   readonly page: number;
   readonly key: string;
@@ -31,7 +31,10 @@ export interface FilePlan {
 
 /** Receives each page when it is complete, in file order. */
 export interface PageObserver {
-  /** The leaf has the entries since the last leaf, without the one that is being added. */
+  /**
+   * Called when a leaf page is complete. The page holds all entries added since the previous leaf, except for the entry
+   * that is currently being added.
+   */
   onLeaf(page: number): void;
   onBranch(page: number, children: readonly Child[]): void;
 }
@@ -48,7 +51,7 @@ export function branchBytes(children: readonly Child[]): number {
 /** bbolt needs at least this many children in each branch. */
 const minChildren = 2;
 
-/** Call `bucket` for each bucket, and then `entry` for each of its entries, all in order. */
+/** Computes a file's page layout. Call `bucket` for each bucket, then `entry` for each of its entries, in key order. */
 export class Planner {
   readonly #observer: PageObserver | undefined;
   readonly #buckets: BucketPlan[] = [];
@@ -56,7 +59,7 @@ export class Planner {
   #nextPage = firstPages;
   #firstKey = '';
   #leafBytes = pageHeaderBytes;
-  /** The pages that are in no branch yet, level by level. The leaves come first. */
+  /** For each tree level, the pages that have no parent branch page yet. Level 0 holds the leaves. */
   #levels: Child[][] = [];
 
   constructor(observer?: PageObserver) {
@@ -107,7 +110,7 @@ export class Planner {
   #endBucket(): void {
     if (this.#name === null) return;
     this.#endLeaf();
-    // This adds levels, until one has a single page.
+    // Finish the tree bottom-up. The loop appends levels until a level has a single page, which is the root.
     for (const [level, children] of this.#levels.entries()) {
       if (children.length > 1) this.#endBranch(level, children);
       else this.#buckets.push({ name: this.#name, rootPage: children[0]?.page ?? 0 });

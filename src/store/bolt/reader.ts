@@ -16,7 +16,7 @@ import {
 export interface BoltSource {
   /** The size of the file. */
   readonly bytes: number;
-  /** Reads a range that lies within the file. Later reads do not change the result. */
+  /** Reads a byte range, which must lie within the file. Later reads do not overwrite the returned buffer. */
   read(offset: number, bytes: number): Buffer;
 }
 
@@ -59,13 +59,13 @@ interface Element extends PlacedEntry {
 /** The smallest and the largest size of pages that bbolt uses. */
 const pageSizes = { least: 1024, most: 65_536 };
 
-/** The interface that the readers of static and of changing files share. */
+/** The interface shared by `BoltReader` and `ChangingReader`. */
 export type BoltContents = Pick<
   BoltReader,
   'buckets' | 'transaction' | 'entries' | 'placedEntries'
 >;
 
-/** The number of the newest transaction of a file. @throws BoltFault */
+/** Returns the ID of the last transaction committed to a bbolt file. @throws BoltFault */
 export const transactionOf = (source: BoltSource): bigint => newestMeta(source).transaction;
 
 export class BoltReader {
@@ -115,7 +115,7 @@ export class BoltReader {
   }
 
   /**
-   * Like `entries`, for a caller that will read values again from the file.
+   * Like `entries`, but also returns each value's file offset, so that the caller can read the value again later.
    *
    * @param after returns only keys greater than this one
    */
@@ -124,7 +124,10 @@ export class BoltReader {
     return root === null ? [] : this.#walk(root, after);
   }
 
-  /** The highest key of a bucket, or null if it has none. This counts as a read of that bucket. */
+  /**
+   * Returns the highest key in a bucket, or null if the bucket is empty. A reader can traverse each bucket only once,
+   * so the bucket cannot be read after this call.
+   */
   lastKey(bucket: string): string | null {
     for (let page = this.#rootOf(bucket); page !== null; ) {
       const last: Element | undefined = [...elementsOf(page)].at(-1);

@@ -28,12 +28,12 @@ export interface Entry {
 }
 
 /**
- * Takes the entries for which the plan was made, in the same order. Each function returns the pages
- * that are complete by then.
+ * Writes a bbolt file. The caller must supply the same entries, in the same order, as when the layout was planned. Each
+ * method returns the pages that the call has completed.
  */
 export class BoltWriter {
   readonly #plan: FilePlan;
-  /** Repeats the decisions that made the plan. */
+  /** Recomputes the planned layout during the write, to determine where each page ends. */
   readonly #planner = new Planner({
     onLeaf: (page) => this.#complete.push(leafPage(page, this.#leaf.splice(0), 0)),
     onBranch: (page, children) => this.#complete.push(branchPage(page, children)),
@@ -50,7 +50,7 @@ export class BoltWriter {
     return this.#plan.pages * pageBytes;
   }
 
-  /** The pages before the first bucket. */
+  /** Returns the first pages of the file: the two meta pages, the free list and the root bucket. */
   beginning(): Uint8Array {
     const buckets = this.#plan.buckets.map(({ name, rootPage }) => {
       const value = Buffer.alloc(bucketBytes);

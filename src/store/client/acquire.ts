@@ -39,8 +39,8 @@ type LockRequest = ResolvedHoldOptions & Omit<OwnershipOptions, 'hold' | 'signal
 export type OwnershipStrategy = (options: OwnershipOptions) => Promise<number>;
 
 /**
- * Acquires a lock or leadership. If the signal is aborted, the lease is revoked before the promise rejects. If that
- * takes longer than `releaseMs`, the promise rejects anyway, and the cleanup continues in the background.
+ * Acquires a lock or leadership. If the signal is aborted, the lease is revoked before the promise rejects. If the
+ * revocation takes longer than `releaseMs`, the promise rejects anyway, and the cleanup continues in the background.
  */
 export async function acquire(
   request: LockRequest,

@@ -1,12 +1,12 @@
-/** Checks the arguments of calls, because plain JavaScript would ignore a wrong one. */
+/** Validates the arguments of client methods at run time, because JavaScript callers have no type checking. */
 
 import { isUint8Array } from 'node:util/types';
 import { describeValue, isPromise, nearest } from '../../common/options.ts';
 import { isMap, isSet } from '../../common/realm.ts';
 
 /**
- * Advice for option names that a call does not support. If the option `unless` is also set, the names are assumed to be
- * meant for another call, and are ignored.
+ * A list of unsupported option names, with the advice to show if a caller uses one of them. If the caller also sets the
+ * option named by `unless`, the unsupported options are assumed to be meant for another method, and are ignored.
  */
 export type Hint = readonly [names: readonly string[], advice: string, unless?: string];
 
@@ -19,8 +19,9 @@ export interface Signature {
   /** Advice for option names that other client libraries use. */
   readonly hints?: readonly Hint[];
   /**
-   * If set, the options object may be shared with other calls, or be a program's whole configuration, and these names
-   * are ignored. If the object has a known name, other names are ignored too, unless they look misspelt or have a hint.
+   * Option names that belong to other methods and are ignored, so that callers can reuse one options object, or pass
+   * their whole configuration. If this list is defined and the object has at least one known option, unknown options
+   * are ignored too, unless they look misspelt or appear in `hints`.
    */
   readonly shared?: readonly string[];
 }
@@ -52,8 +53,8 @@ export function describeArgument(value: unknown): string {
 }
 
 /**
- * The argument at a position, which must be the last one. What `map` and `forEach` add to the first argument does not
- * count, so `keys.map(store.get, store)` works.
+ * Returns the argument at position `at`, and throws if more arguments follow. The index and collection that `map` and
+ * `forEach` pass to their callback are ignored, so that `keys.map(store.get, store)` works.
  */
 export function lastArgument(signature: Signature, args: ArrayLike<unknown>, at: number): unknown {
   for (let extra = at + 1; extra < args.length; extra++) {
@@ -73,7 +74,7 @@ function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boo
   return (isSet(all) || isMap(all)) && all.has(at);
 }
 
-/** The options at a position, which must be the last argument. */
+/** Validates and returns the options object at position `at`, which must be the last argument. */
 export function optionsAt(signature: Signature, args: ArrayLike<unknown>, at: number): Fields {
   const options = lastArgument(signature, args, at) ?? false;
   if (options === false) return none;
@@ -97,7 +98,10 @@ export function fieldsOf(signature: Signature, what: string, value: unknown): Fi
 export const has = (fields: Fields, name: string): boolean =>
   fields[name] !== undefined && fields[name] !== null;
 
-/** Throws for option names that have a hint, unless they are meant for another call. Returns the latter. */
+/**
+ * Throws an error with advice if `value` has an unsupported option listed in `signature.hints`. Returns the names of
+ * the listed options that are tolerated because they seem to be meant for another method.
+ */
 export function checkHints(signature: Signature, value: object): readonly string[] {
   const fields = value as Fields;
   return (signature.hints ?? []).flatMap(([names, advice, unless]) => {
@@ -119,7 +123,7 @@ function checkUnknown(signature: Signature, fields: Fields, name: string): void 
   throw usageError(signature, `unknown option ${name}`);
 }
 
-/** A key as a byte string. Bytes are taken as they are. */
+/** Validates a key, and converts it to a byte string. A string is encoded as UTF-8, and a Uint8Array is used as is. */
 export function keyOf(signature: Signature, key: unknown, name = 'the key'): string {
   const bytes = boundOf(signature, key, name);
   if (bytes === '') throw usageError(signature, `${name} is empty`);
@@ -138,7 +142,9 @@ export function boundOf(signature: Signature, key: unknown, name: string): strin
   return Buffer.from(key).toString('latin1');
 }
 
-/** UTF-8 cannot encode lone surrogates: different strings would map to the same bytes. */
+/**
+ * Whether a string has an unpaired surrogate. UTF-8 cannot encode those, so distinct strings would get the same bytes.
+ */
 export const hasLoneSurrogate = (text: string): boolean => /\p{Surrogate}/u.test(text);
 
 /** Converts a number, a bigint or a numeric string, such as an environment variable. Returns NaN otherwise. */
@@ -159,7 +165,7 @@ export function booleanOf(signature: Signature, name: string, value: unknown): b
   throw wrongTypeError(signature, name, 'true or false', value);
 }
 
-/** Not `instanceof`, because test runners replace the class. */
+/** Whether a value is an AbortSignal. Avoids `instanceof`, because some test runners replace the global class. */
 const isSignal = (value: unknown): value is AbortSignal =>
   typeof (value as Partial<AbortSignal>).aborted === 'boolean' &&
   typeof (value as Partial<AbortSignal>).addEventListener === 'function';
@@ -170,7 +176,9 @@ export function signalOf(signature: Signature, { signal }: Fields): AbortSignal 
   throw wrongTypeError(signature, 'signal', 'an AbortSignal, such as controller.signal', signal);
 }
 
-/** Makes synchronous iteration throw. `Array.from` would otherwise return an empty array. */
+/**
+ * Makes an async iterable throw if it is iterated synchronously. `Array.from` would otherwise return an empty array.
+ */
 export function onlyAsync<Items extends object>(signature: Signature, items: Items): Items {
   const value = (): never => {
     throw usageError(signature, 'read the result with for await (const item of …)');

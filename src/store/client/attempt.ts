@@ -23,14 +23,14 @@ import type { Lifetime } from './lease.ts';
 import { pagesOf } from './range.ts';
 import type { Read } from './read.ts';
 
-/** All keys are byte strings. */
+/** One attempt to run an optimistic transaction. Keys are byte strings (one character per byte). */
 export class Attempt<Value> {
   readonly #channel: Channel;
   readonly #codec: Codec<Value>;
   readonly #timeoutMs: number | undefined;
-  /** The revision of all reads; 0 before the first response. */
+  /** The store revision at which this transaction attempt reads; 0 until the first read has completed. */
   revision = 0;
-  /** Whether the program's function has ended. Later writes would be lost. */
+  /** Whether the transaction's callback has finished. Writes made after that point would never be committed. */
   isOver = false;
   /** The promises that `get` has returned to the program. */
   readonly reads: Read<unknown>[] = [];
@@ -44,7 +44,7 @@ export class Attempt<Value> {
   readonly #values = new Map<string, Value | undefined>();
   /** The parts of ranges that were read. */
   readonly #scanned = new Set<Span>();
-  /** The puts, which are applied after the deletions. */
+  /** The transaction's buffered puts. The commit applies them after the buffered deletions. */
   readonly #puts = new Map<string, { readonly value: Value; readonly lifetime: Lifetime }>();
   readonly #deletedKeys = new Set<string>();
   readonly #deletedRanges: Span[] = [];
@@ -62,7 +62,10 @@ export class Attempt<Value> {
     return this.#recordRead(key, (await this.#read({ key })).kvs[0]);
   }
 
-  /** Includes the puts buffered before the scan began. Only the part that the caller consumes joins the read set. */
+  /**
+   * Iterates over a key range, including the puts that this transaction buffered before the scan began. Only the part
+   * of the range that the caller consumes is checked for conflicts at commit.
+   */
   async *range(
     span: Span,
     expected: number,
@@ -188,7 +191,7 @@ async function* merged(
   for (const key of others.reverse()) yield [key];
 }
 
-/** The parts of a range between some keys, because one request may not both delete and put a key. */
+/** Splits a range into subranges that exclude `keys`, because one etcd request may not both delete and put a key. */
 function without(span: Span, keys: readonly string[]): Span[] {
   const inside = keys.filter((key) => isWithin(key, span)).sort();
   const starts = [span.key, ...inside.map((key) => `${key}\0`)];

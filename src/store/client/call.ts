@@ -32,9 +32,9 @@ export interface CallOptions {
   readonly isInsistent?: boolean;
   /** Whether the request changes the store, for `mayHaveHappened`. Default: true unless it is idempotent. */
   readonly isChange?: boolean;
-  /** Whether the call uses the connection for leases, where no long message delays it. */
+  /** Whether to send the request on the dedicated lease connection, where large messages cannot delay it. */
   readonly isUrgent?: boolean;
-  /** A strict timeout. Default: the channel's timeout. */
+  /** The call's timeout, which is not extended for slow links or large messages. Default: the channel's timeout. */
   readonly timeoutMs?: number | undefined;
   /**
    * An idempotent request is also sent to another server after this many milliseconds without progress. The delay
@@ -42,8 +42,8 @@ export interface CallOptions {
    */
   readonly firstAttemptMs?: number;
   /**
-   * The `ClusterIdentity.signal` of the store that the request's revisions came from. If that store has since been
-   * restored or replaced, the call fails, and a write is not sent.
+   * For a request that depends on revisions read earlier: the `ClusterIdentity.signal` at the time of that read. If the
+   * store has since been restored or replaced, the call fails, and a write is not sent.
    */
   readonly store?: AbortSignal | undefined;
   /** Cancels the call. */
@@ -66,7 +66,7 @@ export interface CallContext {
 
 export interface TimedResponse {
   readonly bytes: Buffer;
-  /** When the successful attempt was sent. */
+  /** The time at which the request was sent. After retries, this is the time of the attempt that succeeded. */
   readonly sentMs: number;
 }
 
@@ -96,13 +96,13 @@ export class Call {
   readonly #context: CallContext;
   readonly #isChange: boolean;
   readonly #open = new Set<CallAttempt>();
-  /** The attempt whose failure or delay leads to the next one. Null when no other will follow. */
+  /** The latest attempt to send the request. If it fails or is slow, another one starts. Null once retries stop. */
   #newest: CallAttempt | null = null;
   #deadlineMs: number;
   #hedgeDelayMs: number;
   #backoffMs = backoffRangeMs.first;
   #lastFailure: GrpcError | null = null;
-  /** Whether an attempt that has ended may have changed something. */
+  /** Whether a failed or cancelled attempt to send the request may nevertheless have modified the store. */
   #mayHaveHappened = false;
   #cancelHedge = noop;
   #cancelDeadline = noop;
@@ -120,7 +120,7 @@ export class Call {
     this.#hedgeDelayMs = options.firstAttemptMs ?? firstAttemptMs;
   }
 
-  /** @throws StoreError */
+  /** Sends the request, with retries, and resolves to the response. @throws StoreError */
   run(): Promise<TimedResponse> {
     return new Promise((resolve, reject) => {
       const { signal } = this.#options;
@@ -201,7 +201,7 @@ export class Call {
     });
   }
 
-  /** Cancels the other attempts, because the response to this one has begun to arrive. */
+  /** Keeps `attempt`, whose response has begun to arrive, and cancels the other attempts to send the same request. */
   #prefer(attempt: CallAttempt): void {
     if (this.#newest === attempt && this.#open.size === 1) return;
     if (!this.#open.delete(attempt)) return;
@@ -259,7 +259,7 @@ export class Call {
     return this.#deadlineMs + (isStrict ? 0 : channel.distanceMs) - monotonicMs();
   }
 
-  /** The part of an attempt's time that does not count towards the time limit. */
+  /** Returns the time that `attempt` spent transferring large messages, which is not counted towards the timeout. */
   #exemptMsOf(attempt: CallAttempt): number {
     return this.#context.isStrict ? 0 : transferMsOf(attempt);
   }
@@ -303,6 +303,6 @@ export class Call {
   }
 }
 
-/** The time from sending an attempt until the transfer of a large message last made progress. */
+/** Returns the time between sending a request and the last progress in transferring a large request or response. */
 const transferMsOf = ({ stream, sentMs }: CallAttempt): number =>
   Math.max(0, (stream?.movedMs() ?? 0) - sentMs);

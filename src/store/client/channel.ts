@@ -16,10 +16,13 @@ import { type Credentials, Login } from './login.ts';
 
 const defaultTimeoutMs = 10_000;
 
-/** The round trips of a first call: three to connect with TLS, and up to three each for the login and the request. */
+/**
+ * The number of round trips that a client's first call may need: three to connect with TLS, up to three to log in, and
+ * up to three for the request itself.
+ */
 const firstCallRoundTrips = 9;
 
-/** The login timeout. Password hashing is expensive for the server, so a slow login is not hedged. */
+/** The login timeout. A slow login is not also sent to a second server, because password hashing is expensive. */
 const loginMs = 30_000;
 
 export class Channel {
@@ -28,7 +31,7 @@ export class Channel {
   readonly timeoutMs: number;
   /** Whether the timeout is fixed. If not, `distanceMs` and the transfer time of large messages are added. */
   readonly isStrict: boolean;
-  /** The oldest pending lease release. Later releases share its deadline. */
+  /** When the oldest pending `Lease.release` call began. Later calls stop waiting at the same deadline as that call. */
   oldestRelease: { readonly askedMs: number } | null = null;
   readonly #main: FailoverConnection;
   readonly #urgent: FailoverConnection;
@@ -43,7 +46,7 @@ export class Channel {
   ) {
     this.timeoutMs = timeoutMs ?? defaultTimeoutMs;
     this.isStrict = isStrict;
-    // Clients spread over the servers.
+    // Start with a random endpoint, so that clients are spread evenly over the servers.
     const options = { endpoints, first: randomInt(endpoints.length), closed: this.closed };
     this.#main = new FailoverConnection(options);
     this.#urgent = new FailoverConnection({ ...options, fallback: this.#main });
@@ -56,7 +59,7 @@ export class Channel {
     return this.#closing.signal;
   }
 
-  /** The extra time that a call gets for the round trips to the server. */
+  /** The allowance for network latency that is added to each call's timeout. */
   get distanceMs(): number {
     const roundTripMs = Math.max(this.#main.roundTripMs, this.#urgent.roundTripMs);
     return this.isStrict ? 0 : firstCallRoundTrips * roundTripMs;
@@ -67,7 +70,7 @@ export class Channel {
   }
 
   /**
-   * The connection for streams.
+   * Returns the connection to use for streaming RPCs, and connects first if necessary.
    *
    * @throws GrpcError when no server can be reached
    */
@@ -75,7 +78,7 @@ export class Channel {
     return this.#main.connected();
   }
 
-  /** Maps a stream's error: see `FailoverConnection.interpret`. */
+  /** Makes a stream's error retryable if an etcd learner rejected the stream. See `FailoverConnection.interpret`. */
   interpret(error: GrpcError): GrpcError {
     return this.#main.interpret(error);
   }
@@ -89,7 +92,7 @@ export class Channel {
     return this.#login?.metadata() ?? [];
   }
 
-  /** Returns whether a call that was refused may succeed with new metadata. */
+  /** Whether a call was rejected because of an outdated auth token, so that it may succeed after a new login. */
   isOutdated(metadata: Headers, refusal: Error): boolean {
     return this.#login?.isOutdated(metadata, refusal) ?? false;
   }
@@ -100,7 +103,7 @@ export class Channel {
     return this.#login !== null;
   }
 
-  /** @throws StoreError */
+  /** Sends a unary RPC, with retries, and returns the encoded response. @throws StoreError */
   async call(path: string, request: Uint8Array, options: CallOptions): Promise<Buffer> {
     return (await this.timedCall(path, request, options)).bytes;
   }
@@ -112,7 +115,7 @@ export class Channel {
 
   async #logIn(request: Buffer): Promise<Buffer> {
     const path = '/etcdserverpb.Auth/Authenticate';
-    // Log in over the connection for leases if it is open, because renewals may be waiting for the token.
+    // Log in over the lease connection if it is open, because lease renewals may be waiting for the auth token.
     const isUrgent = this.#urgent.open !== null;
     const options = { isRepeatable: true, isUrgent, timeoutMs: loginMs, firstAttemptMs: loginMs };
     return (await this.#run(path, request, options, null)).bytes;

@@ -7,7 +7,10 @@ import { codes } from '../../rpc/grpc/status.ts';
 import { Reader } from '../../rpc/protobuf/reader.ts';
 import { StoreError } from './errors.ts';
 
-/** The error has the code of a compaction, because the remedy is the same: read again. */
+/**
+ * Creates the error for a restored or replaced store. It has the same status code as a "revision compacted" error,
+ * because callers handle both by reading the data again.
+ */
 export const replacedError = (): StoreError =>
   new StoreError(codes.outOfRange, 'the store was restored or replaced', false);
 
@@ -15,10 +18,10 @@ export class ClusterIdentity {
   /** The ID of the current cluster; 0 before the first response. */
   #clusterId = 0n;
   #controller = new AbortController();
-  /** The connections on which the current store has answered. */
+  /** The connections that are known to lead to the current cluster, because it has responded on them. */
   #connections = new WeakSet<object>();
 
-  /** Aborted when the store that responded last turns out to have been restored or replaced. */
+  /** A signal that is aborted when the client detects that the current store has been restored or replaced. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -46,7 +49,7 @@ export class ClusterIdentity {
 /** The protobuf tags of a response's header and of the cluster ID in it. Each is the first field of its message. */
 const tags = { header: 0x0a, clusterId: 0x08 } as const;
 
-/** Decodes only the first bytes, because a response may be large. Returns 0 if it has no cluster ID. */
+/** Returns the cluster ID in a response, or 0 if absent. Decodes only the first bytes, as responses may be large. */
 function clusterIdIn(answer: Uint8Array): bigint {
   if (answer[0] !== tags.header) return 0n;
   const reader = new Reader(answer);

@@ -13,7 +13,7 @@ import { signatures } from './signatures.ts';
 
 /** Converts values to bytes and back. */
 export interface Codec<Value> {
-  /** The bytes to store. */
+  /** Converts a value to the bytes to store. */
   encode(value: Value): Uint8Array;
   /** @throws Error if the bytes are not a valid encoding */
   decode(bytes: Uint8Array): Value;
@@ -40,7 +40,7 @@ export const text: Codec<string> = {
   decode: (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
 };
 
-/** Values are bytes. */
+/** Stores raw bytes without conversion. */
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
 /**
@@ -59,7 +59,7 @@ export function json<Value>(): Codec<Value> {
   };
 }
 
-/** @throws TypeError when JSON would lose the value */
+/** Serializes a value as JSON. @throws TypeError if JSON cannot represent the value, such as a Map */
 function toJson(value: unknown): string {
   const written: string | undefined = JSON.stringify(value);
   if (written === undefined || (written === 'null' && typeof value === 'number'))

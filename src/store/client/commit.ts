@@ -1,4 +1,4 @@
-/** Transactions in one request: conditions, and what to do if they hold or not. */
+/** Single-request transactions (etcd's `Txn`): conditions, and the operations to run on success and on failure. */
 
 import {
   type Compare,
@@ -61,7 +61,9 @@ export type Operation<Value> =
     }
   | { readonly delete: Keys };
 
-/** What an operation returns: an entry, entries, nothing for a put, or how many keys were deleted. */
+/**
+ * The result of one operation: an entry for `get`, entries for `range`, a count for `delete`, and nothing for `put`.
+ */
 export type OperationResult<Value, Done> = Done extends { readonly get: string }
   ? Entry<Value> | undefined
   : Done extends { readonly range: Keys }
@@ -107,7 +109,7 @@ export const isRead = <Value>(commit: AnyCommit<Value>): boolean =>
     (operation) => has(operation, 'get') || has(operation, 'range'),
   );
 
-/** @throws TypeError when a part has the wrong form */
+/** Converts the argument of `commit` to a Txn request. @throws TypeError if a condition or operation is malformed */
 export function planOf<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Plan {
   const fields = fieldsOf(signatures.commit, 'the argument', commit);
   const listOf = (name: string): readonly unknown[] => {
@@ -151,8 +153,8 @@ export const results = { equal: 0, greater: 1, less: 2 } as const;
 const numbers = ['version', 'createRevision', 'modRevision'] as const;
 
 /**
- * Validates a condition. An `Entry` may have extra fields, and is reduced to its `modRevision`, which determines its
- * version, create revision and value.
+ * Validates a transaction condition. If the condition is an `Entry` from an earlier read, extra fields are allowed. Its
+ * version, create revision and value are not compared, because an unchanged `modRevision` implies that they match.
  */
 function conditionOf(condition: unknown): Fields {
   const given = (condition ?? {}) as Fields;
@@ -230,7 +232,7 @@ function toRequest<Value>(codec: Codec<Value>, operation: unknown): PlannedOpera
     : requestOp.create({ requestRange: rangeRequest.create(span) });
 }
 
-/** @param key a byte string */
+/** Builds a put operation for a transaction. `key` is a byte string. */
 export function putOperation<Value>(
   codec: Codec<Value>,
   key: string,
@@ -241,7 +243,7 @@ export function putOperation<Value>(
   return { ...requestOp.create({ requestPut: putRequest.create(request) }), ttlSeconds };
 }
 
-/** @param key a byte string */
+/** Builds a transaction operation that reads one key. `key` is a byte string. */
 export const getOperation = (key: string): RequestOp =>
   requestOp.create({ requestRange: rangeRequest.create({ key }) });
 

@@ -17,23 +17,23 @@ import type { Tls } from './tls-options.ts';
 /** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
 const stepTimeoutMs = 5000;
 
-/** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
+/** The minimum time to wait for a server to respond before also dialling the next server. */
 const minHeadStartMs = 300;
 
 /**
- * How long the last connection to each server took to open. It sets the server's head start, without which a nearby but
- * failing server would always win the race.
+ * How long the last connection to each server took to open. This determines how long the client waits before it also
+ * dials the next server. With a fixed delay, a nearby but faulty server would always beat a distant healthy one.
  */
 const connectedAfterMs = new WeakMap<Endpoint, number>();
 
 const headStartMsOf = (endpoint: Endpoint): number =>
   Math.max(minHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
 
-/** A server has accepted a connection and closed it. Usually it requires TLS, or another certificate. */
+/** The server accepted the connection and then closed it, usually because it requires TLS or another certificate. */
 export class ClosedByServer extends GrpcError {}
 
 /**
- * Connects to the server that answers first. Earlier ones have a head start.
+ * Dials the endpoints in order, with staggered starts, and returns the connection to the first server that responds.
  *
  * @param closed closes the connection
  * @throws GrpcError if no server can be reached. The code `failedPrecondition` means that a retry will not help
@@ -79,7 +79,7 @@ export function connectToAny(
   });
 }
 
-/** Resolves when the server has answered: a process that is stopped still accepts connections. */
+/** Connects to one server. Waits for its first HTTP/2 frame, because a paused process still accepts TCP connections. */
 async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
   const { tls, ...address } = endpoint;
   const { path } = address;
@@ -104,7 +104,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
       if (cause !== null) fail(codes.failedPrecondition, cause);
       else if (error.code !== 'ECONNRESET') fail(codes.unavailable, messageOf(error));
     });
-    // Servers often do not say why.
+    // Servers often close the connection without giving a reason, so suggest the most likely cause.
     const reason = tls
       ? 'It may require a different client certificate'
       : 'If it uses TLS, write https://';

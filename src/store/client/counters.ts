@@ -1,6 +1,7 @@
 /**
- * Counters. etcd's API has no increment, so a client reads the key, and writes the sum if the key is unchanged. At most
- * one such write is in flight for each key. All callers that wait meanwhile share the next one.
+ * Atomic counters. etcd's API has no increment, so the client reads the key, and writes the sum if the key is
+ * unchanged. At most one such write is in flight per key. Increments that arrive meanwhile are batched into the next
+ * write.
  */
 
 import { describeValue } from '../../common/options.ts';
@@ -33,15 +34,15 @@ interface Caller {
 /** A counter as it was read. */
 interface CounterState {
   readonly kv: KeyValue | undefined;
-  /** The `ClusterIdentity.signal` of the store that served the read. */
+  /** Aborted if the store is restored or replaced after the counter was read. */
   readonly store: AbortSignal;
 }
 
-/** All keys are byte strings. */
+/** Batches concurrent increments of the same counter. Keys are byte strings (one character per byte). */
 export class Counters {
   readonly #channel: Channel;
   readonly #expiry: Expiry;
-  /** The pending callers of each key. */
+  /** The pending `increment` calls for each key. */
   readonly #callers = new Map<string, Set<Caller>>();
 
   constructor(channel: Channel, expiry: Expiry) {
@@ -49,7 +50,7 @@ export class Counters {
     this.#expiry = expiry;
   }
 
-  /** Returns the value after this addition. */
+  /** Adds `by` to the counter at `key`, and returns the new value. */
   add(key: string, by: number, ttlSeconds: number | undefined): Promise<number> {
     return new Promise((resolve, reject) => {
       const callers = this.#callers.get(key) ?? new Set();
@@ -83,7 +84,8 @@ export class Counters {
     while (callers.size > 0) {
       let batch = [...callers];
       try {
-        // Read again after a successful write. The delay lets the clients that lost the race go first.
+        // Read the counter again even after a successful write. The extra round trip gives other clients, whose writes
+        // conflicted with this client's write, time to retry first.
         let seen: CounterState | null = await this.#read(key);
         while (seen !== null && callers.size > 0) {
           batch = [...callers];
@@ -105,7 +107,8 @@ export class Counters {
   }
 
   /**
-   * Writes the sum, answers the callers and returns null. After a conflict, returns the counter's new state instead.
+   * Applies a batch of increments with one compare-and-swap. On success, resolves the callers' promises and returns
+   * null. After a conflict, returns the counter's current state, for the retry.
    */
   async #write(
     key: string,

@@ -1,4 +1,7 @@
-/** Warns about a `tls.crl` that may miss revoked certificates. As in etcd, its serial numbers apply regardless. */
+/**
+ * Warns if the revocation lists in `tls.crl` are expired or come from an unrelated CA. As in etcd, certificates with
+ * the listed serial numbers are still rejected.
+ */
 
 import { type Chain, type Crl, coversPath, titleOf } from '../x509/index.ts';
 
@@ -11,8 +14,9 @@ export class CrlWarnings {
   }
 
   /**
-   * Checks the lists against the verified path of a server. That needs a handshake, because a list may come from an
-   * intermediate CA that only the server has. Each warning is emitted once.
+   * Checks the revocation lists against a server's verified certificate chain. The check must wait for the TLS
+   * handshake, because a list may be issued by an intermediate CA that only the server supplies. Each warning is
+   * emitted once.
    */
   check(path: Chain, nowMs: number): void {
     for (const { nextUpdateMs } of this.#crls) {

@@ -22,7 +22,7 @@ export function parseEndpoints(
 function parse(endpoint: string, tls: TlsDialer | undefined, names?: TlsNames): Endpoint {
   if (typeof endpoint !== 'string')
     throw wrongTypeError(signatures.connect, 'each endpoint', 'a string', endpoint);
-  // `unix:2379` is a host and its port.
+  // Parse `unix:2379` as the host name `unix` with a port, rather than as a Unix socket path.
   const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
   // As in etcd's clients, the option tls also applies to unix://.
   if (unix !== null)

@@ -1,4 +1,4 @@
-/** Keys with their values, as programs see them. */
+/** Converts between etcd's key-value pairs and the decoded entries that the client returns. */
 
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { messageOf } from '../../common/message-of.ts';
@@ -24,7 +24,7 @@ export function toEntry<Value>(codec: Codec<Value>, kv: KeyValue): Entry<Value> 
   return { key: fromByteString(key), value, createRevision, modRevision, version };
 }
 
-/** @throws whatever the codec throws, with the key in its message */
+/** Decodes a stored value. @throws the codec's error, with the key added to the message */
 export function fromStored<Value>(codec: Codec<Value>, { key, value }: KeyValue): Value {
   try {
     return codec.decode(Buffer.from(value, 'latin1'));

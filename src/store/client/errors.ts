@@ -60,8 +60,8 @@ export const isTransient = ({ code }: GrpcError): boolean =>
   code === codes.unavailable || code === codes.deadlineExceeded || code === codes.cancelled;
 
 /**
- * Whether the next request should go to another server, as it always does with etcd's round-robin client. False under
- * overload, where new connections would only add load.
+ * Whether the client should switch servers after this error. (etcd's round-robin client switches on every request.)
+ * Returns false for an overload error, because new connections would only add load.
  */
 export const shouldFailOver = (error: GrpcError): boolean =>
   !isPermanent(error) && !isApiError(error, 'tooManyRequests');
@@ -76,13 +76,13 @@ export const isUnanswered = (error: unknown): boolean =>
   (error.code === codes.deadlineExceeded || error.code === codes.unavailable);
 
 /**
- * Matches the limits that are checked before a write is applied. Other limits are checked afterwards: etcd applies a
- * write that exceeds its quota before it reports "database space exceeded", and an oversized response is only detected
- * after the write.
+ * Matches the errors for resource limits that the server checks before it applies a write. Other limits are checked
+ * afterwards: etcd applies a write that exceeds its quota before it reports "database space exceeded", and an oversized
+ * response is only detected after the write.
  */
 const earlyLimits = /^grpc: received message |^too many leases|^the answer needs more than/;
 
-/** Whether a server has refused a request before it changed anything. */
+/** Whether the server rejected the request without modifying the store. */
 export const isDefiniteRejection = (error: GrpcError): boolean =>
   isNotBegun(error) ||
   isApiError(error, 'atLearner') ||

@@ -1,4 +1,4 @@
-/** The events of a watch, for `for await`. */
+/** Exposes a watch's events as an async iterator. */
 
 import { onAbort } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
@@ -39,7 +39,9 @@ const maxWaitingBytes = 64 * 1024 * 1024;
 const bytesOf = ({ kv, prevKv }: Event): number =>
   (kv?.value.length ?? 0) + (prevKv?.value.length ?? 0);
 
-/** The changes of some keys, each once and in order, whatever happens to servers and connections. */
+/**
+ * Iterates over the changes to watched keys. Each is delivered once and in order, even if servers or connections fail.
+ */
 export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   readonly #watching: WatchMultiplexer;
   readonly #toEvent: (event: Event) => WatchEvent<Value>;
@@ -74,7 +76,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
       resolveReady = resolve;
       this.#rejectReady = reject;
     });
-    // A caller that does not await `ready` gets the error in its loop.
+    // Avoid an unhandled rejection. A caller that does not await `ready` gets the error from the iterator instead.
     this.ready.catch(() => {});
     this.#subscription = {
       ...keys,
@@ -113,10 +115,10 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   }
 
   /**
-   * The next change, as soon as there is one.
+   * Waits for the next change, and returns it.
    *
-   * @throws StoreError when the store has compacted it or was restored, or the client was closed
-   * @throws whatever the codec throws. This ends the watch
+   * @throws StoreError if the next revision was compacted, the store was restored, or the client was closed
+   * @throws the codec's error if a value cannot be decoded, which also ends the watch
    */
   async next(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {
     for (;;) {
@@ -129,7 +131,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
           this.#waiting = this.#waiting.slice(this.#at);
           this.#at = 0;
         }
-        // The watch resumes after the last event that was read.
+        // If the watch was suspended for backpressure, resume it once the reader has emptied the queue.
         if (this.unread === 0) this.#id ??= this.#watching.add(this.#subscription);
         try {
           return { done: false, value: this.#toEvent(event) };
@@ -163,7 +165,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
     return { done: true, value: undefined };
   }
 
-  /** For `for await`. */
+  /** Makes the watch usable in a `for await` loop. */
   [Symbol.asyncIterator](): this {
     return this;
   }

@@ -1,8 +1,9 @@
 /**
  * Keys with a TTL. Keys with about the same TTL share a lease, which is never renewed.
  *
- * A TTL is rounded up to a multiple of a step size, and the lease lasts one step longer. New keys are attached to it
- * for half a step, which leaves the other half for the write to arrive. For a TTL of 60 s, the step is 1 s:
+ * A TTL is rounded up to a multiple of a step size, and the lease lasts one step longer. New keys are attached to the
+ * lease only during its first half step, which leaves the other half for the write to reach the server. For a TTL of 60
+ * s, the step is 1 s:
  *
  * ```
  * 0     0.5                          60.5    61
@@ -21,7 +22,7 @@ import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
 
-/** An operation of a transaction. A put with `ttlSeconds` gets its lease when it is sent. */
+/** A transaction operation. A put with `ttlSeconds` is attached to a shared lease just before the request is sent. */
 export type PlannedOperation = RequestOp & { readonly ttlSeconds?: number | undefined };
 
 export interface Plan {
@@ -30,13 +31,16 @@ export interface Plan {
   readonly failure?: readonly PlannedOperation[];
 }
 
-/** A server deletes all keys of a lease in one step. With authentication, etcd also checks them all at each put. */
+/**
+ * Limits the keys that share a lease, because the server deletes all of them at once on expiry. With authentication
+ * enabled, etcd also checks the permissions for all of a lease's keys on each put.
+ */
 const maxKeysPerLease = 2000;
 
-/** 31 years. A larger number is probably a timestamp. */
+/** The maximum TTL, about 31 years. A larger value is probably a timestamp passed by mistake. */
 const maxTtlSeconds = 1e9;
 
-/** The option `ttlSeconds` of a key; undefined without one. */
+/** Validates and returns the `ttlSeconds` option, or undefined if it is not set. */
 export function ttlOf(signature: Signature, options: Fields): number | undefined {
   if (!has(options, 'ttlSeconds')) return undefined;
   const seconds = numberOf(options['ttlSeconds']);
@@ -51,7 +55,10 @@ export function ttlOf(signature: Signature, options: Fields): number | undefined
 
 interface SharedLease {
   readonly id: Promise<bigint>;
-  /** When the lease was requested, by both clocks. The monotonic one stands still while the machine is suspended. */
+  /**
+   * When the lease was requested, by the monotonic clock and by the wall clock. Both are needed, because the monotonic
+   * clock stops while the host is suspended.
+   */
   readonly askedMs: number;
   readonly askedDateMs: number;
   keys: number;
@@ -59,7 +66,7 @@ interface SharedLease {
 
 export class Expiry {
   readonly #channel: Channel;
-  /** The newest lease of each time to live. */
+  /** The most recently granted shared lease for each lease TTL. */
   readonly #leases = new Map<number, SharedLease>();
 
   constructor(channel: Channel) {
@@ -80,7 +87,8 @@ export class Expiry {
       return await callWithLeases();
     } catch (error) {
       if (!isLeaseMissing(error)) throw error;
-      // This process was paused, somebody has revoked the lease, or the store was restored.
+      // A cached lease is gone, because it expired while this process was paused, it was revoked, or the store was
+      // restored. Retry once with new leases.
       this.#leases.clear();
       return callWithLeases();
     }
@@ -108,7 +116,8 @@ export class Expiry {
   async #grant(seconds: number): Promise<bigint> {
     const request = leaseGrantRequest.encode({ TTL: seconds });
     try {
-      // A lease without keys changes nothing that the caller could see, so a failure here is definite.
+      // A failed grant never sets `mayHaveHappened`, because a lease without keys has no effect that the caller can
+      // see.
       const options = { isRepeatable: true, isUrgent: true };
       const answer = await this.#channel.call('/etcdserverpb.Lease/LeaseGrant', request, options);
       return leaseGrantResponse.decode(answer).ID;

@@ -10,9 +10,12 @@ export interface FailoverOptions {
   readonly endpoints: readonly Endpoint[];
   /** The index of the endpoint to try first. */
   readonly first: number;
-  /** Closes the connections. */
+  /** Aborting this signal closes the connections. */
   readonly closed: AbortSignal;
-  /** Carries the calls while this connection reconnects. A server at its limit may allow only one connection. */
+  /**
+   * Another connection to use while this one reconnects. A server at its connection limit may accept only one of the
+   * two.
+   */
   readonly fallback?: FailoverConnection;
 }
 
@@ -32,12 +35,12 @@ export class FailoverConnection {
     return this.#current?.isOpen ? this.#current : null;
   }
 
-  /** The round trip of the last connection; 0 before the first. */
+  /** The round-trip time of the most recent connection; 0 if no connection has been opened yet. */
   get roundTripMs(): number {
     return this.#current?.roundTripMs ?? 0;
   }
 
-  /** The connection for a new call, if there is one. */
+  /** Returns an open connection for a new call, or null if none is open. */
   take(): GrpcClient | null {
     const { open } = this;
     const fallback = this.#options.fallback?.open;
@@ -47,7 +50,9 @@ export class FailoverConnection {
   }
 
   /**
-   * @param suspect a connection to replace. It accepts calls until the new one is open, and then drains
+   * Returns an open connection, and connects first if necessary.
+   *
+   * @param suspect an unresponsive connection to replace. It accepts calls until its replacement is open
    * @throws GrpcError when no server can be reached
    */
   async connected(suspect: GrpcClient | null = null): Promise<GrpcClient> {
@@ -77,7 +82,8 @@ export class FailoverConnection {
     const first = this.#next++ % endpoints.length;
     const inOrder = [...endpoints.slice(first), ...endpoints.slice(0, first)];
     const client = await connectToAny(inOrder, closed);
-    // The suspect server may be dead. Close an idle connection to it now, before a write is lost on it.
+    // The connection is being replaced because its server may be dead. The fallback connection may lead to the same
+    // server, so close it too if it is idle, before a write is lost on it.
     if (this.open !== null && fallback?.open?.openCalls === 0) fallback.open.retire();
     this.#current?.retire();
     this.#current = client;

@@ -27,7 +27,8 @@ export async function* follow<Value>(
         if (watch.unread === 0) yield entries;
       }
     } catch (error) {
-      // The entries are read again after a compaction of unseen changes, a restore, or a read timeout.
+      // Start over and read all entries again if undelivered changes were compacted, the store was restored, or a read
+      // timed out. Rethrow other errors.
       if (!isCompacted(error) && !isUnanswered(error) && !signal?.aborted) throw error;
     } finally {
       await watch.return();

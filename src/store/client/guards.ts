@@ -1,10 +1,10 @@
 /**
  * Fits more than 128 comparisons into one transaction of etcd's API.
  *
- * The limit applies to each path through nested transactions, so siblings do not add up. A nested transaction cannot
- * select its parent's branch, so it aborts the request instead: if its comparisons fail, it reads a future revision.
- * The server validates all reads of the selected branches before it writes, and rejects the whole request with
- * `outOfRange`, the same code as for a compacted revision.
+ * etcd's limit of 128 operations applies to each path through nested transactions, so the comparisons can be split
+ * among sibling transactions. A nested transaction cannot make its parent take the failure branch. Instead, if its
+ * comparisons fail, it aborts the whole request by reading a future revision. The server validates all reads in the
+ * selected branches before it writes, and rejects the request with `outOfRange`, as for a compacted revision.
  */
 
 import {
@@ -19,7 +19,10 @@ import {
 /** The default of `--max-txn-ops`. */
 const maxOperations = 128;
 
-/** A request that writes only if all comparisons hold. Otherwise, it does not succeed, or is refused. */
+/**
+ * Builds a Txn request that performs `writes` only if all comparisons hold. If a comparison fails, the server either
+ * responds with `succeeded: false` or rejects the request with `outOfRange`.
+ */
 export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnRequest> {
   const width = widthFor(compare.length, maxOperations - writes.length - 1);
   if (compare.length <= maxOperations || width === null) return { compare, success: writes };
@@ -36,7 +39,10 @@ export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnReq
   return { success: [...guards, ...writes] };
 }
 
-/** The width of the flattest tree with `count` leaves whose levels add up to at most `budget`. Null if none fits. */
+/**
+ * Returns the fan-out of the shallowest tree of nested transactions that holds `count` comparisons, such that fan-out
+ * times depth is at most `budget` operations. Returns null if there is no such tree.
+ */
 function widthFor(count: number, budget: number): number | null {
   for (let levels = 2; 2 * levels <= budget; levels++) {
     const width = Math.floor(budget / levels);

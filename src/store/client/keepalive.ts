@@ -1,12 +1,12 @@
-/** Detects a server that is paused, or gone without closing its connection. */
+/** Detects a server that is paused, or that has disappeared without closing the connection. */
 
 import type { Socket } from 'node:net';
 import { after } from '../../common/timers.ts';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 
 /**
- * The length of a tick. After a stall of this process, waiting input is read before the next tick, so
- * the stall does not count as the server's silence.
+ * The interval between keepalive checks. Timeouts are counted in these ticks, so that a stall of this process is not
+ * mistaken for an unresponsive server: after a stall, pending input is read before the next tick.
  */
 const tickMs = 1000;
 
@@ -21,7 +21,8 @@ const minPingIntervalTicks = 6;
 
 /**
  * Closes the connection if the server stops responding. Any received bytes count as a response, because on a slow link
- * the ping may be queued behind a large message. During a large upload, these are the server's window updates.
+ * the ping may be queued behind a large message. During a large upload, the server's HTTP/2 window updates show that it
+ * is alive.
  */
 export function keepAlive(socket: Socket, client: GrpcClient): void {
   let bytes = 0;

@@ -19,10 +19,10 @@ export type Keys =
   | { readonly prefix: string }
   | { readonly from: string; readonly to?: string };
 
-/** Keys in a request of etcd's API, as byte strings. */
+/** A key or key range in the form that etcd's API uses. Both fields are byte strings. */
 export interface Span {
   readonly key: string;
-  /** Empty for a single key; `unboundedEnd` for all keys from `key` on. */
+  /** The exclusive end of the range. Empty for a single key, and `unboundedEnd` for all keys from `key` onwards. */
   readonly rangeEnd: string;
 }
 
@@ -30,7 +30,7 @@ export const unboundedEnd = '\0';
 
 const expected = 'a string, { prefix } or { from, to }';
 
-/** @throws TypeError when it is not clear which keys are meant */
+/** Converts a `Keys` argument to a key range. @throws TypeError if the argument is malformed or ambiguous */
 export function keysOf(signature: Signature, keys: unknown): Span {
   if (typeof keys === 'string' || isUint8Array(keys)) {
     return { key: keyOf(signature, keys), rangeEnd: '' };
@@ -55,16 +55,19 @@ export function keysOf(signature: Signature, keys: unknown): Span {
   }
   if (isPrefix) return prefixSpan(boundOf(signature, prefix, 'prefix'));
   const key = boundOf(signature, from, 'from');
-  // An empty end would mean the first key alone.
+  // If `to` is empty, use an empty range. etcd would interpret an empty `rangeEnd` as the single key `from`.
   const rangeEnd = to === undefined ? unboundedEnd : boundOf(signature, to, 'to') || key;
   return { key: key || '\0', rangeEnd };
 }
 
-/** Whether a property next to `prefix` can be ignored. Reads allow extra properties, but not misplaced options. */
+/**
+ * Whether an extra property in a `{ prefix }` argument can be ignored. Reads ignore extra properties, except for
+ * options, which belong in the second argument.
+ */
 const isUnrelated = ({ names, hints = [], shared }: Signature, name: string): boolean =>
   shared !== undefined && ![names, shared, ...hints.map(([known]) => known)].flat().includes(name);
 
-/** All keys that begin with a byte string. */
+/** Returns the range of all keys that start with `prefix`, a byte string. */
 export const prefixSpan = (prefix: string): Span => ({
   key: prefix || '\0',
   rangeEnd: afterPrefix(prefix) ?? unboundedEnd,

@@ -1,4 +1,4 @@
-/** The loop of an election: campaign, work, and campaign again. */
+/** Implements `whileLeading`: campaigns in an election, runs a callback while leading, and then campaigns again. */
 
 import { once } from 'node:events';
 import { withAnySignal } from '../../common/on-abort.ts';
@@ -11,7 +11,7 @@ import { pause } from './pause.ts';
 
 /** The options of `whileLeading`. */
 export interface LeadingOptions<Value> extends HoldOptions {
-  /** Stops the loop, and aborts the signal of the work. */
+  /** Stops campaigning, and aborts the signal that was passed to the `work` callback. */
   readonly signal?: AbortSignal;
   /** What `leader(name)` returns while this client leads. Default: an empty value. */
   readonly value?: Value;
@@ -27,10 +27,10 @@ export interface ElectionLoop {
   readonly stops: readonly AbortSignal[];
 }
 
-/** The longest wait after an error. */
+/** The maximum delay before campaigning again after an error. */
 const backoffMs = 1000;
 
-/** A campaign with one of these codes fails until the program or its settings change. */
+/** The status codes for which retrying a campaign is pointless until the application or its configuration changes. */
 const permanentCodes: readonly number[] = [
   codes.invalidArgument,
   codes.permissionDenied,
@@ -39,7 +39,7 @@ const permanentCodes: readonly number[] = [
   codes.unimplemented,
 ];
 
-/** Whether a retry may succeed. A learner's refusal counts, because it will be promoted. */
+/** Whether a failed campaign is worth retrying. A rejection by a learner is, because the learner will be promoted. */
 const isRetryable = (error: StoreError): boolean =>
   !permanentCodes.includes(error.code) || isApiError(error, 'atLearner');
 
@@ -64,7 +64,10 @@ export function whileLeading(leading: ElectionLoop): Promise<void> {
   });
 }
 
-/** Returns null if the leadership was lost, or the loop was stopped. */
+/**
+ * Wins the election once, and runs `work`. Returns a recoverable error, or null if leadership was lost or `stopped` was
+ * aborted.
+ */
 async function leadOnce(
   { campaign, work }: ElectionLoop,
   stopped: AbortSignal,
@@ -80,7 +83,7 @@ async function leadOnce(
   return withAnySignal([stopped, leadership.signal], async (signal) => {
     try {
       if (!signal.aborted) await work(signal, leadership);
-      // The work may have started something that runs until the signal is aborted.
+      // Remain the leader after `work` returns, because it may have started background tasks that run until the abort.
       if (!signal.aborted) await once(signal, 'abort');
       return null;
     } catch (error) {
@@ -91,7 +94,7 @@ async function leadOnce(
   });
 }
 
-/** Whether an error only says that the work was interrupted. */
+/** Whether an error from the `work` callback is merely a consequence of aborting its signal. */
 const isCausedByAbort = (signal: AbortSignal, error: unknown): boolean =>
   error === signal.reason ||
   error instanceof StoreError ||

@@ -22,10 +22,13 @@ export const releaseMs = 1000;
 
 const notRenewed = 'the lease was not renewed in time';
 
-/** The clock of leases. Unlike timers, it keeps running while the machine is suspended. */
+/** The clock for lease deadlines. Unlike timers, it keeps running while the host is suspended. */
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
 
-/** `channel.timedCall`, with `sentMs` on the clock of leases. A suspend during the call counts against the lease. */
+/**
+ * Like `channel.timedCall`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
+ * the suspended time counts towards the lease's TTL.
+ */
 async function timedCall(
   channel: Channel,
   ...request: Parameters<Channel['timedCall']>
@@ -36,9 +39,9 @@ async function timedCall(
 }
 
 /**
- * A lease. It renews itself until it is released, or until its client loses contact with the store for
- * its time to live. Then `signal` is aborted, before others can get what the lease has protected.
- * It also ends when the client notices that the store was restored.
+ * A lease that renews itself until it is released, or until the client has been unable to reach the store for a whole
+ * TTL. In that case, `signal` is aborted before another client can acquire a lock that depended on the lease. The lease
+ * also ends when the client detects that the store was restored from a backup.
  */
 export class Lease {
   readonly #channel: Channel;
@@ -48,7 +51,7 @@ export class Lease {
   /** How long the lease lasts without a renewal, in seconds. */
   readonly ttlSeconds: number;
   #expiresAtMs = Number.NEGATIVE_INFINITY;
-  /** When the grant or the latest renewal was sent. */
+  /** When the request that granted or last renewed this lease was sent. */
   #lastSentMs = 0;
   /** The lowest response time so far. */
   #minLatencyMs = Number.POSITIVE_INFINITY;
@@ -63,7 +66,7 @@ export class Lease {
     this.ttlSeconds = ttlSeconds;
     this.#unsubscribers = [
       onAbort(channel.closed, () => this.#end('the client is closed')),
-      // A backup may have the lease without its keys, such as that of a lock.
+      // End the lease after a restore, because the backup may contain the lease but not its keys, such as a lock key.
       onAbort(channel.sameStore.signal, () => this.#end('the store was restored or replaced')),
       onResume(() => this.#resume()),
     ];
@@ -71,14 +74,14 @@ export class Lease {
     this.#renewAfter(sentMs);
   }
 
-  /** Aborted when the lease is lost or released. Its reason says which. */
+  /** Aborted when the lease is lost or released. `signal.reason` gives the cause. */
   get signal(): AbortSignal {
-    // After a pause, the program may read the signal before the timer has fired.
+    // Check the deadline here too: after a process pause, the caller may run before the expiry timer has fired.
     if (leaseTimeMs() >= this.#expiresAtMs) this.#end(notRenewed);
     return this.#controller.signal;
   }
 
-  /** Extends the local deadline. The TTL is counted from when the request was sent. */
+  /** Extends the lease's client-side expiry time. The TTL is counted from when the grant or keep-alive was sent. */
   #extend(sentMs: number, ttlSeconds: number): void {
     const nowMs = leaseTimeMs();
     this.#minLatencyMs = Math.min(this.#minLatencyMs, nowMs - sentMs);
@@ -91,7 +94,7 @@ export class Lease {
     this.#cancelExpiry = after(this.#expiresAtMs - leaseTimeMs(), () => this.#end(notRenewed));
   }
 
-  /** After a suspend, both timers would fire too late. */
+  /** Reschedules the expiry and renewal timers after the host resumes from suspend, because both would fire late. */
   #resume(): void {
     if (this.signal.aborted) return;
     this.#scheduleExpiry();
@@ -99,7 +102,10 @@ export class Lease {
     this.#renewAfter(this.#lastSentMs);
   }
 
-  /** Schedules the next renewal without waiting for the previous response, which may thus take 2/3 of the TTL. */
+  /**
+   * Schedules the next lease renewal a third of the TTL after `sentMs`. Renewals do not wait for earlier responses, so
+   * the lease survives response times of up to two thirds of the TTL.
+   */
   #renewAfter(sentMs: number): void {
     this.#lastSentMs = sentMs;
     const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - leaseTimeMs();
@@ -152,7 +158,7 @@ export class Lease {
     const channel = this.#channel;
     const request = leaseRequest.encode({ ID: this.id });
     const revoking = channel.call('/etcdserverpb.Lease/LeaseRevoke', request, urgent);
-    // A program that releases several leases in a row waits only once.
+    // Pending releases share one deadline, so that an unreachable store delays a series of releases only once.
     channel.oldestRelease ??= { askedMs: monotonicMs() };
     const oldest = channel.oldestRelease;
     return new Promise((resolve) => {
@@ -195,7 +201,7 @@ export class Hold extends Lease {
   }
 }
 
-/** The ID of a lease that is given as itself, as its ID, or as `{ lease }`. 0 for none. */
+/** Returns the lease ID from an argument that is a `Lease`, an ID or `{ lease }`. Returns 0 if no lease is given. */
 export function leaseIdOf(signature: Signature, lease: unknown): bigint {
   if (lease === undefined || lease === null || lease === false) return 0n;
   const id = typeof lease === 'object' ? (lease as Fields)['id'] : lease;
@@ -216,7 +222,9 @@ export function leaseIdOf(signature: Signature, lease: unknown): bigint {
 
 /** The lifetime of a key. Without either option, it stays until it is deleted. */
 export interface PutOptions {
-  /** The key expires after this time, counted from the call. It may stay 7 % or 2 s longer, and more after an election. */
+  /**
+   * The key expires this many seconds after the call. Expiry may be late by 7 % or 2 s, and more after a leader change.
+   */
   readonly ttlSeconds?: number;
   /** Attaches the key to this lease. `ttlSeconds` is then ignored. */
   readonly lease?: Lease;
@@ -229,7 +237,7 @@ export interface Lifetime {
   readonly ttlSeconds: number | undefined;
 }
 
-/** The last argument of a put, which is its options or a lease. */
+/** Converts the last argument of `put`, which is either an options object or a lease, to an options object. */
 export function putOptionsOf(signature: Signature, given: unknown): Fields {
   const isOptions =
     typeof given === 'object' &&
@@ -244,14 +252,14 @@ export function lifetimeOf(signature: Signature, options: Fields): Lifetime {
   return { lease, ttlSeconds: lease === 0n ? ttlOf(signature, options) : undefined };
 }
 
-/** The time to live in whole seconds. */
+/** Validates a TTL, and rounds it up to whole seconds. */
 export function secondsOf(signature: Signature, ttlSeconds: unknown): number {
   const seconds = Math.ceil(numberOf(ttlSeconds));
   if (Number.isSafeInteger(seconds) && numberOf(ttlSeconds) >= 0) return seconds;
   throw wrongTypeError(signature, 'ttlSeconds', 'a number of seconds', ttlSeconds);
 }
 
-/** @throws StoreError */
+/** Grants a lease that renews itself. @throws StoreError */
 export async function grantLease(channel: Channel, ttlSeconds: number): Promise<Lease> {
   return new Lease(...(await grant(channel, ttlSeconds)));
 }

@@ -23,9 +23,9 @@ import { signatures } from './signatures.ts';
 export interface Member {
   /** The id in hexadecimal, as `raftwright ctl` prints it. */
   readonly id: string;
-  /** Empty if the member was added, and has not started yet. */
+  /** The member's name. Empty if the member was added but has not started yet. */
   readonly name: string;
-  /** The URLs for the other members. */
+  /** The URLs at which other members reach this member. */
   readonly peerUrls: readonly string[];
   /** The URLs for clients. Empty until the member has started. */
   readonly clientUrls: readonly string[];
@@ -37,20 +37,20 @@ export interface Member {
 export interface Health {
   /** Whether a majority of the members has answered during this call. */
   readonly hasMajority: boolean;
-  /** Whether there is a majority and the answering member is ready, so that the next one may be stopped. */
+  /** Whether the cluster has a quorum and the responding member is ready. A rolling restart may then continue. */
   readonly isReady: boolean;
   /** The leader. Null without a majority, or if the server hides it from this user. */
   readonly leader: Member | null;
-  /** Without a majority, the members that the server last knew. Empty if no server answers. */
+  /** The cluster's members. Without a quorum, this is the server's last known list. Empty if no server responds. */
   readonly members: readonly Member[];
-  /** Why no majority has answered; null if one has. */
+  /** The error that prevented a quorum from responding; null if `hasMajority` is true. */
   readonly error: StoreError | null;
 }
 
-/** The default timeout of `health`. It leaves time to respond within the one second of a Kubernetes probe. */
+/** The default timeout of `health`. It is shorter than the one-second default timeout of a Kubernetes probe. */
 const healthMs = 800;
 
-/** @param args the arguments of `health` */
+/** Implements `StoreClient.health`. `args` are that method's arguments. */
 export async function healthOf(channel: Channel, args: ArrayLike<unknown>): Promise<Health> {
   const stated = optionsAt(signatures.health, args, 0)['timeoutMs'] ?? healthMs;
   const timeoutMs = numberOf(stated);
@@ -60,7 +60,7 @@ export async function healthOf(channel: Channel, args: ArrayLike<unknown>): Prom
   const callOptions = (): CallOptions => ({
     isRepeatable: true,
     timeoutMs: Math.max(1, untilMs - monotonicMs()),
-    // One silent server must not make the store look unhealthy.
+    // Try a second server halfway through, so that one unresponsive server does not make the store look unhealthy.
     firstAttemptMs: timeoutMs / 2,
   });
   const known = listMembers(channel, false, callOptions()).catch(() => []);
@@ -68,7 +68,7 @@ export async function healthOf(channel: Channel, args: ArrayLike<unknown>): Prom
     const list = await requestMemberList(channel, true, callOptions());
     const members = list.members.map(toMember);
     const leaderId = await leaderIdOf(channel, callOptions()).catch(() => null);
-    // etcd 3.4 lists its members without asking the others.
+    // etcd 3.4 serves the member list even without a quorum, so also check that the server has a leader.
     if (leaderId === '0') throw new StoreError(codes.unavailable, 'etcdserver: no leader', false);
     const leader = members.find(({ id }) => id === leaderId) ?? null;
     return { hasMajority: true, isReady: !list.notReady, leader, members, error: null };
@@ -111,7 +111,10 @@ const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage):
   isLearner,
 });
 
-/** For each client, the IDs and names of members that it removed, and peer URLs that it may or may not have added. */
+/**
+ * Makes membership changes safe to retry. For each client, records the members that it has tried to remove (by ID or
+ * name), and the peer URLs of `addMember` calls whose outcome is unknown.
+ */
 const sent = new WeakMap<Channel, Set<string>>();
 
 function sentBy(channel: Channel): Set<string> {
@@ -123,7 +126,8 @@ function sentBy(channel: Channel): Set<string> {
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {
   checkAddress(signatures.addMember, address);
   const known = await listMembers(channel, false);
-  // A two-member etcd has no quorum until the second member starts, but the first one's local list is current.
+  // After a second voter is added, etcd has no quorum until that voter starts, so a linearizable read would fail. Use
+  // the first member's local member list, which is up to date.
   const isAlone = known.length === 2 && known.some((it) => it.name === '' && !it.isLearner);
   const members = isAlone ? known : await listMembers(channel, true);
   const url = peerUrlOf(address, members);
@@ -140,7 +144,7 @@ export async function addMember(channel: Channel, address: unknown): Promise<Mem
     if (!(error instanceof StoreError)) throw error;
     if (error.mayHaveHappened && !members.some((it) => it.peerURLs.includes(url)))
       uncertainUrls.add(url);
-    // An earlier call may have taken effect just now.
+    // An earlier `addMember` call that timed out may have added the member in the meantime.
     if (isApiError(error, 'peerURLsExist'))
       member = (await listMembers(channel, true)).find(isAdded);
     if (member === undefined) throw error;
@@ -158,7 +162,8 @@ export async function removeMember(
 ): Promise<void> {
   checkName(signatures.removeMember, nameOrId);
   const members = await listMembers(channel, true);
-  // Succeed for a member that may be removed already. Any other unknown name is probably misspelt.
+  // A missing member is not an error if it may have been removed already: this client has tried to remove it before, or
+  // the argument is a member ID. Any other unknown name is probably misspelt.
   const mayBeGone = sentBy(channel).has(nameOrId) || /^[\da-f]{12,16}$/.test(nameOrId);
   if (mayBeGone && !members.some(hasNameOrId(nameOrId))) return;
   const { ID } = findMember(nameOrId, members);
@@ -167,7 +172,7 @@ export async function removeMember(
     await change(channel, 'MemberRemove', memberUpdateRequest.encode({ ID }));
   } catch (error) {
     if (!isApiError(error as Error, 'memberNotFound')) throw error;
-    // An earlier call has taken effect just now, and its removal may not be complete yet.
+    // An earlier call has just removed the member. Retry once, because that removal may not be complete yet.
     if (!isRetry) await removeMember(channel, nameOrId, true);
   }
 }
@@ -201,7 +206,7 @@ function checkName(signature: Signature, nameOrId: unknown): asserts nameOrId is
     throw wrongTypeError(signature, 'the argument', "a member's name or id", nameOrId);
 }
 
-/** An address without a scheme gets that of the first member. */
+/** Converts an address to a peer URL. An address without a scheme uses https if the first member uses TLS. */
 function peerUrlOf(address: string, members: readonly MemberMessage[]): string {
   const [otherUrl = ''] = members.flatMap(({ peerURLs }) => peerURLs);
   if (otherUrl.endsWith(':0')) {
@@ -210,7 +215,7 @@ function peerUrlOf(address: string, members: readonly MemberMessage[]): string {
   }
   const scheme = /^(?:https|unixs):/.test(otherUrl) ? 'https' : 'http';
   const url = /^(?:\w+:\/\/|unixs?:\D)/.test(address) ? address : `${scheme}://${address}`;
-  // A URL escapes the % before a zone.
+  // In a URL, the % before an IPv6 zone ID must be escaped as %25.
   return url.replace(/(?<=\[[^%]*)%(?!25[^\]])/, '%25');
 }
 

@@ -28,13 +28,13 @@ export interface OwnershipOptions {
   readonly channel: Channel;
   readonly watching: WatchMultiplexer;
   readonly name: string;
-  /** The value of the key. */
+  /** The value to store in the lock or election key. */
   readonly value: Uint8Array;
   readonly hold: Hold;
   readonly signal: AbortSignal;
 }
 
-/** The newest keys first. */
+/** Range options that sort keys by create revision, newest first. */
 const newestFirst = { sortOrder: 2, sortTarget: 2 } as const;
 
 /**
@@ -81,7 +81,8 @@ export async function tryOwnership(options: OwnershipOptions): Promise<number> {
 }
 
 /**
- * Creates the lock key. Returns its create revision, or 0 if it does not exist. A retry leaves it unchanged.
+ * Creates the lock key, and returns its create revision, or 0 if the key could not be created. The request is
+ * idempotent: a retry does not modify the existing key.
  *
  * @param empty the key is created only if this range is empty
  */

@@ -10,7 +10,7 @@ import type { Span } from './keys.ts';
 import { type ResolvedReadOptions, read } from './reading.ts';
 import { signatures } from './signatures.ts';
 
-/** The entries of some keys, for `for await`. */
+/** An async iterator over the entries in a key range. */
 export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
   /**
    * The store revision at which the range was read, even if it is empty. A watch that starts at the next revision
@@ -21,17 +21,18 @@ export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
   readonly revision: number;
 }
 
-/** How many entries a page has. */
+/** The initial and the maximum number of entries per page of a range read. */
 const pageEntries = { first: 500, most: 8000 };
 
 /** The page size doubles until a page has this many bytes. */
 const pageBytes = 2 * 1024 * 1024;
 
 /**
- * Each page costs a round trip, so pages grow while they are small and come well within the time limit.
+ * Reads a key range page by page. Each page costs a round trip, so the page size doubles as long as responses are small
+ * and arrive well within the timeout.
  *
- * @param expected how many entries the caller probably needs. No page is larger
- * @param read must read all pages as of one revision
+ * @param expected how many entries the caller probably needs, which caps the page size
+ * @param read fetches one page. It must read all pages at the same revision
  */
 export async function* pagesOf(
   { key, rangeEnd }: Span,
@@ -53,7 +54,7 @@ export async function* pagesOf(
   }
 }
 
-/** Reads all pages at the revision of the first. */
+/** Iterates over a key range. All pages are read at the same revision as the first page. */
 export function readRange<Value>(
   channel: Channel,
   codec: Codec<Value>,

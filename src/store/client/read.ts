@@ -1,6 +1,6 @@
-/** The promise of a read in a transaction. */
+/** The promise that a transaction's `get` returns. */
 
-/** A promise that records whether it was awaited. `await` calls the `then` of a subclass. */
+/** A promise that records whether it was awaited. This works because `await` calls `then` on Promise subclasses. */
 export class Read<Value> extends Promise<Value> {
   static override readonly [Symbol.species]: PromiseConstructor = Promise;
   #isAwaited = false;

@@ -1,4 +1,4 @@
-/** One read of keys, and its options. */
+/** Validates read options, and sends a single Range request. */
 
 import { onAbort } from '../../common/on-abort.ts';
 import { type RangeRequest, type RangeResponse, rangeRequest, rangeResponse } from '../api/kv.ts';
@@ -44,7 +44,7 @@ export const defaultReadOptions: ResolvedReadOptions = {
   signal: undefined,
 };
 
-/** @param args the arguments of a read */
+/** Validates the options among a read method's arguments, and applies the defaults. */
 export function resolveReadOptions(
   signature: Signature,
   args: ArrayLike<unknown>,
@@ -59,13 +59,17 @@ export function resolveReadOptions(
   };
 }
 
-/** The option `limit`; infinite without one. */
+/** Validates and returns the `limit` option, or infinity if it is not set. */
 export function limitOf(signature: Signature, { limit }: Fields): number {
   const all = Number.POSITIVE_INFINITY;
   return (limit ?? all) === all ? all : integerOf(signature, 'limit', limit, 1);
 }
 
-/** @param store aborted if the store was restored or replaced since an earlier page was read */
+/**
+ * Sends one Range request.
+ *
+ * @param store aborted if the store was restored or replaced since an earlier page of the range was read
+ */
 export async function read(
   channel: Channel,
   request: Partial<RangeRequest>,

@@ -11,7 +11,7 @@ export interface Settings<Value> {
   readonly timeoutMs: number | undefined;
 }
 
-/** @throws TypeError */
+/** Validates the settings, and applies the defaults. @throws TypeError if a setting is invalid */
 export function settingsOf<Value>(
   signature: Signature,
   options: { readonly [Name in keyof Settings<Value>]?: Settings<Value>[Name] | undefined },
@@ -28,7 +28,7 @@ export function settingsOf<Value>(
 function checkCredentials(auth: Credentials): void {
   const fields = fieldsOf(signatures.auth, 'auth', auth);
   for (const name of signatures.auth.names) {
-    // The message must not show a password.
+    // Leave the value out of the error message, because it may be a password.
     if (typeof (fields[name] ?? '') !== 'string')
       throw usageError(signatures.auth, `${name} must be a string`);
   }

@@ -81,7 +81,7 @@ import { claimTick, tickOf } from './ticks.ts';
 import { type Transaction, transact } from './transaction.ts';
 import { WatchMultiplexer } from './watch-multiplexer.ts';
 
-/** A client of a store, or of etcd. Each method throws a TypeError for an argument that it cannot use. */
+/** A client for a raftwright store or for etcd. All methods throw a TypeError for invalid arguments. */
 export class StoreClient<Value> {
   readonly #channel: Channel;
   readonly #watching: WatchMultiplexer;
@@ -120,7 +120,7 @@ export class StoreClient<Value> {
     return kv && fromStored(this.#codec, kv);
   }
 
-  /** A key with its revisions; undefined if there is none. */
+  /** Returns a key's value together with its version and revisions, or undefined if the key does not exist. */
   entry(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined>;
   async entry(key: string): Promise<Entry<Value> | undefined> {
     const span = { key: keyOf(signatures.entry, key) };
@@ -140,7 +140,7 @@ export class StoreClient<Value> {
     );
   }
 
-  /** The number of keys. */
+  /** Returns the number of existing keys that match `keys`. */
   count(keys: Keys, options?: ReadOptions): Promise<number>;
   async count(keys: Keys): Promise<number> {
     const request = { countOnly: true, ...keysOf(signatures.count, keys) };
@@ -405,12 +405,13 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Claims one tick of a scheduled job. Returns true to at most one caller, and never after a later tick was claimed.
+   * Decides which replica of an application runs a scheduled job. For each scheduled time (tick), returns true to at
+   * most one caller. Returns false if a later tick has already been claimed.
    *
-   * @param tick the time for which the job is scheduled: a whole second, and the same at each replica
+   * @param tick the time for which the job is scheduled. It must be a whole second, and the same on every replica
    */
   shouldRun(name: string, tick: Date): Promise<boolean>;
-  /** The overload for node-cron, which takes this client as its `runCoordinator`. `key` has the job name and tick. */
+  /** The overload that node-cron calls when this client is its `runCoordinator`. `key` is `JOB_NAME:SCHEDULED_TIME`. */
   shouldRun(key: string, ttlMs: number): Promise<boolean>;
   async shouldRun(name: string): Promise<boolean> {
     return claimTick(
@@ -419,7 +420,7 @@ export class StoreClient<Value> {
     );
   }
 
-  /** The leader's value; undefined if there is no leader. */
+  /** Returns the value published by the current leader of the named election, or undefined if there is no leader. */
   leader(name: string, options?: ReadOptions): Promise<Value | undefined>;
   async leader(name: string): Promise<Value | undefined> {
     const span = prefixSpan(`${nameOf(signatures.leader, name)}/`);
@@ -430,7 +431,7 @@ export class StoreClient<Value> {
     return kv && fromStored(this.#codec, kv);
   }
 
-  /** The name and the value are byte strings. */
+  /** Acquires a lock or wins an election. `name` and `value` are byte strings. */
   #hold(
     name: string,
     value: string,
@@ -467,7 +468,7 @@ export class StoreClient<Value> {
     return removeMember(this.#channel, nameOrId);
   }
 
-  /** Changes the address at which the other members reach a member. Restart it there afterwards. */
+  /** Changes a member's peer address. Afterwards, restart the member at the new address. */
   async updateMember(nameOrId: string, address: string): Promise<Member> {
     lastArgument(signatures.updateMember, arguments, 1);
     return updateMember(this.#channel, nameOrId, address);

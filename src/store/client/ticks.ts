@@ -1,6 +1,7 @@
 /**
- * Scheduled jobs. One key for each job has the latest tick that was claimed, and only a later tick can replace it. The
- * key never expires, so no pause and no difference of clocks lets a tick run twice.
+ * Ensures that each scheduled run (tick) of a job is claimed at most once. One key per job stores the latest claimed
+ * tick, and only a later tick can replace it. The key never expires, so neither a process pause nor clock skew can make
+ * a tick run twice.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -22,10 +23,16 @@ import { getOperation, targets } from './commit.ts';
 import { StoreError } from './errors.ts';
 import { signatures } from './signatures.ts';
 
-/** A tick that is further in the future was claimed with a wrong clock, and would stop its job silently. */
+/**
+ * How far in the future a job's last claimed run may be. A later time must come from a wrong clock, and is reported as
+ * an error, because it would silently block the job until then.
+ */
 const maxAheadMs = 3_600_000;
 
-/** The name as a byte string, and the tick. node-cron gives `NAME:TIME` and a duration instead. */
+/**
+ * Parses the arguments of `shouldRun` into the job name (a byte string) and the scheduled time. Also accepts
+ * node-cron's arguments, which are `NAME:TIME` and a duration.
+ */
 export function tickOf(name: unknown, tick: unknown): readonly [name: string, tick: Date] {
   const signature = signatures.shouldRun;
   const key = keyOf(signature, name, 'the name');
@@ -41,7 +48,7 @@ export function tickOf(name: unknown, tick: unknown): readonly [name: string, ti
   );
 }
 
-/** Returns whether this call has claimed the tick. */
+/** Tries to claim the run of job `name` that is scheduled at `tick`. Returns whether the claim succeeded. */
 export async function claimTick(channel: Channel, name: string, tick: Date): Promise<boolean> {
   const key = `${name}:last-tick`;
   // The UUID identifies this call's write, so that it can be retried safely after a lost response.

@@ -1,4 +1,4 @@
-/** Opens TLS connections, and verifies their servers by the same rules as members do. */
+/** Opens TLS connections. Server certificates are verified by the same rules that members apply to each other. */
 
 import { isIP } from 'node:net';
 import {
@@ -29,7 +29,10 @@ import type { Tls } from './tls-options.ts';
 /** The server's certificate failed verification. */
 export class UntrustedServerError extends Error {}
 
-/** Connects with TLS. If the server is refused, the socket is destroyed before other listeners get `secureConnect`. */
+/**
+ * Connects with TLS. If the server's certificate fails verification, the socket is destroyed before other listeners
+ * receive `secureConnect`.
+ */
 export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   const { authorities } = tls;
   const { servername = address.host } = tls.options;
@@ -57,7 +60,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   });
 }
 
-/** Verifies a server against `ca`. OpenSSL must accept it too. */
+/** Verifies the server's certificate chain against the `ca` option. The chain must also pass OpenSSL's verification. */
 function verifyAgainstCa(
   socket: TLSSocket,
   authorities: readonly Certificate[],
@@ -83,7 +86,10 @@ function verifyAgainstCa(
   return tls.options.checkServerIdentity?.(host, linked(path));
 }
 
-/** Verifies a server that Node.js has accepted. Without `ca`, only Node.js can find the CA. */
+/**
+ * Applies etcd's rules to a certificate chain that Node.js has already verified. Used when the `ca` option is not set,
+ * because only Node.js can then find the root CA.
+ */
 function verifyAfterNode(leaf: DetailedPeerCertificate, host: string, tls: Tls): Error | undefined {
   const fault = parseAndCheck(
     pathOf(leaf),
@@ -93,7 +99,7 @@ function verifyAfterNode(leaf: DetailedPeerCertificate, host: string, tls: Tls):
   return (tls.options.checkServerIdentity ?? checkServerIdentity)(host, leaf);
 }
 
-/** A program's own `checkServerIdentity` replaces the check of the host name. */
+/** Verifies the server's certificate chain. Skips the host name check if a custom `checkServerIdentity` is set. */
 function checkServerChain(
   presented: Chain,
   authorities: readonly Certificate[],
@@ -109,7 +115,10 @@ function checkServerChain(
   return verdict;
 }
 
-/** Rejects a path through a distrusted CA, and names that CA if a failed path ends just below it. */
+/**
+ * Returns a failure if the certificate chain depends on a CA whose trust settings exclude server authentication. That
+ * CA is either part of the chain, or the missing issuer of its last certificate.
+ */
 function trustSettingsFault({ path, fault }: Verdict, { authorities }: Tls): VerifyFailure | null {
   const missingIssuer = fault?.kind === 'untrusted' ? path.at(-1)?.issuer : undefined;
   const ca = authorities?.distrusted.find(
@@ -135,8 +144,9 @@ export function unknownIssuer({ authorities, names }: Tls): string {
 }
 
 /**
- * A program's own check may take a common name for a host, as that of Node.js does. So name constraints must cover
- * each common name that looks like one, as they do in OpenSSL.
+ * If a certificate has no DNS names, treats its common names that look like host names as DNS names. A custom
+ * `checkServerIdentity` may match the host against a common name, as Node.js does, so name constraints must cover those
+ * names too, as they do in OpenSSL.
  */
 function withCommonNames(leaf: Certificate): Certificate {
   if (leaf.names.hosts.length > 0) return leaf;
@@ -144,7 +154,10 @@ function withCommonNames(leaf: Certificate): Certificate {
   return { ...leaf, names: { ...leaf.names, hosts } };
 }
 
-/** Links a path as Node.js does for `checkServerIdentity`: each certificate to its issuer, and the last to itself. */
+/**
+ * Converts a certificate chain to the linked form that `checkServerIdentity` expects: each certificate points to its
+ * issuer, and the last one points to itself.
+ */
 function linked(path: readonly Certificate[]): DetailedPeerCertificate {
   const all = path.map(({ x509 }) => x509.toLegacyObject());
   for (const [at, one] of all.entries())

@@ -30,9 +30,9 @@ export interface TlsNames {
 }
 
 export interface Tls {
-  /** For node:tls. */
+  /** The options to pass to `tls.connect`. */
   readonly options: ConnectionOptions;
-  /** The trusted CAs. Null without `ca`: Node.js then uses its own. */
+  /** The trusted CAs. Null if the `ca` option is not set, in which case Node.js uses its default CAs. */
   readonly authorities: CaBundle | null;
   /** Whether the program has passed its own `secureContext`. */
   readonly hasCustomContext: boolean;
@@ -43,9 +43,12 @@ export interface Tls {
 
 interface CaBundle {
   readonly usable: readonly Certificate[];
-  /** The CAs whose trust settings exclude servers. No path may lead through them. */
+  /** The CAs whose trust settings exclude server authentication. A server's chain must not include them. */
   readonly distrusted: readonly Certificate[];
-  /** Why CA certificates were skipped. A public CA bundle may contain some that Go cannot parse. */
+  /**
+   * The parse errors of the CA certificates that were skipped. Parsing is as strict as in Go (and etcd), which rejects
+   * some certificates in public CA bundles.
+   */
   readonly faults: readonly string[];
 }
 
@@ -83,7 +86,7 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
     cert: cert
       ? read(names.cert, () => [cert].flat().map((file) => presentedChain(file, issuers)))
       : undefined,
-    // An array has one key for each certificate, which may have a password of its own.
+    // Pass an array of keys on unchanged: it has one key per certificate, each possibly with its own passphrase.
     key: isFile(key) ? read(names.key, () => keyIn(textOf(key))) : key,
   };
   const secureContext = read(`${names.cert} and ${names.key}`, () => createSecureContext(options));
@@ -106,7 +109,10 @@ function read<Result>(name: string, take: () => Result): Result {
   }
 }
 
-/** As in node:tls, a single certificate is sent with its intermediate CAs from `ca`. */
+/**
+ * Returns the certificate chain that the client presents. As in node:tls, if the file has only one certificate, its
+ * intermediate CAs are added from the `ca` option.
+ */
 function presentedChain(file: File, authorities: readonly Certificate[]): string {
   const [own, ...rest] = certificatesIn(textOf(file));
   if (rest.length > 0) return exactCertOption([own, ...rest], authorities);

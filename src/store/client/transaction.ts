@@ -49,8 +49,8 @@ export class Transaction<Value> {
   }
 
   /**
-   * Keys with their values, in the order of the keys. The transaction is retried if another client adds, changes or
-   * deletes a key in the part that the loop has read.
+   * Iterates over keys and their values in key order. The transaction is retried if another client adds, changes or
+   * deletes a key in the part of the range that was iterated over.
    *
    * @param options.limit the maximum number of entries
    */
@@ -133,7 +133,8 @@ export async function transact<Value, Result>(
       }
       if (await attempt.commit(expiry)) return result;
     } catch (error) {
-      // The next attempt reads a newer revision, or the restored store. See also guards.ts.
+      // Retry on `outOfRange`, which means that the read revision was compacted, the store was restored, or a nested
+      // comparison detected a conflict (see guards.ts).
       if (attempt.revision === 0 || !isCompacted(error)) throw error;
     }
     await pause(waitMs, channel.closed);

@@ -20,9 +20,9 @@ export interface Subscription {
   readonly rangeEnd: string;
   /** The next revision to deliver; 0 to start from the current one. */
   next: number;
-  /** The `ClusterIdentity.signal` of the store that `next` belongs to. Set by `WatchMultiplexer`. */
+  /** Aborted if the store is restored or replaced, which invalidates the revision `next`. Set by `WatchMultiplexer`. */
   store?: AbortSignal;
-  /** A revision known to exist in `store`. Set by `WatchMultiplexer`. */
+  /** The highest store revision in any response to this watch. Set by `WatchMultiplexer`. */
   seen?: number;
   /** Whether the watch was denied permission since it was last established. Set by `WatchMultiplexer`. */
   wasDenied?: boolean;
@@ -184,7 +184,7 @@ export class WatchMultiplexer {
     if (!canceled) return;
     const refusal = cancelErrorOf(cancelReason, compactRevision);
     if (this.#needsLogin(subscription, metadata, refusal)) {
-      // A stream keeps the metadata that it began with.
+      // Reopen the stream to log in again, because the auth token is only sent when a stream is opened.
       this.#closeStream();
       this.#failures++;
       return void this.#open();
@@ -193,7 +193,10 @@ export class WatchMultiplexer {
     subscription.fail(storeErrorOf(refusal, false));
   }
 
-  /** etcd 3.4 reports an expired token as "permission denied". So the first such refusal causes a new login. */
+  /**
+   * Whether to log in again and retry a rejected watch. etcd 3.4 reports an expired token as "permission denied", so
+   * that error is also retried once.
+   */
   #needsLogin(subscription: Subscription, metadata: Headers, refusal: GrpcError): boolean {
     if (this.#channel.isOutdated(metadata, refusal)) return true;
     if (refusal.code !== codes.permissionDenied || subscription.wasDenied) return false;
@@ -202,8 +205,9 @@ export class WatchMultiplexer {
   }
 
   /**
-   * Called when a server's revision is lower than one that a watch has seen. The server may just be lagging. If a
-   * linearizable read is also lower, the store was restored and has kept its cluster ID, as etcd does.
+   * Checks whether the store was restored, after a server has reported an older revision than a watch has already seen.
+   * The server may just be lagging. But if a linearizable read also returns an older revision, the store was restored
+   * without a change of cluster ID, as happens with etcd.
    */
   async #checkRevision({ key, seen = 0, store }: Subscription): Promise<void> {
     if (this.#checked === this.#stream) return;
@@ -215,7 +219,7 @@ export class WatchMultiplexer {
       if ((rangeResponse.decode(answer).header?.revision ?? 0) >= seen) return;
       if (!store?.aborted) this.#channel.sameStore.noteReplaced();
     } catch {
-      // The check is repeated on the next stream.
+      // If the read fails, the stream is reopened below, which repeats this check.
     }
     if (this.#stream !== stream) return;
     this.#closeStream();

@@ -25,7 +25,7 @@ export class ClusterMembers {
   readonly all: readonly ClusterMember[];
   readonly #threads = new Map<string, MemberThread>();
   readonly #reportingOf: ReportingOf;
-  /** The names on one side of the partition. */
+  /** The names of the members on one side of the network partition. */
   #isolated: readonly string[] = [];
   #hasEnded = false;
 
@@ -57,7 +57,7 @@ export class ClusterMembers {
         await thread().stop();
         if (this.#hasEnded) throw new Error(`${name} cannot restart: its cluster has stopped`);
         if (stopCount > stopCountBefore) throw new Error(`${name} was stopped during its restart`);
-        // Another call may have started it meanwhile.
+        // A concurrent `restart` call may have started the member in the meantime.
         const started = thread().hasEnded ? this.#start(member) : thread();
         await started.listening;
         if (this.#majority().includes(name)) await started.ready;
@@ -79,7 +79,7 @@ export class ClusterMembers {
     return [...this.#threads.values()];
   }
 
-  /** Separates these members from the others, and repairs all other links. */
+  /** Partitions the `isolated` members from the rest, replacing any earlier partition. */
   async partition(isolated: readonly string[]): Promise<void> {
     this.#isolated = isolated;
     await Promise.all([...this.#threads].map(([name, thread]) => thread.cut(this.#cutFrom(name))));
@@ -90,7 +90,9 @@ export class ClusterMembers {
     return this.all.map((it) => it.name).filter((it) => this.#isolated.includes(it) !== isIsolated);
   }
 
-  /** The names of the running members that reach each other, if they are a majority. */
+  /**
+   * Returns the names of the running members on the majority side of the partition. Empty if no side has a majority.
+   */
   #majority(): string[] {
     const running = this.all.filter(({ isRunning }) => isRunning).map(({ name }) => name);
     const sides = [true, false].map((isIsolated) =>

@@ -18,22 +18,22 @@ import {
 } from './options.ts';
 import { clientFactory, enableAuth } from './own-client.ts';
 
-/** Several members in this process. `await using` stops them at the end of the block. */
+/** A test cluster that runs in this process. With `await using`, it is stopped at the end of the block. */
 export interface Cluster<Value = string> extends AsyncDisposable {
-  /** A client of all members. */
+  /** A client that is configured with the endpoints of all members. */
   readonly client: StoreClient<Value>;
   /** The URLs of all members, for other clients. */
   readonly endpoints: readonly string[];
   readonly members: readonly ClusterMember[];
   /**
-   * Waits for a leader that a majority confirms.
+   * Waits until a member is confirmed as leader by a quorum, and returns that member.
    *
    * @throws Error when no majority of the members is running and connected
    */
   leader(): Promise<ClusterMember>;
   /**
-   * Silently drops all messages between these members and the others, in place of an earlier partition. Clients still
-   * reach every member.
+   * Partitions the given members from the rest: all messages between the two sides are silently dropped. Replaces any
+   * earlier partition. Clients can still reach every member.
    */
   partition(members: ClusterMember | readonly ClusterMember[]): Promise<void>;
   /** Ends the partition. */
@@ -45,8 +45,9 @@ export interface Cluster<Value = string> extends AsyncDisposable {
 const maxSize = 9;
 
 /**
- * Members need each other's ports before they start, and keep them across restarts. This range is above Linux's default
- * ephemeral ports: see `ip_local_port_range` in ip(7).
+ * The port range for test clusters. The OS cannot assign the ports, because members must know each other's ports before
+ * they start, and keep them across restarts. The range lies above Linux's default ephemeral ports: see
+ * `ip_local_port_range` in ip(7).
  */
 const ports = { from: 61_000, below: 65_536 };
 
@@ -126,7 +127,11 @@ async function startAt<Value>(
   };
 }
 
-/** @throws TypeError unless there is one argument, with some but not all of the members */
+/**
+ * Returns the names of the members passed to `partition`.
+ *
+ * @throws TypeError unless there is exactly one argument, which lists some but not all members
+ */
 function namesOf(args: readonly unknown[], all: readonly ClusterMember[]): string[] {
   const given = new Set(args.flat());
   const isolated = all.filter((member) => given.has(member));

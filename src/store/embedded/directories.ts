@@ -13,11 +13,11 @@ export async function createPrivate(directory: string): Promise<void> {
   try {
     if (readdirSync(directory).length === 0) chmodSync(directory, 0o700);
   } catch {
-    // A volume may belong to another user. If the directory cannot be used at all, the member reports it.
+    // chmod may fail on a volume that another user owns. If the directory is unusable, the member reports that later.
   }
 }
 
-/** Whether the directory is that of a store without `peers`. Only such a store publishes port 0 for its peers. */
+/** Whether a data directory belongs to a store started without `peers`. Only such a store advertises peer port 0. */
 export function isOfLoneStore(directory: string): boolean {
   try {
     const { published } = JSON.parse(readFileSync(join(directory, 'members.json'), 'utf8'));
@@ -30,7 +30,7 @@ export function isOfLoneStore(directory: string): boolean {
 
 const temporary = new Set<string>();
 
-/** Creates a directory that is removed at the exit of the process, at the latest. */
+/** Creates a temporary directory. Unless it is removed earlier, it is removed when the process exits. */
 export function createTemporary(): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
   if (temporary.size === 0) process.on('exit', removeAll);
@@ -41,7 +41,8 @@ export function createTemporary(): string {
 export function removeTemporary(directory: string): void {
   temporary.delete(directory);
   if (temporary.size === 0) process.off('exit', removeAll);
-  // At process exit the member is still running, and may create files. `maxRetries` would not list the directory again.
+  // Retry the whole removal, because at process exit the member is still running and may create files. The `maxRetries`
+  // option of `rmSync` does not help, because it does not list the directory again.
   for (let attempt = 1; ; attempt++) {
     try {
       return rmSync(directory, { recursive: true, force: true });
@@ -56,7 +57,7 @@ function removeAll(): void {
     try {
       removeTemporary(directory);
     } catch {
-      // Windows may keep a directory while its files are open. That must not change the program's exit status.
+      // Ignore the error, to preserve the exit status. Windows may refuse to delete a directory with open files.
     }
   }
 }

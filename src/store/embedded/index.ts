@@ -1,5 +1,6 @@
 /**
- * The key-value store inside your own program: for a test, or as a member of a cluster that your replicas form.
+ * Runs the key-value store inside your own program, either for tests, or with one cluster member in each replica of
+ * your application.
  *
  * ```ts
  * import { startStore } from 'raftwright/store';

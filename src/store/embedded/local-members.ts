@@ -1,4 +1,4 @@
-/** The flags of several members on the loopback, for `startCluster` and `raftwright serve --local`. */
+/** Builds each member's flags for a cluster on 127.0.0.1. Used by `startCluster` and `raftwright serve --local`. */
 
 import { join } from 'node:path';
 
@@ -8,7 +8,7 @@ export interface LocalLayout {
   readonly directory: string;
   readonly hasClientTls: boolean;
   readonly hasPeerTls: boolean;
-  /** The ports of a member. The first member is 1. */
+  /** Returns a member's client and peer ports. Members are numbered from 1. */
   readonly portsOf: (member: number) => { readonly client: number; readonly peer: number };
 }
 

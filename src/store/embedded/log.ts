@@ -5,7 +5,8 @@ import { timeOfDayMs } from '../../common/time-of-day.ts';
 import type { LogLine, StoreOptions } from './options.ts';
 
 /**
- * Returns a function that sends log lines to the `log` option, or by default to stderr unless the store is temporary.
+ * Returns a function that passes a member's log lines to the `log` callback. Without that callback, a persistent store
+ * logs to stderr, and a temporary store logs nothing.
  */
 export function logOf(
   { log }: StoreOptions<unknown>,
@@ -27,7 +28,7 @@ export function logOf(
   };
 }
 
-/** The risk of leaving each option unset. The store still starts, but is less safe than its program expects. */
+/** For each option, the warning text that describes the consequence of accidentally leaving it unset. */
 const risks = {
   peers: 'this store is a cluster of its own, and each replica has its own keys, locks and leader',
   directory: 'all data is deleted when this store stops',
@@ -44,7 +45,7 @@ export function warnOfUnset(options: StoreOptions<unknown>, log: (line: string) 
     const msg = `the option ${option} of startStore is ${value}, so ${risks[option]}`;
     const remedy = `give it a value. If you want this, leave ${option} out`;
     process.emitWarning(`${msg}: ${remedy}`, { code: 'RAFTWRIGHT_UNSET_OPTION' });
-    // The program may run with --no-warnings, or keep only its log.
+    // Also log the warning, because process warnings may be disabled with --no-warnings, or not be recorded.
     if (options.log)
       log(
         JSON.stringify({ level: 'warn', ts: new Date(timeOfDayMs()).toISOString(), msg, remedy }),

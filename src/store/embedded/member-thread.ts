@@ -22,11 +22,14 @@ export const codedError = (
   options?: { readonly cause: unknown },
 ): Error => Object.assign(new Error(message, options), { code });
 
-/** How long to wait for the thread of a closed member. A thread cannot exit while one of its calls hangs. */
+/** How long to wait for the worker thread to exit after its member has closed. A hung system call blocks the exit. */
 const exitMs = 1000;
 
 export class MemberThread {
-  /** Rejects if the member cannot start: with a TypeError if a flag is wrong, otherwise with a `code`. */
+  /**
+   * Resolves when the member is listening. If it cannot start, rejects with a TypeError for an invalid flag, or else
+   * with an error that has a `code`.
+   */
   readonly listening: Promise<Access>;
   /** Resolves when this member is ready, so that a rolling restart can proceed. Rejects if it stops first. */
   readonly ready: Promise<void>;
@@ -72,7 +75,7 @@ export class MemberThread {
           reject(failure ?? codedError('STOPPED', 'the member has stopped')),
         );
       });
-      // Callers need not await the promise.
+      // Avoid an unhandled rejection if nobody awaits the promise.
       promise.catch(() => {});
       return promise;
     };
@@ -89,12 +92,12 @@ export class MemberThread {
     return this.#state === 'ended';
   }
 
-  /** Whether the member leads, and a majority confirms it. */
+  /** Whether this member is the leader, as confirmed by a quorum. */
   leads(): Promise<boolean> {
     return this.#request({ kind: 'leads' });
   }
 
-  /** Cuts its links with these members, and repairs all others. */
+  /** Cuts this member's network links to the members in `from`, and restores its links to all others. */
   async cut(from: readonly string[]): Promise<void> {
     await this.#request({ kind: 'cut', from });
   }

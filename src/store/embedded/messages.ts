@@ -5,7 +5,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
 
 /** Describes how a member is embedded, so that its messages can refer to `startStore` options instead of flags. */
 export interface Embedding {
-  /** The names of the flags in the option `flags`. */
+  /** The names of the command-line flags that the application passed explicitly in the `flags` option. */
   readonly writtenFlags: readonly string[];
   /** The flags that `raftwright ctl` needs to connect, besides the endpoint. */
   readonly ctlFlags: readonly string[];
@@ -16,9 +16,9 @@ export interface Embedding {
 export interface ThreadData {
   /** The flags, as for `raftwright serve`. */
   readonly flags: readonly string[];
-  /** Null if the member was started from the command line. */
+  /** How the member is embedded in an application. Null if the member was started from the command line. */
   readonly embedding: Embedding | null;
-  /** The members from which a partition separates this one. */
+  /** The names of the members that this member cannot reach, because of a simulated network partition. */
   readonly cutFrom: readonly string[];
 }
 
@@ -39,8 +39,8 @@ export type Report =
   | { readonly kind: 'wrongFlag'; readonly message: string }
   | { readonly kind: 'listening'; readonly access: Access }
   | { readonly kind: 'ready' }
-  /** The member has closed its data and its ports. */
+  /** The member has closed its data files and listeners. */
   | { readonly kind: 'closed' }
-  /** Requests are answered in their order. */
+  /** The response to the oldest unanswered `Request`. */
   | { readonly kind: 'answer'; readonly isTrue: boolean }
   | { readonly kind: 'failed'; readonly code: string; readonly message: string };

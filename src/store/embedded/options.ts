@@ -16,7 +16,7 @@ export interface LogLine {
   readonly msg: string;
   /** The name of the member that has written the line. */
   readonly member: string;
-  /** Details, such as `cause` and `remedy`. */
+  /** Additional fields, such as a problem's `cause` and the suggested fix in `remedy`. */
   readonly [field: string]: unknown;
 }
 
@@ -25,17 +25,20 @@ export interface TlsFiles {
   /** The member's certificate. It must allow both server and client authentication. */
   readonly certFile: string;
   readonly keyFile: string;
-  /** The CA of all members and clients. Without the flag `--peer-cert-allowed-cn`, a client can act as a member. */
+  /**
+   * The CA that issues all member and client certificates. Unless `--peer-cert-allowed-cn` is set, a client certificate
+   * is therefore also accepted as a member's.
+   */
   readonly caFile: string;
 }
 
 /** Scheduled backups: see docs/store/backup.md. */
 export interface BackupOptions {
-  /** Where the backups are kept. Members may share it. */
+  /** The directory in which backups are stored. Several members may share one directory. */
   readonly directory: string | URL;
   /** The time between two backups. Default: 6 hours. */
   readonly intervalMs?: number | undefined;
-  /** How many good backups are kept. Default: 8. */
+  /** The number of valid backups to retain. Default: 8. */
   readonly keep?: number | undefined;
 }
 
@@ -45,11 +48,11 @@ export interface ClusterOptions<Value> {
   readonly tls?: TlsFiles | undefined;
   /** Creates the user `root` and enables authentication, unless it is already enabled. `client` logs in as `root`. */
   readonly rootPassword?: string | undefined;
-  /** The user of `client`, if that is not `root`. */
+  /** The credentials with which the returned `client` logs in, if it should not log in as `root`. */
   readonly auth?: Credentials | undefined;
   /** How `client` turns values into bytes. Default: `text`. */
   readonly codec?: Codec<Value> | undefined;
-  /** How long a request of `client` may take. Default: 10,000. */
+  /** The request timeout of the returned `client`. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
   /** Receives each log line. Default: a store with a `directory` writes warnings to stderr; others are silent. */
   readonly log?: ((line: LogLine) => void) | undefined;
@@ -70,7 +73,7 @@ export interface StoreOptions<Value> extends ClusterOptions<Value> {
   readonly peers?: { readonly [name: string]: string } | string | undefined;
   /** The address to listen on for clients, such as `0.0.0.0:2379`. Default: a free port of 127.0.0.1. */
   readonly listen?: string | undefined;
-  /** Enables scheduled backups. `raftwright restore` creates a new `directory` from one. */
+  /** Enables scheduled backups. `raftwright restore` creates a new data directory from a backup. */
   readonly backups?: BackupOptions | undefined;
   /** Cancels a start that is waiting, for example for DNS. It has no effect once the store has started. */
   readonly signal?: AbortSignal | undefined;
@@ -116,7 +119,7 @@ export function checkOptions<Options extends object>(
   throw new TypeError(`${of}: unknown option ${unknown}: ${advice}`);
 }
 
-/** The flags that an option replaces. */
+/** Maps each flag that is not allowed in `flags` to the option that must be used instead. */
 const optionsByFlag: ReadonlyMap<string, string> = new Map([
   ['name', 'name'],
   ['data-dir', 'directory'],
@@ -128,7 +131,7 @@ const optionsByFlag: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The flags that all members get.
+ * Returns the command-line flags that are the same for all members.
  *
  * @param isTemporary whether the data is deleted at the end
  * @throws TypeError
@@ -152,7 +155,7 @@ export function sharedFlags(
   ];
 }
 
-/** The name of a flag without dashes. Empty for an argument that is a value. */
+/** Returns a flag's name without the leading dashes, or an empty string if the argument is not a flag. */
 const nameOfFlag = (flag: string): string => /^--?([a-z-]+)/.exec(flag)?.[1] ?? '';
 
 export const embeddingOf = ({
@@ -193,7 +196,7 @@ function tlsFlags(tls: TlsFiles): string[] {
   );
 }
 
-/** @throws TypeError */
+/** Converts the `backups` option to command-line flags. @throws TypeError if the option is invalid */
 export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
   if (backups === undefined || backups === null) return [];
   checkOptions('backups', backups, { directory: 'any', intervalMs: 'number', keep: 'number' });
@@ -211,7 +214,7 @@ export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
   ];
 }
 
-/** The absolute path, because the program may change its working directory. */
+/** Resolves a path option to an absolute path, because the application may later change its working directory. */
 function pathOf(option: string, given: unknown): string {
   if (given instanceof URL) return fileURLToPath(given);
   if (typeof given === 'string' && given.trim() !== '') return resolve(given);
@@ -233,7 +236,7 @@ export function directoryOf({ directory, peers }: StoreOptions<unknown>): string
  */
 export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>): string[] {
   const urlOf = (option: string, address: string): string => {
-    // A URL escapes the % before a zone.
+    // In a URL, the % before an IPv6 zone ID must be escaped as %25.
     const url = address.trim().replace(/(?<=\[[\da-f:.]+)%(?!25[^\]])/i, '%25');
     if (tls && /^http:/i.test(url)) {
       throw new TypeError(`${option}: with the option tls, ${url} must begin with https://`);

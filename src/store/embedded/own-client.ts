@@ -1,4 +1,4 @@
-/** The client that comes with a store or cluster, and the setup of its user `root`. */
+/** Creates the client that `startStore` and `startCluster` return, and sets up the `root` user. */
 
 import { readFileSync } from 'node:fs';
 import { messageOf } from '../../common/message-of.ts';
@@ -36,7 +36,7 @@ export function clientFactory<Value>(
   return (members) => new StoreClient(new Channel(members.map(endpointOf), timeoutMs, user), codec);
 }
 
-/** Each connection reads the files again, because the member's certificate is renewed while it runs. */
+/** Returns a member's endpoint. The TLS files are reread for each connection, to pick up renewed certificates. */
 function endpointOf({ endpoints, tls }: Access): Endpoint {
   const [endpoint] = parseEndpoints(endpoints, undefined) as [Endpoint];
   if (tls === null) return endpoint;
@@ -50,7 +50,7 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
         // Skip the host name check: the member is in this process, and its certificate need not cover loopback.
         return dialerOf(readTls({ cert, key, ca, checkServerIdentity: () => undefined }));
       } catch (error) {
-        // The error may be transient, because the files are not all replaced at once.
+        // Report a retryable error: during a certificate renewal, the files are not all replaced at the same instant.
         throw new GrpcError(codes.unavailable, messageOf(error));
       }
     },

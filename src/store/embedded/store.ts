@@ -1,4 +1,4 @@
-/** A member of the store inside this program. */
+/** Implements `startStore`, which runs a store member inside the current process. */
 
 import { onAbort } from '../../common/on-abort.ts';
 import { isError } from '../../common/realm.ts';
@@ -22,7 +22,7 @@ import { clientFactory, enableAuth } from './own-client.ts';
 
 /** A member that runs in this process. `await using` stops it at the end of the block. */
 export interface Store<Value = string> extends AsyncDisposable {
-  /** A client of this member. It is closed when the member ends. */
+  /** A client that connects to this member. The client is closed when the member stops. */
   readonly client: StoreClient<Value>;
   /** The URLs at which other clients on this machine reach the member. */
   readonly endpoints: readonly string[];
@@ -31,7 +31,9 @@ export interface Store<Value = string> extends AsyncDisposable {
    * stops first, or if the password of `root` differs from `rootPassword`.
    */
   readonly ready: Promise<void>;
-  /** Resolves when the member has ended: with null after `stop` or its removal, otherwise with the reason. */
+  /**
+   * Resolves when the member has stopped: to null after `stop` or removal from the cluster, else to an error message.
+   */
   readonly ended: Promise<string | null>;
   /**
    * Closes `client`, transfers leadership, and stops the member. Waits less than a second for other members and
@@ -41,8 +43,8 @@ export interface Store<Value = string> extends AsyncDisposable {
 }
 
 /**
- * How long `stop` waits for a new leader, and then for other clients' calls. It is short, because the program's
- * supervisor is waiting, and the other replicas may be stopping too.
+ * How long `stop` waits for the leadership transfer, and then again for other clients' open calls. The timeout is
+ * short, because a process supervisor is waiting for the exit, and the other members may be stopping too.
  */
 const stopWaitMs = 300;
 

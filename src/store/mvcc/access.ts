@@ -17,18 +17,18 @@ export interface User {
   readonly name: string;
   /** The hash of the password; '' if the user has none. */
   readonly password: string;
-  /** The revision that set the password. Logins with an earlier password are invalid. */
+  /** The auth revision at which the password was set. Tokens issued for an earlier password are invalid. */
   readonly since: number;
-  /** In alphabetical order. */
+  /** The names of the user's roles, in alphabetical order. */
   readonly roles: readonly string[];
 }
 
 /** The user who sends a request, and how that user was authenticated. */
 export interface Identity {
   readonly user: string;
-  /** The user's `since` at the time of a password login; null for other authentication methods. */
+  /** The auth revision at which the password used for this login was set. Null for other authentication methods. */
   readonly since: number | null;
-  /** The auth revision at login. It is not included in log commands. */
+  /** The auth revision at login. This field is not written to the Raft log. */
   readonly revision?: number;
 }
 
@@ -88,7 +88,7 @@ export class AccessControl {
     return this.#revision;
   }
 
-  /** Invalidates all logins, and continues at a revision above theirs. */
+  /** Invalidates all existing tokens by moving to a new auth revision, which must be higher than any token's. */
   invalidateLogins(revision: number): void {
     this.#revision = revision;
     this.#loginsFrom = revision;
@@ -149,7 +149,7 @@ export class AccessControl {
     this.#setUser({ name, password, since: this.#revision + 1, roles: [] });
   }
 
-  /** While authentication is enabled, there must be a user root with the role root. */
+  /** Rejects a change that would remove the root user, the root role or their link while authentication is enabled. */
   #ensureNotRoot(...names: readonly string[]): void {
     ensure(!this.#isEnabled || names.some((name) => name !== root), 'invalidAuthManagement');
   }
@@ -253,7 +253,7 @@ export class AccessControl {
     return ranges;
   }
 
-  /** The ranges of a user's permissions, sorted by start key. */
+  /** Returns the key ranges on which a user has the given type of permission, sorted by start key. */
   #granted(user: string, type: number): readonly KeyRange[] {
     return (this.#users.get(user)?.roles ?? [])
       .flatMap((role) => this.#roles.get(role)?.permissions ?? [])

@@ -17,7 +17,7 @@ function ensureAllowed(isAllowed: boolean): void {
 
 const only = (key: string): Keys => ({ key, rangeEnd: '' });
 
-/** Each method returns if the request is allowed. Otherwise it throws a `RefusedRequest`. */
+/** Checks requests against one user's permissions. Each check throws `RefusedRequest` if permission is denied. */
 export class Authorizer {
   readonly #access: AccessControl;
   readonly #leases: LeaseReader;
@@ -47,7 +47,7 @@ export class Authorizer {
   put({ key, prevKv, lease }: PutRequest): void {
     ensureAllowed(this.#access.mayWrite(this.#user, only(key)));
     if (prevKv) this.read(only(key));
-    // The lease may later delete its keys.
+    // Attaching a key to a lease requires write permission on all of the lease's keys, which its expiry would delete.
     if (lease !== 0n) this.writeLease(lease);
   }
 
@@ -56,7 +56,7 @@ export class Authorizer {
     if (request.prevKv) this.read(request);
   }
 
-  /** Both branches must be allowed, so that a rejection does not reveal which one would be taken. */
+  /** Checks the permissions for both branches of a transaction, so that a denial does not reveal which would run. */
   transact({ compare, success, failure }: TxnRequest): void {
     for (const keys of compare) this.read(keys);
     for (const operation of [...success, ...failure]) {

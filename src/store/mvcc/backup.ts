@@ -1,6 +1,6 @@
 /**
- * Selects the versions that belong in a backup, and maps a backup's versions back to the keyspace's maps. A backup is
- * ordered by revision and a keyspace by key; the caller does the sorting.
+ * Selects the key versions to include in a backup and, on restore, decides which keyspace map each version belongs in.
+ * A backup is ordered by revision and a keyspace by key; the caller does the sorting.
  */
 
 import type { HistoryState } from './history.ts';
@@ -43,27 +43,35 @@ export interface BackupEvent {
   readonly isDeletion: boolean;
 }
 
-/** Whether an event's version belongs in `live`. @param next the next event of the same key */
+/**
+ * Whether a backup event is a key's current version, and so belongs in the `live` map.
+ *
+ * @param next the next event for the same key
+ */
 export const isLive = (event: BackupEvent, next: BackupEvent | undefined): boolean =>
   next === undefined && !event.isDeletion;
 
-/** Whether an event's version, or its tombstone, belongs in `old`. @param next the next event of the same key */
+/**
+ * Whether a backup event belongs in the `old` map, which holds overwritten versions and tombstones until compaction.
+ *
+ * @param next the next event for the same key
+ */
 export function isOld(
   event: BackupEvent,
   next: BackupEvent | undefined,
   compactRevision: number,
 ): boolean {
-  // No read can see a version that is replaced within its own revision.
+  // Skip a version that was overwritten within its own transaction, because no read can observe it.
   if (next?.revision === event.revision) return false;
   if (event.isDeletion) return event.revision >= compactRevision;
   return next !== undefined && next.revision > compactRevision;
 }
 
 /**
- * The record of an event for `changes`.
+ * Converts a backup event to a record for the `changes` map.
  *
- * @param previous the previous event of the same key
- * @param pairOf reads the version that an event has put
+ * @param previous the previous event for the same key
+ * @param pairOf reads the key-value pair that a put event wrote
  */
 export function changeOf<Event extends BackupEvent>(
   { key, revision, isDeletion }: Event,

@@ -1,4 +1,4 @@
-/** The checks of requests that do not depend on the keyspace's contents. */
+/** Request validation that does not depend on the keyspace's contents. */
 
 import {
   type Operation,
@@ -10,12 +10,12 @@ import {
   type TxnRequest,
 } from './requests.ts';
 
-/** @throws RefusedRequest */
+/** @throws RefusedRequest if the key is empty */
 export function checkKey({ key }: { readonly key: string }): void {
   if (key === '') throw new RefusedRequest('keyNotProvided');
 }
 
-/** @throws RefusedRequest */
+/** @throws RefusedRequest if the key is empty or a sort option is unknown */
 export function checkRange(request: Pick<RangeRequest, 'key' | 'sortOrder' | 'sortTarget'>): void {
   checkKey(request);
   const { sortOrder, sortTarget } = request;
@@ -27,7 +27,7 @@ export function checkRange(request: Pick<RangeRequest, 'key' | 'sortOrder' | 'so
   if (!isKnown) throw new RefusedRequest('invalidSortOption');
 }
 
-/** @throws RefusedRequest */
+/** @throws RefusedRequest if the key is empty, or a value or lease is given together with the flag to ignore it */
 export function checkPut(request: PutRequest): void {
   checkKey(request);
   if (request.ignoreValue && request.value.length > 0) throw new RefusedRequest('valueProvided');
@@ -35,8 +35,11 @@ export function checkPut(request: PutRequest): void {
 }
 
 /**
- * @param maxOperations the limit for the comparisons and for each branch. A nested transaction gets the remainder
- * @throws RefusedRequest
+ * Validates a transaction, including its nested transactions.
+ *
+ * @param maxOperations the maximum length of the comparison list and of each branch. For a nested transaction, the
+ * limit is reduced by the length of its parent's longest list
+ * @throws RefusedRequest if the transaction is invalid
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {
   checkOperations(request, maxOperations);
@@ -69,8 +72,8 @@ interface Writes {
 }
 
 /**
- * A key may be written only once in a branch. As in etcd, a deleted range with an open end does not count, and neither
- * does a range that a later nested transaction deletes.
+ * Rejects a transaction branch that writes the same key twice. As in etcd, the check ignores deletions of open-ended
+ * ranges, and deletions in a later nested transaction.
  */
 function checkOverlaps(operations: readonly Operation[]): Writes {
   const deletes = operations.flatMap(({ requestDeleteRange: request }) =>
@@ -95,7 +98,7 @@ function checkOverlaps(operations: readonly Operation[]): Writes {
     const success = checkOverlaps(requestTxn.success);
     const failure = checkOverlaps(requestTxn.failure);
     for (const key of success.puts) add(key, none);
-    // Only one of the two branches is taken.
+    // Both branches of a nested transaction may put the same key, because only one of them runs.
     for (const key of failure.puts) add(key, success.puts);
     deletes.push(...success.deletes, ...failure.deletes);
   }

@@ -25,17 +25,21 @@ function changesIn(state: Stored, range: KeyRange, limit: number): Steps<Entries
 export class Collector {
   readonly #versions: Versions;
   readonly #onDropped: (version: Version) => void;
-  /** All changes before this key are deleted. Starting here avoids a slow scan over their tombstones on disk. */
+  /**
+   * The key in `changes` at which garbage collection resumes. All earlier records have been deleted, and scanning their
+   * tombstones on disk again would be slow.
+   */
   #collectedUntil = '';
-  /** Where to continue among the changes of the compacted revision. */
+  /** The key at which to resume deleting the versions that the compacted revision itself overwrote. */
   #droppedUntil = '';
-  /** The target revision of the last step. */
+  /** The `until` revision of the previous `collect` call. */
   #until = 0;
-  /** All garbage up to this compacted revision is deleted. */
+  /** The compacted revision up to which garbage collection is complete. */
   collectedRevision = 0;
   /**
-   * The database size of the hidden versions (see `ChangeRecord.hidden`) of `collectedRevision`. They are kept for
-   * watches, but do not count towards the quota, because no compaction could free them.
+   * The database size of the versions that were both written and overwritten at `collectedRevision` (see
+   * `ChangeRecord.hidden`). They are kept for watches, but do not count towards the quota, because no compaction could
+   * free them.
    */
   lastHiddenBytes = 0;
 
@@ -45,7 +49,8 @@ export class Collector {
   }
 
   /**
-   * Keeps the changes of the compacted revision itself, because that revision can still be watched.
+   * Deletes one batch of compacted versions. Keeps the change records of the compacted revision itself, because a watch
+   * can still start at that revision.
    *
    * @param until the compacted revision, or an earlier one
    * @returns whether more work remains
@@ -55,10 +60,11 @@ export class Collector {
     if (until > this.#until) this.lastHiddenBytes = 0;
     this.#until = until;
     const garbage = yield* changesIn(state, { from: this.#collectedUntil, to: compacted }, limit);
-    // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.
+    // Avoid dropping a tombstone twice. A transaction that deletes a key twice leaves only one tombstone, and the
+    // snapshot in `state` still shows that tombstone after it has been dropped.
     const deletedAt = new Map<string, number>();
     for (const [at, { key, replaced, isDeletion, hidden }] of garbage) {
-      // A hidden version is stored only in its change record.
+      // A version overwritten within its own transaction (`hidden`) has no entry in `old` to drop.
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
       if (!isDeletion || deletedAt.get(key) === revisionOf(at)) continue;
       deletedAt.set(key, revisionOf(at));
@@ -86,10 +92,10 @@ export class Collector {
   }
 
   /**
-   * Deletes a version that was replaced.
+   * Deletes an overwritten version or a tombstone from the `old` map.
    *
-   * @param isDeletion whether to delete it only if it is a tombstone. If the same transaction has put the key again,
-   * there is no tombstone, and that version is later stored under the same key
+   * @param isDeletion whether to delete the entry only if it is a tombstone. If a transaction deleted the key and then
+   * put it again, the entry for that revision is a regular version, which must be kept
    */
   *#drop({ old }: Stored, key: string, revision: number, isDeletion = false): Steps<void> {
     const at = oldKey(key, revision);

@@ -5,13 +5,16 @@ import { Scan } from './scan.ts';
 import type { Steps } from './steps.ts';
 import { delimited, type Version, type VersionsView } from './versions.ts';
 
-/** How often a deletion writes the key: a tombstone in three maps, two entries in `old`, and one in `changes`. */
+/**
+ * The number of times that deleting a key writes that key to disk: as storage engine tombstones in three maps, in two
+ * entries of the `old` map, and in one entry of the `changes` map.
+ */
 export const keyCopies = 6;
 
 /** The size of an entry without its key. */
 const entryBytes = 45;
 
-/** The size of a version's copies. A value that is stored separately is not copied. */
+/** Estimates the bytes written to move a version into the history. Large values, stored separately, are not copied. */
 export const copyBytesOf = ({ key, value }: Pick<Version, 'key' | 'value'>): number =>
   keyCopies * (delimited(key).length + entryBytes) + (typeof value === 'string' ? value.length : 0);
 

@@ -1,12 +1,14 @@
 /**
- * Deleting a million keys on disk takes many seconds, and would block all later commands. Such a command therefore only
- * records its range and revision. The keys are then removed from `live` in the background, in key order.
+ * Deferred range deletions. Deleting a million keys on disk takes many seconds, and would block all later commands. A
+ * large deletion therefore only records its range and revision. Its keys are then removed from the `live` map in the
+ * background, in key order.
  *
- * Before a compaction, the keys must be copied to `old`. Afterwards they can just be dropped. So a very large deletion
- * waits for a compaction, and needs no space.
+ * Until the deletion's revision is compacted, removed keys must be copied to the `old` map, for historical reads. After
+ * the compaction, they can simply be dropped. A very large deletion therefore waits for the compaction, so that it
+ * needs no extra disk space.
  *
- * Until the deletion completes, views present the maps as if it had: see deferred-views.ts. A key that is put again (a
- * *rewritten* key) is removed from `live` just before that put.
+ * In the meantime, readers see the maps as if the deletion were complete: see deferred-views.ts. If a deleted key is
+ * put again (a *rewritten* key), its deleted version is removed from `live` just before that put.
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
@@ -33,15 +35,15 @@ export class DeferredDeletion {
   readonly #thresholds: Thresholds;
   /** Whether background removal is postponed until the deletion's revision is compacted. */
   awaitsCompaction: boolean;
-  /** How much more space this deletion's tombstones have needed than the versions that they replace. */
+  /** The net disk growth caused by this deletion: the size of its tombstones minus that of the deleted versions. */
   growthBytes = 0;
-  /** The deleted keys that are still in `live` are within this range. */
+  /** The part of the deleted range whose keys have not yet been removed from the `live` map. */
   #rest: KeyRange;
-  /** The keys in that range that were put after the deletion, and must be kept. */
+  /** The keys in the remaining range (`#rest`) that were put after the deletion, and must therefore be kept. */
   readonly #rewritten = new MemoryMap<true>();
   #rewrittenBytes = 0;
   #rewrittenKeys = 0;
-  /** For each `take` that is waiting for the disk, the keys that concurrent calls have removed meanwhile. */
+  /** One set per `take` call that is waiting for the disk: the keys that other calls have removed in the meantime. */
   readonly #missed = new Set<Set<string>>();
 
   constructor(
@@ -66,14 +68,14 @@ export class DeferredDeletion {
   }
 
   /**
-   * The maximum bytes that a later deletion of the rewritten keys writes. It copies them, because it cannot be
-   * deferred.
+   * An upper bound on the bytes written if the keys that were put into this deletion's range are deleted too. That
+   * second deletion could not be deferred, so it would copy the keys to the history immediately.
    */
   get copyBytes(): number {
     return keyCopies * this.#rewrittenBytes + this.#rewrittenKeys * this.#thresholds.apartBytes;
   }
 
-  /** Whether a range may have deleted keys in `live`. */
+  /** Whether `range` overlaps the part of the deleted range that has not been processed yet. */
   overlaps(range: KeyRange): boolean {
     return !isEmpty(intersection(range, this.#rest));
   }
@@ -97,7 +99,9 @@ export class DeferredDeletion {
     this.#rewrittenBytes -= rewrittenBytesOf(key);
   }
 
-  /** Removes the first deleted keys of a range from `live`, and returns them. Several calls may be under way. */
+  /**
+   * Removes up to `limit` deleted keys in `wanted` from `live`, and returns their versions. Calls may run concurrently.
+   */
   *take(versions: Versions, wanted: KeyRange, limit: number): Steps<readonly Version[]> {
     const range = intersection(wanted, this.#rest);
     const view = versions.view();
@@ -114,7 +118,8 @@ export class DeferredDeletion {
     const taken = found
       .map(([, version]) => version)
       .filter(({ key, modRevision }) => modRevision < this.place.revision && !missed.has(key));
-    // This throws after a disk error. Do it first, so that concurrent calls do not skip keys that are still there.
+    // Remove the keys before notifying concurrent calls. `delete` throws after a disk error, and those calls must not
+    // skip keys that were never removed.
     for (const { key } of taken) versions.live.delete(key);
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
     const rest = restOf(range, found, limit);

@@ -1,4 +1,4 @@
-/** The deferred deletions of a keyspace. Their ranges do not overlap, so each can be executed independently. */
+/** Manages the large range deletions that run in the background. Their ranges are disjoint, so each is independent. */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
 import { copyBytesIn } from './copy-bytes.ts';
@@ -8,7 +8,7 @@ import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions, VersionsView } from './versions.ts';
 
-/** While writes are throttled, each put first removes this many keys of a deferred deletion. */
+/** While puts into a deleted range are throttled, each put must first advance a deferred deletion by this many keys. */
 const keysPerRewrite = 10;
 
 /** The parts of the keyspace that deferred deletions use. */
@@ -16,17 +16,20 @@ export interface Owner {
   readonly versions: Versions;
   compactRevision(): number;
   noteTombstone(tombstone: Version): void;
-  /** Adds versions that have left `live` to `old`. */
+  /** Adds versions that were removed from the `live` map to the history in the `old` map. */
   keep(versions: readonly Version[]): void;
   /** Discards a version that was removed from all maps: see `Collector.forget`. */
   forget(version: Version): void;
 }
 
-/** The free disk space. While it is low, deletions wait for a compaction, after which they need no space. */
+/**
+ * Reports the free disk space. While space is low, deferred deletions wait until their revision is compacted, because
+ * they can then drop keys without copying them to the history.
+ */
 export interface DiskState {
-  /** The space available for `work`, in bytes. Space counts as low if the result for merges is negative. */
+  /** Returns the bytes available for the given kind of work. Disk space counts as low if `roomFor('merges') < 0`. */
   roomFor(work: 'merges' | 'deletions'): number;
-  /** The size of one new file. A deletion may take that much more than it frees. */
+  /** The size of one new data file. While space is low, a deletion may increase disk usage by about this much. */
   readonly fileBytes: number;
 }
 
@@ -38,7 +41,7 @@ const unlimitedDisk: DiskState = {
 export class DeferredDeletions {
   readonly #owner: Owner;
   readonly #thresholds: Thresholds;
-  /** The oldest first. */
+  /** The pending deferred deletions, oldest first. */
   #all: readonly DeferredDeletion[] = [];
   readonly disk: DiskState;
 
@@ -61,7 +64,7 @@ export class DeferredDeletions {
     return this.disk.roomFor('merges') < 0;
   }
 
-  /** A deletion is deferred if its copies exceed this size. */
+  /** A range deletion is deferred if copying its keys to the history would write more than this many bytes. */
   get shortBytes(): number {
     return Math.min(this.#thresholds.shortBytes, this.disk.fileBytes);
   }
@@ -74,7 +77,10 @@ export class DeferredDeletions {
     return this.#all.map(({ remaining }) => remaining);
   }
 
-  /** Whether rewritten keys use so much memory that puts into deleted ranges must wait for the deletions to advance. */
+  /**
+   * Whether tracking the keys that were put into deleted ranges uses so much memory that further such puts must wait
+   * for the deferred deletions to advance.
+   */
   get isOverrun(): boolean {
     return this.#rewrittenBytes > 4 * this.#thresholds.rewrittenBytes;
   }
@@ -83,7 +89,7 @@ export class DeferredDeletions {
     return this.#all.reduce((sum, each) => sum + each.rewrittenBytes, 0);
   }
 
-  /** See `DeferredDeletion.copyBytes`. */
+  /** The sum of `DeferredDeletion.copyBytes` over all pending deletions. */
   get copyBytes(): number {
     return this.#all.reduce((sum, each) => sum + each.copyBytes, 0);
   }
@@ -93,7 +99,10 @@ export class DeferredDeletions {
     return this.#next !== undefined;
   }
 
-  /** Whether a deletion is compacted, but waits for the next compaction. Its keys still count towards the size. */
+  /**
+   * Whether a deletion at exactly the compacted revision is waiting for the next compaction, because disk space is low.
+   * Until then, its keys still count towards the database size.
+   */
   get isPostponed(): boolean {
     const compacted = this.#owner.compactRevision();
     return this.#all.some((each) => each.place.revision === compacted && !this.#isDue(each));
@@ -107,16 +116,17 @@ export class DeferredDeletions {
     const compacted = this.#owner.compactRevision();
     if (place.revision < compacted) return true;
     if (place.revision > compacted) return !awaitsCompaction && !this.isLowOnSpace;
-    // The compacted revision keeps its tombstones, and they can be larger than the keys. The next compaction drops both.
+    // A deletion at exactly the compacted revision must still write tombstones, which can be larger than the deleted
+    // data. If disk space is low, it waits for the next compaction, after which no tombstones are needed.
     return !this.isLowOnSpace || growthBytes <= this.disk.fileBytes;
   }
 
-  /** Whether a range may have deleted keys in `live`. */
+  /** Whether `range` overlaps the unprocessed part of any deferred deletion. */
   overlaps(range: KeyRange): boolean {
     return this.#all.some((each) => each.overlaps(range));
   }
 
-  /** Splits a range at the bounds of each deletion and of the `others`. Returns the parts in key order. */
+  /** Splits `range` wherever a deferred deletion or one of the `others` begins or ends. The parts are in key order. */
   split(range: KeyRange, others: readonly KeyRange[]): KeyRange[] {
     const borders = [...this.remaining.map(({ rest }) => rest), ...others]
       .flatMap(({ from, to }) => (to === null ? [from] : [from, to]))
@@ -126,8 +136,8 @@ export class DeferredDeletions {
   }
 
   /**
-   * Whether a deletion may be deferred. If the disk has no space to execute it now, it is deferred even beyond the
-   * limit on their number. The member then rejects further deletions.
+   * Whether a range deletion may be deferred. The number of deferred deletions is limited, but the limit is waived if
+   * the disk lacks the space to execute this deletion now. The member then rejects further deletions.
    */
   *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
@@ -167,10 +177,10 @@ export class DeferredDeletions {
   }
 
   /**
-   * Executes part of the oldest due deletion, or of the oldest one if none is due. Commands may be applied between
-   * steps.
+   * Removes one batch of keys for the oldest deferred deletion that is ready to run, or for the oldest overall if none
+   * is ready. Commands may be applied between the steps.
    *
-   * @param isCollected whether the deletion is compacted, and all garbage before it is collected
+   * @param isCollected whether the deletion's revision is compacted, and all earlier garbage has been collected
    * @returns whether more can be done
    */
   *execute(limit: number = this.#thresholds.stepKeys, isCollected = false): Steps<boolean> {
@@ -184,8 +194,8 @@ export class DeferredDeletions {
     const { rewrittenBytes, stepKeys } = this.#thresholds;
     const range = oneKey(key);
     if (!this.overlaps(range)) return;
-    // Do not throttle when disk space is low: the copies might not fit. Puts are then soon rejected anyway, which
-    // bounds the memory of rewritten keys.
+    // Throttle the put by making it advance a deletion first. Skip this when disk space is low, because the history
+    // copies might not fit. Puts will then soon be rejected anyway, which bounds the memory used to track their keys.
     if (this.#rewrittenBytes > rewrittenBytes && !this.isLowOnSpace) {
       do yield* this.#advanceFullest();
       while (this.isOverrun && !this.isLowOnSpace);
@@ -194,7 +204,7 @@ export class DeferredDeletions {
     if (deletion !== undefined) yield* this.#execute(deletion, range, stepKeys, false);
   }
 
-  /** Advances the deletion that has the most rewritten keys. */
+  /** Advances the deferred deletion that uses the most memory to track keys put into its range. */
   *#advanceFullest(): Steps<void> {
     const { stepKeys, onMode } = this.#thresholds;
     onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
@@ -212,7 +222,8 @@ export class DeferredDeletions {
     const versions = owner.versions;
     const taken = yield* deletion.take(versions, range, limit);
     if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
-    // Compacted versions need not be written. Only the compacted revision itself can still be watched.
+    // Compacted versions need not be copied to the history. Their tombstones are needed only if the deletion is at
+    // exactly the compacted revision, where a watch can still start.
     if (isCollected) for (const version of taken) owner.forget(version);
     else owner.keep(taken);
     if (!isCollected || deletion.place.revision === owner.compactRevision())

@@ -24,7 +24,7 @@ import {
 /** The position of a deletion in the history. */
 export interface HistoryPosition {
   readonly revision: number;
-  /** The index among the changes of its revision. The whole deletion counts as one change. */
+  /** The deletion's index among the changes in its revision. A whole range deletion counts as one change. */
   readonly position: number;
 }
 
@@ -43,8 +43,8 @@ export const oldEntry = (version: Version): Entry<Version> => [
 ];
 
 /**
- * The `changes` entry of a deleted key. Numbering the keys would need a scan, so they all share the deletion's
- * position, and are ordered by key.
+ * Builds the `changes` entry for one key of a deferred range deletion. Giving each key its own position would require a
+ * scan, so all keys share the deletion's position, and are ordered by key.
  */
 export const changeEntry = (
   { revision, position }: HistoryPosition,
@@ -56,7 +56,7 @@ export const changeEntry = (
 
 type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
 
-/** @param deletions whose ranges do not overlap */
+/** Returns views that show the stored maps as if `deletions` were complete. The deleted ranges must not overlap. */
 export function viewsAfter(
   deletions: readonly DeletionProgress[],
   stored: Views & Pick<HistoryState, 'thresholds'>,
@@ -82,7 +82,10 @@ const withGet = <Value>(ranges: Ranges<Value>): View<Value> => ({
   get: (key) => whenAll([ranges.read(oneKey(key), 1)], ([found]) => found?.[0]?.[1]),
 });
 
-/** The `live` view after a deletion: the keys outside its range, and those inside that were put again. */
+/**
+ * Returns the `live` map as it will be after a deferred deletion: the keys outside the deleted range, plus the keys
+ * that were put into that range afterwards.
+ */
 function liveAfter(
   { rest, rewritten }: DeletionProgress,
   live: View<Version>,
@@ -108,7 +111,10 @@ function liveAfter(
   return { ...ranges, get: (key) => (isGone(key) ? undefined : live.get(key)) };
 }
 
-/** The versions in `live` that are older than the deletion. Valid only within the deletion's range. */
+/**
+ * Returns a view of the versions that a deferred deletion has yet to remove: those in `live` that predate it. The view
+ * must only be read within the deleted range.
+ */
 function deletedIn(
   { revision, rewritten }: DeletionProgress,
   live: View<Version>,
@@ -122,7 +128,8 @@ function deletedIn(
         whenAll([live.read(part, wanted, isReverse, maxBytes)], ([found = []]) => {
           for (const entry of found) if (entry[1].modRevision < revision) older.push(entry);
           const last = mayHaveMore(found, wanted) ? found.at(-1)?.[0] : undefined;
-          // Return at least two keys from a truncated read, because the first may produce no entry in `derived`.
+          // Even a read that is truncated by `maxBytes` must return two keys, because `derived` may filter out the
+          // first.
           if (last === undefined || older.length >= (found.isCut ? 2 : limit))
             return Object.assign(older.slice(0, limit), { isCut: last !== undefined });
           return readOn(isReverse ? { ...part, to: last } : { ...part, from: `${last}\0` });
@@ -144,12 +151,16 @@ const within = <Value>(part: KeyRange, view: Ranges<Value>): Ranges<Value> => ({
   },
 });
 
-/** The `old` entries (version and tombstone) of the keys not yet removed. `count` needs bounds between keys. */
+/**
+ * Returns the `old` entries that a deferred deletion has yet to write: each remaining key's last version and its
+ * tombstone. `count` is only correct for ranges that do not separate a key's two entries.
+ */
 function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
   const keysOf = ({ from, to }: KeyRange): KeyRange => {
     const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
     const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
-    // A range may begin after the last entry of its first key, and end within the entries of its last key.
+    // Each key has several entries in `old`. Exclude the first key if the range starts after all of its entries, and
+    // include the last key if the range ends among its entries.
     return {
       from: from > oldKey(first, revision) ? `${first}\0` : first,
       to: last === null || to === delimited(last) ? last : `${last}\0`,
@@ -160,7 +171,7 @@ function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
   return derived(gone, keysOf, 2, entriesOf);
 }
 
-/** The `changes` entries of the keys not yet removed. */
+/** Returns the `changes` entries that a deferred deletion has yet to write. */
 function changesOf(place: HistoryPosition, gone: Ranges<Version>): Ranges<ChangeRecord> {
   const first = changeKey(place.revision, place.position);
   const next = changeKey(place.revision, place.position + 1);
@@ -173,9 +184,9 @@ function changesOf(place: HistoryPosition, gone: Ranges<Version>): Ranges<Change
 }
 
 /**
- * A view whose entries are computed from versions, in the same order.
+ * Returns a view whose entries are computed from the versions in `live`, preserving their order.
  *
- * @param keysOf the keys that have entries in a range
+ * @param keysOf maps a range in the returned view to the corresponding key range in `live`
  */
 function derived<Value>(
   live: Ranges<Version>,
@@ -185,7 +196,7 @@ function derived<Value>(
 ): Ranges<Value> {
   return {
     read: (range, limit, isReverse = false, maxBytes) =>
-      // The key at either end may have no entry in the range.
+      // Read one extra key, because the entries of the first or last key may fall outside the requested range.
       whenAll([live.read(keysOf(range), limit + 1, isReverse, maxBytes)], ([found = []]) => {
         const entries = found
           .flatMap(([, version]) =>
@@ -198,14 +209,14 @@ function derived<Value>(
   };
 }
 
-/** The entries of views that have no key in common. */
+/** Merges views with disjoint keys into one sorted view. */
 function union<Value>(views: readonly Ranges<Value>[]): Ranges<Value> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
       const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);
       const reads = views.map((view) => view.read(range, limit, isReverse, maxBytes));
       return whenAll(reads, (parts) => {
-        // The merged result is only complete up to the earliest end of a truncated part.
+        // If some reads were truncated, the merged result is only complete up to the first point at which one stopped.
         const ends = parts.flatMap((part) => (mayHaveMore(part, limit) ? part.slice(-1) : []));
         const [end] = ends.sort(([a], [b]) => order(a, b));
         const all = parts.flat().sort(([a], [b]) => order(a, b));

@@ -19,7 +19,7 @@ export interface KeyEvent {
   readonly isDeletion: boolean;
   /** The key-value pair after the change. For a deletion, only the key and the revision are set. */
   readonly kv: KeyValue;
-  /** The previous pair, unless there was none or it is compacted. */
+  /** The key-value pair before the change. Undefined if the key did not exist, or that version has been compacted. */
   readonly prevKv: KeyValue | undefined;
 }
 
@@ -36,11 +36,11 @@ export interface HistoryState extends VersionsView {
 
 export interface History {
   readonly revisions: readonly RevisionEvents[];
-  /** The revision at which to continue; null when there are no more. */
+  /** The revision at which the next read should start; null if the end of the history was reached. */
   readonly next: number | null;
 }
 
-/** Whether an event is needed at all, and whether with the previous pair, which takes longer. */
+/** What a watcher needs for a change: nothing, the event, or the event with the previous key-value pair (slower). */
 export type Wanted = 'nothing' | 'event' | 'previous';
 
 /** Selects the events that a reader needs. */
@@ -52,7 +52,7 @@ export interface EventFilter {
 
 const allEvents: EventFilter = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
 
-/** The wanted events of the first revision exceed `EventFilter.maxBytes`. */
+/** Thrown when the selected events of a single revision exceed `EventFilter.maxBytes`. */
 export class RevisionTooLarge extends Error {
   readonly revision: number;
 
@@ -63,7 +63,7 @@ export class RevisionTooLarge extends Error {
 }
 
 /**
- * Reads the events from a revision on, which must not be compacted.
+ * Reads a batch of events, starting at revision `from`, which must not have been compacted.
  *
  * @throws RevisionTooLarge
  */
@@ -78,7 +78,7 @@ export function* readHistory(
   let next: number | null = null;
   let grouped: ReadonlyMap<number, readonly ChangeRecord[]> | null = null;
   if (mayHaveMore(changes, stepEntries)) {
-    // The last revision may be cut off.
+    // The read hit its limit, so it may contain only some of the last revision's changes.
     next = revisionOf(changes.at(-1)?.[0] ?? '');
     const whole = changes.filter(([at]) => revisionOf(at) !== next);
     if (whole.length > 0) changes = whole;
@@ -103,7 +103,7 @@ export function* readHistory(
 export const bytesOfEvent = ({ kv, prevKv }: KeyEvent): number =>
   bytesOf(kv) + (prevKv === undefined ? 0 : bytesOf(prevKv));
 
-/** Reads the wanted changes of one revision, continuing after those in `first`. */
+/** Reads all changes in one large revision that match the filter. `first` is the batch that has already been read. */
 function* readChanges(
   { changes, thresholds }: HistoryState,
   first: Entries<ChangeRecord>,
@@ -127,7 +127,10 @@ function* readChanges(
   return all;
 }
 
-/** If a transaction changes a key twice, the event of one change needs the record of the other. */
+/**
+ * Whether a change record is needed to build the events that a filter selects. An unselected change may be needed too:
+ * if a transaction changes a key twice, each event is built from both records.
+ */
 const isNeeded = ({ key, isDeletion, hidden }: ChangeRecord, { wants }: EventFilter): boolean =>
   wants(key, isDeletion) !== 'nothing' ||
   (hidden !== undefined && wants(key, false) !== 'nothing') ||
@@ -169,7 +172,7 @@ export function* eventsOf(
     const wanted = interest.wants(key, isDeletion);
     if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
-    // A put that creates its key has no previous pair, even if its transaction has just deleted one.
+    // A put that creates a key has no `prevKv`, even if the same transaction has just deleted that key.
     const isPrevKept =
       wanted === 'previous' &&
       change.replaced > 0 &&
@@ -192,7 +195,11 @@ export function* eventsOf(
   return events;
 }
 
-/** The pair that a revision has written. @param known a version of that key, which may save the lookup */
+/**
+ * Returns the key-value pair that was written to `key` at `revision`.
+ *
+ * @param known a version of the key that the caller already has. If it matches, no lookup is needed
+ */
 export function* versionAt(
   { live, old, values }: VersionsView,
   key: string,

@@ -2,7 +2,7 @@
  * The keyspace: keys with revisions, as in etcd. Each request that changes something creates one new revision. Earlier
  * states can be read until they are compacted.
  *
- * It is pure: the same requests give the same state and the same results on every node.
+ * The keyspace is deterministic: the same requests produce the same state and the same results on every node.
  */
 
 import { defaultThresholds, type Thresholds } from '../tuning/thresholds.ts';
@@ -59,22 +59,30 @@ export class Keyspace {
   readonly versions: Versions;
   readonly thresholds: Thresholds;
   readonly leases: Leases;
-  /** Whether values may be stored separately, and deletions deferred. Version 0.2.0 cannot read such snapshots. */
+  /**
+   * Whether large values may be stored separately from their keys, and large deletions may be deferred. Version 0.2.0
+   * cannot read snapshots that use either feature.
+   */
   usesNewForms = false;
   /** The range deletions that are executed in the background. */
   readonly deferred: DeferredDeletions;
-  /** The size of the versions that were collected or moved, and whose space on disk is not reclaimed yet. */
+  /**
+   * The size of the versions that were garbage-collected or moved to `old`, but whose disk space is not reclaimed yet.
+   */
   collectedBytes = 0;
   readonly sizes: Sizes = new Sizes();
   readonly recent: RecentChanges;
   #revision = 1;
   #compactRevision = 0;
   readonly #collector: Collector;
-  /** How many keys the current log entry has deleted by range without deferring. The state machine resets it. */
+  /**
+   * The number of keys that non-deferred range deletions have removed in the current log entry. The state machine
+   * resets this count for each entry.
+   */
   deletedKeys = 0;
-  /** The disk space that the history needs for `deletedKeys`: see copy-bytes.ts. */
+  /** The disk space needed to keep the keys counted in `deletedKeys` in the history: see copy-bytes.ts. */
   #deletedBytes = 0;
-  /** The longest value that was stored with a leased key since the start. */
+  /** The length of the longest inline value that has been stored under a leased key since startup. */
   leasedValueBytes = 0;
   /** The number of changes so far in the revision that is being written. */
   #changes = 0;
@@ -100,7 +108,7 @@ export class Keyspace {
         keep: (taken) => {
           for (const version of taken) {
             versions.old.set(...oldEntry(version));
-            // A small value is on the disk twice now, until a merge drops the copy in `live`.
+            // An inline value is now on disk twice, until an SSTable merge drops the copy in `live`.
             if (isPair(version)) this.collectedBytes += bytesOf(version);
           }
         },
@@ -116,7 +124,7 @@ export class Keyspace {
     return this.#before !== null;
   }
 
-  /** The newest revision. An empty keyspace is at 1. */
+  /** The latest revision. An empty keyspace has revision 1. */
   get revision(): number {
     return this.#before?.view.revision ?? this.#revision;
   }
@@ -126,7 +134,7 @@ export class Keyspace {
     return this.#compactRevision;
   }
 
-  /** About how much memory all versions would take. */
+  /** The approximate memory that all key versions would occupy if they were loaded. */
   get bytes(): number {
     return this.sizes.memoryBytes;
   }
@@ -137,14 +145,17 @@ export class Keyspace {
     return Math.max(0, versionsBytes) + leaseDatabaseBytes * this.leases.size;
   }
 
-  /** The maximum bytes that a log entry writes for the ranges that it deletes, unless the disk can spare more. */
+  /**
+   * An upper bound on the bytes that one log entry's range deletions copy to the history. The bound is only exceeded
+   * when the disk has enough free space.
+   */
   get copyBytes(): number {
     const { isFull, isLowOnSpace, shortBytes, copyBytes } = this.deferred;
     const mayDefer = this.usesNewForms && !(isFull && isLowOnSpace);
     return mayDefer ? shortBytes + copyBytes : Number.MAX_SAFE_INTEGER;
   }
 
-  /** False until garbage collection has measured how much the last compaction has freed. */
+  /** Whether `databaseBytes` is exact. After a compaction, it is inexact until garbage collection has finished. */
   get isSizeExact(): boolean {
     return this.#collector.collectedRevision === this.#compactRevision && this.sizes.isMeasured;
   }
@@ -159,7 +170,7 @@ export class Keyspace {
     this.#compactRevision = compactRevision;
   }
 
-  /** The current state, which later requests do not change. It excludes the writes of an unfinished request. */
+  /** Returns an immutable snapshot of the keyspace. It excludes the writes of a request that is still being applied. */
   view(): KeyspaceView {
     const before = this.#before;
     if (before === null) return this.#currentView();
@@ -179,7 +190,7 @@ export class Keyspace {
     return this.#revision + (this.#changes > 0 ? 1 : 0);
   }
 
-  /** Runs the steps of a request. Until they have ended, all reads see the state from before them. */
+  /** Applies a multi-step request in isolation: until it finishes, concurrent reads see the state from before it. */
   *#isolated<Result>(steps: (before: KeyspaceView) => Steps<Result>): Steps<Result> {
     const view = this.#currentView();
     const uses = new RefCount(view.release);
@@ -193,7 +204,7 @@ export class Keyspace {
     }
   }
 
-  /** Runs the steps of an operation, which sees the earlier writes of its request. */
+  /** Runs one operation of a request on a view that includes the request's earlier writes. */
   *#withCurrentView<Result>(steps: (current: KeyspaceView) => Steps<Result>): Steps<Result> {
     const view = this.#currentView();
     try {
@@ -209,17 +220,17 @@ export class Keyspace {
   }
 
   /**
-   * Like all requests, a put runs in steps: see steps.ts. Until they have ended, the keyspace must get no other
-   * request.
+   * Applies a put. Like all requests, it runs as a generator (see steps.ts), and no other request may be applied until
+   * the generator has finished.
    *
    * @throws RefusedRequest without changing the state
    */
   *put(request: PutRequest): Steps<PutResult> {
-    // etcd checks the lease before the key here, but in the opposite order in a transaction.
+    // For a plain put, etcd checks that the lease exists before it checks the key. Transactions use the opposite order.
     checkLease(this.leases, request);
     if (request.ignoreValue || request.ignoreLease)
       yield* this.#withCurrentView(({ live }) => checkExists(live, request));
-    // A put reads all that it needs before its first write, so no read sees a partial put.
+    // A put needs no isolation: it finishes all disk reads before its first write, so nobody can see it half applied.
     const result = yield* this.#put(request);
     this.#endRevision();
     return result;
@@ -247,7 +258,7 @@ export class Keyspace {
     return { succeeded, responses, revision: this.#currentRevision };
   }
 
-  /** @throws RefusedRequest */
+  /** Compacts the history before `revision`. @throws RefusedRequest if it is compacted already, or in the future */
   compact(revision: number): void {
     if (revision <= this.#compactRevision) throw new RefusedRequest('compacted');
     if (revision > this.#revision) throw new RefusedRequest('futureRevision');
@@ -284,7 +295,10 @@ export class Keyspace {
     }
   }
 
-  /** Collects from the latest maps, even during a long command, so that the collector sees its own deletions. */
+  /**
+   * Runs one batch of garbage collection. Reads the latest maps even while a long command is being applied, because the
+   * snapshot from before that command would still show versions that have been collected since.
+   */
   *#collect(until: number, limit: number): Steps<boolean> {
     const { old, changes, release } = this.versions.view();
     const { thresholds } = this;
@@ -308,8 +322,8 @@ export class Keyspace {
   }
 
   /**
-   * Expires leases for the leader of a term, each in one revision. It has no effect if a later leader has announced its
-   * term.
+   * Applies a lease expiry command from the leader of `term`. Each lease's keys are deleted in one revision. The
+   * command is ignored if a later leader has already announced its term.
    *
    * @returns the new revision
    */
@@ -330,7 +344,7 @@ export class Keyspace {
       }
       this.#endRevision();
     }
-    // Remove the leases last, because reads can see their keys until now.
+    // Remove the leases last, because concurrent reads still see the leased keys until this request finishes.
     for (const { id } of leases) this.leases.remove(id);
     return this.#revision;
   }
@@ -365,7 +379,8 @@ export class Keyspace {
       values.set(valueKey(after), bytes);
     } else if (after.lease !== 0n)
       this.leasedValueBytes = Math.max(this.leasedValueBytes, bytes.length);
-    // If the same transaction has deleted the key, remove the tombstone: this version will need its key in `old`.
+    // If the same transaction has deleted the key, remove the tombstone. The new version has the same key and revision,
+    // so it will take the tombstone's place in `old` when it is overwritten.
     if (before === undefined && this.#puts.get(key)) {
       this.sizes.remove(deleted(key, revision));
       old.delete(oldKey(key, revision));
@@ -394,7 +409,9 @@ export class Keyspace {
     return { deleted: count, prevKvs, revision: this.#currentRevision };
   }
 
-  /** Whether the deletion of a range would keep later commands waiting for too long, or copy too much. */
+  /**
+   * Whether a range deletion should be deferred: it would block later commands, or copy too much data to the history.
+   */
   *#isLargeDeletion(range: KeyRange, newest: VersionsView): Steps<boolean> {
     const keys = this.deletedKeys + (yield* awaited(newest.live.count(range)));
     if (keys > this.thresholds.shortKeys) return true;
@@ -451,16 +468,16 @@ export class Keyspace {
   }
 
   /**
-   * Records a change, and keeps the version that it replaces.
+   * Records a change to a key, and copies the replaced version, `before`, to the history.
    *
-   * @param pair that version with its value. It is needed only if the same revision has put it
-   * @param after the new version, and `value` its value. A deletion has neither
+   * @param pair `before` with its value loaded. Only needed if `before` was written in the current revision
+   * @param after the new version, whose value is `value`. Both are undefined for a deletion
    */
   #record(key: string, before?: Version, pair?: KeyValue, after?: Version, value?: Bytes): void {
     const { old, changes, values } = this.versions;
     const revision = this.#revision + 1;
     const replaced = before?.modRevision ?? 0;
-    // No read can see a version that is replaced within its own revision.
+    // A version overwritten within its own transaction is invisible to reads, so only the change record keeps it.
     const hidden = replaced === revision ? pair : undefined;
     if (hidden !== undefined) this.thresholds.onMode?.('a transaction hides its own put');
     if (before !== undefined && hidden === undefined) old.set(oldKey(key, replaced), before);

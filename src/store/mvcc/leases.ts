@@ -28,7 +28,9 @@ export class Leases {
     bigint,
     { readonly id: bigint; readonly ttl: number; readonly keys: Set<string> }
   >();
-  /** The highest term in an expiry command or a leader's announcement. */
+  /**
+   * The highest Raft term that a leader has announced or used to expire leases. Expiries from lower terms are ignored.
+   */
   term = 0;
   readonly #versions: Pick<Versions, 'noteLease'>;
   /** How many keys have a lease. */

@@ -7,14 +7,14 @@ import type { Entries, KeyRange, OrderedMap, View } from './ordered-map.ts';
 
 const maxItems = 64;
 
-/** A smaller node is merged with its neighbour, if both fit into one. */
+/** A tree node with fewer items is merged with its neighbour, if their items fit into one node. */
 const minItems = 16;
 
 /** A leaf has values, and an inner node has children. */
 interface Node<Value> {
   /** The copy-on-write token. If it differs from the map's, a view may share this node, so a write must copy it. */
   readonly owner: object;
-  /** For an inner node, a lower bound of the keys below each child. */
+  /** In a leaf, the keys of its entries. In an inner node, a lower bound for the keys in each child's subtree. */
   readonly keys: string[];
   readonly values: Value[] | null;
   readonly children: Node<Value>[] | null;
@@ -71,7 +71,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     this.#root = { owner: this.#owner, keys, values: null, children, size };
   }
 
-  /** Returns the second half of the node, if it had to be split. */
+  /** Inserts an entry into a subtree. Returns the new right sibling if `node` had to be split, and otherwise null. */
   #insert(node: Node<Value>, key: string, value: Value): Node<Value> | null {
     const { keys, values, children } = node;
     if (children === null) {
@@ -121,7 +121,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     else if (children?.length === 0) this.#root = emptyLeaf(this.#owner);
   }
 
-  /** Removes a key that `get` has found. */
+  /** Removes a key from a subtree. The key must exist. */
   #remove(node: Node<Value>, key: string): void {
     const { keys, values, children } = node;
     node.size--;
@@ -156,7 +156,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     keys.splice(at + 1, 1);
   }
 
-  /** The node itself, or a copy if others share it. */
+  /** Returns a tree node that is safe to modify: `node` itself, or a copy if a view may share it. */
   #owned(node: Node<Value>): Node<Value> {
     if (node.owner === this.#owner) return node;
     const { keys, values, children, size } = node;
@@ -174,16 +174,18 @@ function emptyLeaf<Value>(owner: object): Node<Value> {
   return { owner, keys: noItems(), values: noItems(), children: null, size: 0 };
 }
 
-/** V8 treats `[]` as an array of numbers, and the first string in it would deoptimise the code. */
+/**
+ * Creates an empty array of general elements. V8 assumes that `[]` holds integers, and deoptimizes on the first string.
+ */
 const noItems = <Item>(): Item[] => [null as Item].slice(1);
 
 function sizeOf(keys: readonly string[], children: readonly Node<unknown>[] | null): number {
   return children === null ? keys.length : children.reduce((sum, { size }) => sum + size, 0);
 }
 
-/** The child below which a key is, or would be. */
+/** Returns the index of the child whose subtree contains `key`, or would contain it. */
 function childAt(keys: readonly string[], key: string): number {
-  // The first child also gets the keys before its bound.
+  // Search from index 1, because keys below the first child's lower bound also belong to the first child.
   let low = 1;
   let high = keys.length;
   while (low < high) {
@@ -268,7 +270,7 @@ function firstFrom(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** The same as `splice`, which takes three times as long in such short arrays. */
+/** Inserts an item into an array. `splice` takes three times as long for arrays as short as a tree node's. */
 function insertAt<Item>(items: Item[], at: number, item: Item): void {
   for (let from = items.push(item) - 1; from > at; from--) items[from] = items[from - 1] as Item;
   items[at] = item;

@@ -28,18 +28,18 @@ export const intersection = (one: KeyRange, other: KeyRange): KeyRange => ({
 export const isIn = ({ from, to }: KeyRange, key: string): boolean =>
   key >= from && (to === null || key < to);
 
-/** Whether a read with this limit may have left entries of its range out. */
+/** Whether a range read may have been truncated by its entry limit or its byte limit. */
 export const mayHaveMore = (found: Entries<unknown>, limit: number): boolean =>
   found.length >= limit || found.isCut === true;
 
-/** The rest of a range after the entries that a read with this limit has found; null if nothing remains. */
+/** Returns the part of a range that remains to be read after the entries in `found`, or null if nothing remains. */
 export function restOf({ to }: KeyRange, found: Entries<unknown>, limit: number): KeyRange | null {
   const last = mayHaveMore(found, limit) ? found.at(-1) : undefined;
   return last === undefined ? null : { from: `${last[0]}\0`, to };
 }
 
 export type Entries<Value> = readonly (readonly [key: string, value: Value])[] & {
-  /** Whether `maxBytes` truncated the read before it reached its limit. */
+  /** Whether the read stopped at `maxBytes` before it reached the requested number of entries. */
   readonly isCut?: boolean;
 };
 
@@ -65,7 +65,7 @@ export interface Releasable {
   release(): void;
 }
 
-/** Releases a view when the work on it has ended. */
+/** Runs `work` on a view, and releases the view afterwards. */
 export async function releasing<State extends Releasable, Result>(
   state: State,
   work: (state: State) => Promise<Result>,
@@ -79,7 +79,9 @@ export async function releasing<State extends Releasable, Result>(
 
 /** A mutable sorted map. Range reads need a `View`. */
 export interface OrderedMap<Value> extends Pick<View<Value>, 'get'> {
-  /** @param isNew whether the map lacks this key. Only a map that counts its keys needs this */
+  /**
+   * Stores a value. `isNew` says that the key is not in the map yet, and is only needed by maps that count their keys.
+   */
   set(key: string, value: Value, isNew?: boolean): void;
   delete(key: string): void;
 }

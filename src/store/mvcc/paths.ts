@@ -1,6 +1,6 @@
 /**
- * The reading part of transactions: it chooses their branches, checks the chosen operations, and runs read-only
- * transactions.
+ * The parts of transaction processing that only read: evaluating comparisons to choose a branch, validating that
+ * branch's operations, and running read-only transactions.
  */
 
 import { deleted } from './history.ts';
@@ -24,7 +24,7 @@ import type { Version, VersionsView } from './versions.ts';
 /** The branch that a transaction takes, and those of its nested transactions. */
 export interface Path {
   readonly succeeded: boolean;
-  /** The paths of nested transactions, indexed by the position of the operation. */
+  /** The branches taken by nested transactions, indexed by each one's position in its parent's operation list. */
   readonly within: readonly (Path | undefined)[];
 }
 
@@ -36,7 +36,7 @@ export interface ValidationState {
   readonly compactRevision: number;
 }
 
-/** The newest versions. */
+/** The parts of a keyspace view that are needed to read the latest version of a key. */
 type Newest = Pick<VersionsView, 'live' | 'values' | 'thresholds'>;
 
 const missing = deleted('', 0);
@@ -85,9 +85,9 @@ const holdsForNone = (comparison: Compare): boolean =>
   comparison.target !== compareTargets.value && compares(comparison, missing);
 
 /**
- * Returns the keys that the path puts.
+ * Validates the operations in a transaction's chosen branches. Returns the keys that those operations put.
  *
- * @throws RefusedRequest when an operation on the path cannot be applied
+ * @throws RefusedRequest if one of the operations cannot be applied
  */
 export function* checkPath(
   state: ValidationState,
@@ -118,17 +118,19 @@ export function* checkPath(
   return puts;
 }
 
-/** @throws RefusedRequest */
+/** @throws RefusedRequest if the put's key does not exist */
 export function* checkExists(live: ValidationState['live'], { key }: PutRequest): Steps<void> {
   if ((yield* valueAt(live, key)) === undefined) throw new RefusedRequest('keyNotFound');
 }
 
-/** @throws RefusedRequest */
+/** @throws RefusedRequest if the put refers to a lease that does not exist */
 export function checkLease(leases: Leases, { lease }: PutRequest): void {
   if (lease !== 0n && leases.get(lease) === undefined) throw new RefusedRequest('leaseNotFound');
 }
 
-/** An unknown target counts as equal, and an unknown comparison holds, as in etcd. */
+/**
+ * Evaluates a comparison on one key. As in etcd, an unknown target compares as equal, and an unknown operator is true.
+ */
 function compares(comparison: Compare, kv: Version): boolean {
   const [actual, wanted] = comparedValues(comparison, kv);
   switch (comparison.result) {

@@ -47,7 +47,7 @@ export const isPointRead = (request: RangeRequest): boolean =>
   !request.countOnly &&
   !request.keysOnly;
 
-/** @throws RefusedRequest */
+/** Executes a Range request. @throws RefusedRequest if the revision is compacted or in the future */
 export const readRange = (state: RangeState, request: RangeRequest): Steps<RangeResult> =>
   isPointRead(request) ? readKey(state, request.key) : readPairs(state, request);
 
@@ -58,7 +58,9 @@ function* readKey({ live, values, revision, hold }: RangeState, key: string): St
   return { kvs: [yield* pairOf(values, version)], more: false, count: 1, revision };
 }
 
-/** Declared at module level: a nested generator function gets a new prototype on each call, which is slow. */
+/**
+ * An empty generator. Declared at module level, because a nested one would get a new prototype per call, which is slow.
+ */
 function* noSteps(): Steps<void> {}
 
 function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult> {
@@ -89,7 +91,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     for (const kv of kept) read.push(kv);
     if (request.limit <= 0 || request.limit > thresholds.stepPairs) return;
     if (read.length <= 2 * request.limit) return;
-    // Keep only the first `limit` pairs, plus one to determine `more`.
+    // To save memory, keep only the first `limit` results in sort order, plus one to tell whether there are more.
     const first = new Set(
       runSync(sort([...read], request, thresholds)).slice(0, request.limit + 1),
     );
@@ -100,7 +102,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
   const sorted = yield* sort(read, request, thresholds);
   const more = request.limit > 0 && sorted.length > request.limit;
   const first = more ? sorted.slice(0, request.limit) : sorted;
-  // Separately stored values are read last, and only for the pairs in the response.
+  // Load separately stored large values last, and only for the keys that are in the response.
   const kvs: KeyValue[] = [];
   yield* streamPairs(state, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
     state.hold?.(
@@ -113,20 +115,20 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
 
 /** Consumes key-value pairs in batches, in key order. */
 export interface PairConsumer {
-  /** Pairs beyond this number are only counted. */
+  /** The maximum number of key-value pairs to pass to `take`. Any further keys are only counted. */
   readonly limit: number;
-  /** Returns null to end the step, or a promise for which the next step waits. */
+  /** Receives a batch. It may return null to let other work run, or a promise to pause the read until that resolves. */
   take(kvs: readonly KeyValue[]): StepEnd;
 }
 
-/** Like `PairConsumer`, for versions. */
+/** Like `PairConsumer`, but receives stored versions, whose large values have not been loaded. */
 interface VersionConsumer {
   readonly limit: number;
   take(versions: readonly Version[]): Steps<void>;
 }
 
 /**
- * Streams all pairs at a revision, without holding them all in memory. Returns their number.
+ * Streams a range's key-value pairs at a revision, without holding them all in memory. Returns the number of keys.
  *
  * @param revision 0 for the newest
  * @throws RefusedRequest
@@ -143,7 +145,9 @@ export function streamRange(
   });
 }
 
-/** Whether the response has the pairs in the order in which they are read, so that it can be streamed. */
+/**
+ * Whether a Range request is unfiltered and in ascending key order, so that results can be streamed as they are read.
+ */
 export function isInOrder(request: RangeRequest): boolean {
   const { sortTarget, sortOrder } = request;
   const isByKey = sortTarget === sortTargets.key && sortOrder !== sortOrders.descend;
@@ -151,7 +155,7 @@ export function isInOrder(request: RangeRequest): boolean {
 }
 
 /**
- * Like `readRange`, but streams the pairs in batches as soon as their order is known.
+ * Like `readRange`, but passes the key-value pairs to `take` in batches, as soon as their order is known.
  *
  * @throws RefusedRequest
  */
@@ -170,7 +174,7 @@ export function* streamResponse(
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   let found = 0;
   const count = yield* streamAt(state, rangeOf(request), revisionAt(state, request.revision), {
-    // One extra key shows whether there are more. The count cannot decide that, because it may come from a cache.
+    // Read one extra key to set `more`. The range's key count is not used for that, because it may come from a cache.
     limit: countOnly ? 0 : limit + 1,
     take(versions) {
       const wanted = versions.slice(0, Math.max(0, limit - found));
@@ -230,7 +234,7 @@ function* streamLatest(
   return yield* awaited(live.count(range));
 }
 
-/** The number of entries for the next step, estimated from the size of the previous ones. */
+/** Returns how many entries to read in the next batch, based on the average entry size in the previous batch. */
 function nextStep(entries: Entries<Version>, { stepPairs, stepBytes }: Thresholds): number {
   let bytes = 0;
   for (const [key, { value }] of entries)
@@ -247,10 +251,10 @@ function hasManyVersions(old: Entries<Version>, firstPairs: number): boolean {
   return old.length > 0 && keys.size * firstPairs <= old.length;
 }
 
-/** Versions that were read from one map. */
+/** A batch of versions that was read ahead from the `live` or the `old` map. */
 interface Window {
   readonly entries: Entries<Version>;
-  /** The map may have more versions from this key on. Null if it has none. */
+  /** The key at which the batch was cut off, so that unread versions may follow. Null at the end of the range. */
   readonly end: string | null;
 }
 
@@ -265,15 +269,15 @@ function* readWindow(
 }
 
 /**
- * The part of a window from `from` on, or null if it is used up. An earlier refill would skip the same deleted keys
- * again at each step.
+ * Returns the part of a read-ahead batch that starts at key `from`, or null if the batch is used up. A batch is only
+ * refilled when it is used up, because each refill would scan over the same deleted keys again.
  */
 function restOf({ entries, end }: Window, from: string): Window | null {
   if (end !== null && end <= from) return null;
   return { entries: entries.filter(([, { key }]) => key >= from), end };
 }
 
-/** Reads an earlier state: each key's last version that is not later than `revision`. */
+/** Streams a range as it was at an earlier revision: for each key, the latest version at or before `revision`. */
 function* streamHistorical(
   { live, old, thresholds, onLong }: VersionsView,
   range: KeyRange,
@@ -292,7 +296,7 @@ function* streamHistorical(
     oldWindow =
       restOf(oldWindow, from) ?? (yield* readWindow(old, oldRange(rest), step, stepBytes));
     const [newer, older] = [liveWindow.entries, oldWindow.entries];
-    /** Later keys are left for the next step, because not all of their versions were read. */
+    /** The keys at which the two batches were cut off. From the lower one on, keys may have unread versions. */
     const ends: string[] = [liveWindow.end, oldWindow.end].filter((key) => key !== null);
     step = hasManyVersions(older, firstPairs)
       ? firstPairs

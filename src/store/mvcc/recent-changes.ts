@@ -49,7 +49,10 @@ export class RecentChanges {
     this.#bytes = 0;
   }
 
-  /** Removes the changes up to `until`, and returns those from `from` on. Null if some of these are lost. */
+  /**
+   * Removes the cached changes up to revision `until`, and returns those at revision `from` or later. Returns null if
+   * the cache has dropped some of the requested changes.
+   */
   take(from: number, until: number): readonly RevisionChanges[] | null {
     const end = this.#revisions.findLastIndex(({ revision }) => revision <= until) + 1;
     const taken = this.#revisions.splice(0, end);

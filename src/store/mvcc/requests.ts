@@ -26,7 +26,7 @@ export const sortOrders = { none: 0, ascend: 1, descend: 2 } as const;
 export const sortTargets = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
 
 export interface RangeRequest extends Keys {
-  /** The maximum number of pairs; 0 for all. */
+  /** The maximum number of keys to return; 0 for no limit. */
   readonly limit: number;
   /** The revision to read; 0 for the newest. */
   readonly revision: number;
@@ -50,7 +50,7 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** A byte string, or bytes that have not been copied to one. The bytes must not change. */
+/** Either a byte string (one character per byte) or, to avoid a copy, a Uint8Array, which must not be modified. */
 export type Bytes = string | Uint8Array;
 
 export interface PutRequest {
@@ -118,8 +118,8 @@ export interface TxnResult {
 }
 
 /**
- * The reasons for refusing a request. A refused request changes nothing. Results of commands store the index into this
- * list, so add new refusals only at the end.
+ * The reasons for rejecting a request. A rejected request changes nothing. Command results encode the reason as an
+ * index into this list, so only add new reasons at the end.
  */
 export const refusals = [
   'keyNotProvided',

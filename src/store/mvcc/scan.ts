@@ -39,7 +39,7 @@ export class Scan<Value> {
     return entries;
   }
 
-  /** A lookup of one key is faster than a range. */
+  /** Reads a single-key range with a point lookup, which is faster than a range read. */
   *#lookUp(key: string): Steps<Entries<Value>> {
     const value = yield* valueAt(this.#view, key);
     this.#rest = null;
@@ -47,7 +47,7 @@ export class Scan<Value> {
   }
 }
 
-/** The newest versions of a range, with their values. */
+/** Returns the current key-value pairs in a range. */
 export function* pairsIn(state: VersionsView, range: KeyRange): Steps<KeyValue[]> {
   const pairs: KeyValue[] = [];
   for (const scan = new Scan<Version>(state.live, state.thresholds, range); !scan.isAtEnd; ) {

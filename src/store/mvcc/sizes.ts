@@ -1,10 +1,11 @@
 /**
- * The memory size and the database size of a keyspace. Both are sums over all versions, including hidden ones.
+ * Tracks a keyspace's memory size and database size. Both are sums over all key versions, including versions that were
+ * overwritten within their own transaction.
  *
- * The quota applies to the *database size*, which depends only on the applied commands: each put adds its pair, and a
- * compaction subtracts the pairs that were replaced or deleted up to its revision. A deletion adds nothing, so it never
- * uses up the quota, and deferring it does not affect the size. Tombstones are still bounded, because each follows a
- * pair that is counted.
+ * The quota applies to the *database size*, which depends only on the applied commands. Each put adds the size of its
+ * key-value pair. A compaction subtracts the pairs that were overwritten or deleted up to the compacted revision. A
+ * deletion adds nothing, so it never uses up the quota, and deferring it does not affect the size. The space for
+ * tombstones is still bounded, because each tombstone corresponds to a put that was counted.
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
@@ -13,10 +14,13 @@ import { Scan } from './scan.ts';
 import type { Steps } from './steps.ts';
 import { bytesOf, lengthOf, type Version } from './versions.ts';
 
-/** etcd needs at least 41 bytes besides a pair's key and value: 16 in its page, 17 for its revision, and 8 for fields. */
+/**
+ * The overhead counted per key-value pair. It is just below etcd's minimum overhead of 41 bytes: 16 in the bbolt page,
+ * 17 for the revision, and 8 for protobuf fields.
+ */
 const pairOverheadBytes = 40;
 
-/** etcd needs at least 28 bytes for a lease. */
+/** The bytes that a lease adds to the database size. This is just below etcd's minimum of 28 bytes. */
 export const leaseDatabaseBytes = 24;
 
 /** The bytes that a version adds to the database size. */
@@ -24,25 +28,29 @@ export const databaseBytesOf = ({ key, value, version }: Version): number =>
   version === 0 ? 0 : key.length + lengthOf(value) + pairOverheadBytes;
 
 export class Sizes {
-  /** About how much memory the versions would take if they were read. It differs between members. */
+  /** The approximate memory that all key versions would occupy if loaded. The value may differ between members. */
   memoryBytes = 0;
   databaseBytes = 0;
-  /** The memory of all pairs that were added since this member started. */
+  /** The total memory size of all key-value pairs written since this member started. */
   writtenBytes = 0;
   /**
-   * False after a snapshot of 0.3.0 or older, which has no database size. `databaseBytes` is then too low until
-   * `measure` ends.
+   * Whether the database size is known. Snapshots from version 0.3.0 or older do not record it. After loading such a
+   * snapshot, `databaseBytes` is too low until `measure` has finished.
    */
   isMeasured = true;
 
-  /** Restores the sizes from a snapshot that does not itself contain the versions. */
+  /** Restores the sizes recorded in a snapshot whose key versions are stored separately. */
   restore(memoryBytes: number, databaseBytes: number | undefined): void {
     this.memoryBytes = memoryBytes;
     this.databaseBytes = databaseBytes ?? 0;
     this.isMeasured = databaseBytes !== undefined;
   }
 
-  /** Adds up all versions, while commands continue. @param views of the maps as they are now */
+  /**
+   * Recomputes the sizes by scanning all versions. Commands may be applied during the scan.
+   *
+   * @param views a snapshot of the maps, taken at the time of the call
+   */
   *measure(
     views: Pick<HistoryState, 'live' | 'old' | 'changes'>,
     thresholds: Thresholds,

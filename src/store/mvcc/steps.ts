@@ -6,9 +6,9 @@ export type StepEnd = Promise<unknown> | null | void;
 
 export type Steps<Result> = Generator<StepEnd, Result, unknown>;
 
-/** Like `await`. Ends the step even if the value is not a promise. */
+/** The equivalent of `await` in a `Steps` generator. It always yields, even if the value is not a promise. */
 export function* awaited<Value>(value: Value | Promise<Value>): Steps<Value> {
-  // TypeScript cannot give each `yield` its own type.
+  // The cast is needed because TypeScript cannot give each `yield` its own type.
   if (value instanceof Promise) return (yield value) as Value;
   yield;
   return value;
@@ -26,7 +26,7 @@ export function tryRunSync<Result>(steps: Steps<Result>): Result | null {
   let step = steps.next();
   while (!step.done) {
     if (step.value instanceof Promise) {
-      // The caller repeats the read later, and may fail there.
+      // Ignore a rejection of the abandoned promise. The caller repeats the operation, and sees any error then.
       step.value.catch(() => {});
       return null;
     }
@@ -40,13 +40,16 @@ export type Pause = () => Promise<void> | null;
 
 type Resumable<Result> = Pick<Steps<Result>, 'next' | 'throw'>;
 
-/** Wraps steps so that they stop at the next `yield` once `isOver` returns true. Their `finally` blocks run. */
+/** Wraps a generator so that it ends at its next `yield` once `isOver` returns true. Its `finally` blocks still run. */
 export const until = (steps: Steps<void>, isOver: () => boolean): Resumable<void> => ({
   next: (value) => (isOver() ? steps.return() : steps.next(value)),
   throw: (error) => steps.throw(error),
 });
 
-/** Runs steps, and returns a promise only if one of them has to wait. A failure is thrown at its `yield`. */
+/**
+ * Runs a generator to completion, and returns a promise only if a step has to wait. If a yielded promise rejects, the
+ * error is thrown into the generator.
+ */
 export function runSteps<Result>(steps: Resumable<Result>, pause: Pause): Result | Promise<Result> {
   const step = untilWait(steps, steps.next(), pause);
   return step.done ? step.value : afterWait(steps, step, pause);
@@ -56,7 +59,7 @@ export function runSteps<Result>(steps: Resumable<Result>, pause: Pause): Result
 export const stepByStep = async <Result>(steps: Steps<Result>, pause: Pause): Promise<Result> =>
   runSteps(steps, pause);
 
-/** The result, or a promise of the value with which the steps resume. */
+/** Either a generator's final result, or a promise of the value with which to resume the generator. */
 type Progress<Result> = IteratorResult<Promise<unknown>, Result>;
 
 function untilWait<Result>(

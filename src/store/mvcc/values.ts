@@ -1,9 +1,10 @@
 /**
  * Large values are stored separately from their keys, as in WiscKey (Lu et al., 2016).
  *
- * A version moves from `live` to `old`, and the storage engine rewrites both maps in each merge. A value in `values` is
- * not moved: that map is sorted by revision, so it is only appended to. Counting, filtering and deleting keys read no
- * values. The cost is one extra lookup for each value that is read.
+ * When a key is overwritten, its version moves from the `live` map to the `old` map, and the storage engine rewrites
+ * both maps whenever it merges SSTables. The `values` map avoids this copying: it is sorted by revision, so it is only
+ * appended to. Also, counting, filtering and deleting keys need not read the values. The cost is one extra lookup for
+ * each value that is read.
  */
 
 import { latin1 } from '../../common/latin1.ts';
@@ -15,7 +16,7 @@ import { bytesOf, type Version, type VersionsView, valueKey } from './versions.t
 /** Whether a version's value is stored inline. */
 export const isPair = (version: Version): version is KeyValue => typeof version.value === 'string';
 
-/** Copies a version, replacing its value with another value or a length. */
+/** Copies a version with a new `value` field, which is either the value or the length of a separately stored value. */
 export function withValue<Value extends Version['value']>(
   { key, createRevision, modRevision, version, lease }: Version,
   value: Value,
@@ -25,7 +26,7 @@ export function withValue<Value extends Version['value']>(
 
 type Values = Pick<View<Bytes>, 'get'>;
 
-/** A version with its value. Returns a promise only if the read must wait for the disk. */
+/** Loads a version's value, and returns the key-value pair. Returns a promise only if it must wait for the disk. */
 export function findPair(values: Values, version: Version): KeyValue | Promise<KeyValue> {
   if (isPair(version)) return version;
   const found = values.get(valueKey(version));
@@ -47,7 +48,10 @@ export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
   return found instanceof Promise ? yield* awaited(found) : found;
 }
 
-/** Loads the values of versions, and passes the pairs to `take` in batches. Each batch is read concurrently. */
+/**
+ * Loads the values of `versions`, and passes the key-value pairs to `take` in batches. The values in a batch are read
+ * concurrently.
+ */
 export function* streamPairs(
   {
     values,

@@ -22,7 +22,7 @@ export interface ChangeRecord {
   /** The revision of the version that this change has replaced; 0 for none. */
   readonly replaced: number;
   readonly isDeletion: boolean;
-  /** The pair that the same transaction had put before. No read could see it, but watches do. */
+  /** The replaced key-value pair, if it was put by the same transaction. Reads never see that pair, but watches do. */
   readonly hidden?: KeyValue | undefined;
 }
 
@@ -31,9 +31,9 @@ export interface Versions {
   readonly old: OrderedMap<Version>;
   readonly changes: OrderedMap<ChangeRecord>;
   readonly values: OrderedMap<Bytes>;
-  /** Whether a snapshot has replaced these maps. They then ignore writes. */
+  /** Whether these maps are obsolete because a Raft snapshot was installed. Obsolete maps ignore writes. */
   readonly hasEnded?: boolean;
-  /** The keys that had a lease when the versions were opened. */
+  /** Returns the keys that were attached to a lease when the storage was opened. */
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
   /** Called when a key's lease changes. 0 means no lease. */
   noteLease?(key: string, before: bigint, after: bigint): void;
@@ -51,11 +51,11 @@ export interface Views {
 export interface VersionsView extends Omit<Views, 'changes'> {
   /** The thresholds limit the size of each step. */
   readonly thresholds: Thresholds;
-  /** Called at the end of a step after which a read has more to load. */
+  /** Called when a read has loaded one batch of entries and needs another, which marks it as a long read. */
   readonly onLong?: () => void;
 }
 
-/** A number as eight bytes, so that larger ones sort later. */
+/** Encodes a number as eight big-endian bytes, so that byte order matches numeric order. */
 export function sortable(number: number): string {
   const high = Math.floor(number / 0x1_0000_0000);
   const low = number >>> 0;
@@ -71,7 +71,7 @@ export function sortable(number: number): string {
   );
 }
 
-/** A key with a terminator, so that it sorts before all longer keys that begin with it. */
+/** Escapes a key and appends a terminator, so that keys keep their sort order when a suffix is added. */
 export function delimited(key: string): string {
   return `${key.includes('\0') ? key.replaceAll('\0', '\0\xff') : key}\0\0`;
 }
@@ -83,7 +83,7 @@ export function delimitedKeyIn(text: string, start: number): readonly [key: stri
   return [key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key, end + 2];
 }
 
-/** The range of `old` that has all earlier versions of a range's keys. */
+/** Maps a key range to the range in the `old` map that holds all earlier versions of those keys. */
 export const oldRange = ({ from, to }: KeyRange): KeyRange => ({
   from: delimited(from),
   to: to === null ? null : delimited(to),
@@ -97,14 +97,14 @@ export const oldKey = (key: string, revision: number): string =>
 export const valueKey = ({ key, modRevision }: Version): string =>
   joined(sortable(modRevision), key);
 
-/** The revision in a key of `changes`. */
+/** Extracts the revision from a key of the `changes` map. */
 export function revisionOf(key: string): number {
   let revision = 0;
   for (let at = 0; at < 8; at++) revision = revision * 256 + key.charCodeAt(at);
   return revision;
 }
 
-/** The key of the nth change of a revision in `changes`. */
+/** Returns the key in the `changes` map for the change at `position` within `revision`. */
 export const changeKey = (revision: number, position: number): string =>
   joined(sortable(revision), sortable(position));
 

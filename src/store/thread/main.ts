@@ -15,14 +15,16 @@ import { type RunningMember, serve } from '../server/serve.ts';
 import { Partitions } from './partitions.ts';
 import { forProgrammer } from './wording.ts';
 
-/** How long a majority has to confirm a leader, in milliseconds. */
+/** How long to wait for a quorum to confirm that this member is the leader. */
 const confirmationMs = 500;
 
 const data: ThreadData = workerData;
 const program = parentPort as MessagePort;
 const report = (message: Report): void => program.postMessage(message);
 
-/** In a worker, `process.exit` ends only the thread. Earlier reports still arrive. */
+/**
+ * Sends a last message to the host program, and exits this worker thread only. Pending messages are still delivered.
+ */
 function end(last: Report | null): never {
   if (last !== null) report(last);
   process.exit();
@@ -61,7 +63,7 @@ const write = logAbove(
   { write: (line, level) => report({ kind: 'log', line, level }) },
   flags.logFormat,
 );
-/** Null until the member listens. */
+/** The member's client URL. Null until the member is listening. */
 let endpoint: string | null = null;
 const log: Log = (level, msg, fields = {}) => {
   const entries = Object.entries(fields).map(([name, value]) => [
@@ -73,7 +75,7 @@ const log: Log = (level, msg, fields = {}) => {
 for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
 
 const partitions = new Partitions(data.cutFrom);
-/** Null until the member has started. */
+/** The member that this thread runs. Null until it has started. */
 let member: RunningMember | null = null;
 
 async function handle(request: Request): Promise<boolean> {
@@ -96,8 +98,8 @@ program.on('message', (request: Request) => {
   answered = answered.then(async () => report({ kind: 'answer', isTrue: await result }));
 });
 
-// Also called when a corrupt member requests repair. It needs its peers to finish starting, and the host program may
-// start those only after this member is reported as listening.
+// Tells the host program that the member is listening. This is also called early if the member is corrupt and requests
+// a repair: it needs its peers for that, and the host program may only start them after this notification.
 function announce(clientUrls: readonly string[]): void {
   const access = accessTo(clientUrls, flags);
   endpoint = access.endpoints[0] ?? null;
@@ -116,7 +118,8 @@ void member.ready.then(() => report({ kind: 'ready' }));
 const failure = await member.ended;
 if (failure !== null) report({ kind: 'failed', code: failure.code, message: render(failure.text) });
 report({ kind: 'closed' });
-// Let background I/O finish first: an exit would block on a hung call without freeing the other calls' slots.
+// Wait for background I/O before exiting. If one call hung, the exit would block, and the concurrency slots held by
+// this thread's other calls would never be released.
 while (backgroundIo.slotsOf(threadId).length > 0)
   await new Promise<void>((resolve) => after(10, resolve));
 end(null);

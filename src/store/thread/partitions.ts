@@ -11,7 +11,7 @@ export class Partitions {
     this.#cutFrom = cutFrom;
   }
 
-  /** Cuts the links with these members, and repairs all others. */
+  /** Cuts the network links to the members in `from`, and restores the links to all others. */
   cut(from: readonly string[]): void {
     const repaired = this.#cutFrom.filter((peer) => !from.includes(peer));
     this.#cutFrom = from;

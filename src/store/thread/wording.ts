@@ -4,7 +4,7 @@ import { type Mention, Phrase, type SettingMention, type Text } from '../../comm
 import { shellWord } from '../../common/shell-word.ts';
 import type { Embedding } from '../embedded/messages.ts';
 
-/** The option that sets each flag, unless the flag was passed directly in `flags`. */
+/** Maps each command-line flag to the `startStore` option that normally sets it. */
 const optionsByFlag: ReadonlyMap<string, string> = new Map([
   ['name', 'name'],
   ['data-dir', 'directory'],
@@ -35,7 +35,11 @@ function settingFor(
   return `flags: ['--${name}${value === true ? '' : `=${value ?? '…'}`}']`;
 }
 
-/** @param endpoint the member's client URL; null if it is not serving */
+/**
+ * Renders a message for a developer who embeds the store, naming `startStore` options instead of flags.
+ *
+ * @param endpoint the member's client URL; null if it is not serving
+ */
 export function forProgrammer(text: Text, embedding: Embedding, endpoint: string | null): string {
   const ctl = ['ctl', '--endpoints', endpoint ?? 'ENDPOINT', ...embedding.ctlFlags];
   let hasPlaceholder = false;

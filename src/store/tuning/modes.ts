@@ -4,7 +4,7 @@
  */
 
 export const modes = [
-  // The state.
+  // State machine and storage engine.
   'commands wait for the engine',
   'tables are purged',
   'replaced tables cause a snapshot',

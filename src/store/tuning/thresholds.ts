@@ -1,21 +1,23 @@
 /**
  * A member's tuning parameters and their defaults. They may differ between members unless noted: they affect how work
  * is done and which requests are rejected, but not the replicated state. The simulator randomizes them, so that a few
- * hundred keys reach code that otherwise needs millions: see lab/simulate/store/thresholds.ts.
+ * hundred keys exercise code paths that would otherwise need millions: see lab/simulate/store/thresholds.ts.
  */
 
 import type { Mode } from './modes.ts';
 
 export interface Thresholds {
-  // Memory limits. Few are reached at the same time. The rest of the budget is for Node.js and for garbage.
+  // Memory limits, as shares of the member's total memory budget. Few of them are reached at the same time. The
+  // remaining memory is left for Node.js itself and for uncollected garbage.
 
   readonly budgetBytes: number;
   readonly memtableBytes: number;
   /** The size of the SSTable block cache. */
   readonly cacheBytes: number;
   /**
-   * The limit on the log since the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A
-   * restart replays this log, which takes seconds if it has many small keys.
+   * The size limit for the log entries since the last snapshot. Up to twice this size may be held as entries that are
+   * uncommitted, unapplied, or retained for followers. A restart replays these entries, which takes seconds if they
+   * contain many small keys.
    */
   readonly logBytes: number;
   /** The limit on messages queued for each peer. */
@@ -44,141 +46,163 @@ export interface Thresholds {
   readonly tableBytes: number;
   /** The minimum size of obsolete SSTables that triggers a snapshot to free them. */
   readonly replacedBytes: number;
-  /** A part of a snapshot ends after the entry that makes it longer than this. */
+  /** The target size of each part of a serialized snapshot. A part may exceed it by one entry. */
   readonly snapshotPartBytes: number;
-  /** How much of a snapshot and its tables one message carries. */
+  /** The number of bytes per message when a snapshot and its SSTables are sent to a peer. */
   readonly snapshotChunkBytes: number;
   /** How long a member waits for its final snapshot at shutdown. */
   readonly lastSnapshotMs: number;
   /** Values of at least this many bytes are stored separately from their keys. */
   readonly apartBytes: number;
-  /** Key counts are cached for ranges of about this many keys. A range is split at four times as many. */
+  /**
+   * Key counts are cached for ranges of about this many keys. A range is split when it grows to four times this size.
+   */
   readonly countedKeys: number;
 
   // Disk space: see server/space/pressure.ts.
 
-  /** The safety margin on a large disk. The reserve is this, plus the largest SSTable and the pending writes. */
+  /**
+   * The safety margin on a large disk. A member keeps this much free, plus room for the largest SSTable and pending
+   * writes.
+   */
   readonly reserveBytes: number;
-  /** On a small or full disk, segments, memtables and tables shrink down to this size. */
+  /**
+   * The minimum size of WAL segments, memtables and SSTables, which are made smaller on a small or nearly full disk.
+   */
   readonly leastFileBytes: number;
-  /** With this much free space, no burst of writes can fill a disk between two checks. */
+  /** The free space that counts as plentiful, because no burst of writes can use it up between two disk checks. */
   readonly plentyBytes: number;
-  /** How often a member under pressure checks its disk. */
+  /** How often a member checks its free disk space while space is low. */
   readonly spaceLookMs: number;
   /** How long a write may wait for disk space. */
   readonly spaceWaitMs: number;
-  /** How long any other call may wait for the exact database size. */
+  /** How long a request other than a write may wait until the exact database size is known. */
   readonly sizeWaitMs: number;
-  /** How long a member remembers that a write failed for lack of space although the file system reported some. */
+  /**
+   * How long a member remembers that a write failed for lack of space, although the file system reported free space.
+   */
   readonly hiddenLimitMs: number;
 
   // Step sizes of long operations, which yield to other work between steps.
 
-  /** About how many bytes one step reads. The first step of a read loads an eighth, as the read may restart. */
+  /**
+   * About how many bytes a long read loads before it yields. Its first batch is an eighth of this size, because the
+   * read may have to be restarted.
+   */
   readonly stepBytes: number;
-  /** How many pairs the first step of a read takes. */
+  /** The number of key-value pairs in the first batch of a range read. */
   readonly firstPairs: number;
-  /** How many pairs a later step of a read takes or sorts. */
+  /** The maximum number of key-value pairs that a range read loads or sorts before it yields, after its first batch. */
   readonly stepPairs: number;
-  /** How many entries one step compares, encodes or copies. */
+  /** The number of entries that a long operation compares, encodes or copies before it yields. */
   readonly stepEntries: number;
-  /** How many keys one step deletes or collects. */
+  /** The number of keys that a deletion or garbage collection processes before it yields. */
   readonly stepKeys: number;
 
-  // The scrub: see startup/scrub.ts.
+  // Scrubbing, the background check of data files for corruption: see startup/scrub.ts.
 
-  /** About how many bytes one step reads. */
+  /** About how many bytes the scrubber reads at a time. */
   readonly scrubStepBytes: number;
-  /** The highest rate of a pass. */
+  /** The scrubber's maximum read rate. */
   readonly scrubBytesPerSecond: number;
-  /** The shortest pause between two passes. */
+  /** The minimum pause between two complete scrubs of the data files. */
   readonly scrubPauseMs: number;
 
   // Writes.
 
   /**
-   * The size limit of a write batch, equal to LevelDB's after a small write. Batches overtake larger writes that are
-   * queued at the replica: see replica/send-queues.ts.
+   * The size limit of a write batch. LevelDB uses the same limit for a batch that starts with a small write. Batches
+   * are sent ahead of larger writes that are queued at the replica: see replica/send-queues.ts.
    */
   readonly batchBytes: number;
   /** Backpressure: the member proposes fewer writes while committed entries wait longer than this to be applied. */
   readonly applyDelayMs: number;
   /** The maximum number of keys that one log entry deletes by range synchronously. Larger deletions are deferred. */
   readonly shortKeys: number;
-  /** Like `shortKeys`, for the space that the copies of the deleted keys take. */
+  /** The maximum bytes that one log entry's range deletions copy to the history. Larger deletions are deferred. */
   readonly shortBytes: number;
   /**
-   * The maximum size of a result sent between members. For a larger one, a member uses the result that it computed
-   * locally. Must be equal on all members.
+   * The maximum size of a command result that is sent between members. If a result is larger, the member that serves
+   * the client uses the result from applying the command locally. Must be equal on all members.
    */
   readonly sentResultBytes: number;
   /**
-   * When a batch's results have this many bytes, later ones are left out. It may differ between members only from
-   * 16 MiB on, because sessions keep no result of that size.
+   * The size limit for the results of one write batch. Results beyond the limit are omitted. Members may use different
+   * limits only if all are at least 16 MiB, because results that large are never stored in the replicated sessions.
    */
   readonly resultBytes: number;
 
   // Deferred deletions.
 
-  /** A deletion of at least this many keys counts as very large. */
+  /** A range deletion of at least this many keys counts as very large: see `reservedDeletions`, `awaitingDeletions`. */
   readonly manyKeys: number;
-  /** How many deletions may be unfinished. Each makes reads a little slower. */
+  /** The maximum number of range deletions pending in the background. Each one makes reads slightly slower. */
   readonly deferredDeletions: number;
   /** Very large deletions may exceed `deferredDeletions` by this many. */
   readonly reservedDeletions: number;
-  /** This many very large deletions may wait for a compaction. */
+  /** The maximum number of very large deletions that postpone removing their keys until the next compaction. */
   readonly awaitingDeletions: number;
-  /** A deletion stops waiting for a compaction once this many bytes of keys were put into its range again. */
+  /** A deferred deletion stops waiting for a compaction once this many bytes of new keys were put into its range. */
   readonly refilledBytes: number;
-  /** The names of rewritten keys are in memory and in snapshots. Writes slow down at this size, and stop at four times it. */
+  /**
+   * The limit on the names of keys that were put into a deferred deletion's range, which are kept in memory and in
+   * snapshots. Such puts are throttled at this size, and blocked at four times this size.
+   */
   readonly rewrittenBytes: number;
-  /** The maximum number of rewritten keys that one step of a read looks up or skips. */
+  /** Limits how many of the keys put into a deferred deletion's range a read looks up or skips before it yields. */
   readonly rewrittenKeys: number;
 
   // Reads.
 
   /**
-   * The steps that a quick read needs for each range: one each for keys, values and count. Twice this number is allowed
-   * in addition, because reading an earlier revision takes more.
+   * How many steps (yields) a read may take per range and still count as quick: one each for the keys, the values and
+   * the count. Each read also gets twice this number as a margin, because historical reads take more steps.
    */
   readonly quickSteps: number;
-  /** The maximum number of long reads that run at a time. A few scans of the whole store must not take all slots. */
+  /** The maximum number of concurrent long reads. It is high enough that a few full scans do not block all others. */
   readonly longReads: number;
-  /** Each read may hold this much memory without reserving it, because the slots for reads limit how many there are. */
+  /** The memory that a read may use without accounting for it. This is safe because concurrent reads are limited. */
   readonly freeReadBytes: number;
-  /** Responses up to this size may use a memory reserve that larger ones cannot. Any value of usual size fits. */
+  /** Responses up to this size may use memory that is set aside for small responses. Typical values fit within it. */
   readonly smallAnswerBytes: number;
-  /** A client with more unread bytes gets no more pairs or events until it has caught up. */
+  /**
+   * Backpressure: a client with more unread bytes than this gets no more range results or events until it catches up.
+   */
   readonly unreadBytes: number;
   /** The messages of `RangeStream` do not grow beyond about this size. */
   readonly streamPartBytes: number;
 
   // Watches.
 
-  /** If more bytes change at once, up-to-date watches switch to catching up from the history. */
+  /** If more than this many bytes change at once, up-to-date watches must read those events from the stored history. */
   readonly liveBytes: number;
-  /** The maximum number of events that are delivered without yielding. Watches beyond it catch up in steps. */
+  /** The maximum number of watch events delivered without yielding. The remaining watches catch up incrementally. */
   readonly liveEvents: number;
   /**
-   * How many lagging watches share one read of the history. When a member stops, all its watches move to the others at
-   * once, and most lag only slightly.
+   * The maximum number of lagging watches that share one read of the history. Sharing matters when a member stops: all
+   * its watches move to the other members at once, and most of them lag only slightly.
    */
   readonly groupWatches: number;
-  /** A group stops reading at this many events, until they are delivered. */
+  /** A group of lagging watches pauses reading the history when this many events are waiting for delivery. */
   readonly groupEvents: number;
-  /** Watches that are behind may read the history from before a compaction for this long. */
+  /** For this long after a compaction, lagging watches can still read the compacted history. */
   readonly keptHistoryMs: number;
 
   // Leases.
 
-  /** Renewals of longer leases are written to the log: see leases/lease-ages.ts. Must be equal on all members. */
+  /**
+   * Renewals are written to the Raft log for leases whose TTL exceeds this: see leases/lease-ages.ts. Must be equal on
+   * all members.
+   */
   readonly longLeaseMs: number;
   /** The maximum number of leases that one command expires. */
   readonly expiredLeases: number;
   /** The maximum number of leases in one request to the leader. */
   readonly askedLeases: number;
 
-  /** Called at each coverage point: see modes.ts. Only the simulator sets it. */
+  /**
+   * Called when a threshold-dependent code path runs, to measure coverage: see modes.ts. Only the simulator sets it.
+   */
   readonly onMode?: (mode: Mode) => void;
 }
 

@@ -1,4 +1,7 @@
-/** The key and signature algorithms that Go accepts. Error strings complete the sentence "the certificate …". */
+/**
+ * The key and signature algorithms that Go's crypto/x509, and therefore etcd, accepts. Error strings are phrased to
+ * follow the words "the certificate".
+ */
 
 import {
   bitsOf,
@@ -30,7 +33,7 @@ const curves = new Map([
   ['1.3.132.0.35', 'P-521'],
 ]);
 
-/** @throws Error when Go cannot read the key */
+/** Parses a certificate's public key. @throws Error if Go's crypto/x509 would fail to parse it */
 export function keyOf(info: Value | undefined): Key {
   const [algorithm, contents] = partsOf(info);
   const [identifier, parameters] = partsOf(algorithm);
@@ -96,7 +99,7 @@ const hashBytes = new Map([
   ['2.16.840.1.101.3.4.2.3', 64n],
 ]);
 
-/** RFC 4055, section 3.1. */
+/** Whether RSA-PSS parameters (RFC 4055, section 3.1) use SHA-256, -384 or -512 with a salt as long as the hash. */
 function isUsualPss(parameters: Value | undefined): boolean {
   const parts = partsOf(parameters);
   const [hash, mask, salt, trailer] = [0xa0, 0xa1, 0xa2, 0xa3]

@@ -1,4 +1,7 @@
-/** Reads a certificate (RFC 5280, section 4.1) as strictly as Go does. Node.js exposes too few of its fields. */
+/**
+ * Parses a certificate (RFC 5280, section 4.1) as strictly as Go's crypto/x509. A custom parser is needed because
+ * Node.js exposes too few certificate fields.
+ */
 
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
@@ -19,7 +22,7 @@ import { commonNamesOf } from './subjects.ts';
 
 export interface Certificate extends Extensions {
   readonly x509: X509Certificate;
-  /** Only version 3 has extensions. */
+  /** The X.509 version. Only version 3 certificates have extensions. */
   readonly version: number;
   /** The serial number in hexadecimal, without leading zeros. */
   readonly serial: string;
@@ -29,7 +32,7 @@ export interface Certificate extends Extensions {
   readonly keyInfo: string;
   readonly isSelfIssued: boolean;
   readonly commonNames: readonly string[];
-  /** The last common name, as in Go. Empty if there is none. */
+  /** The subject's common name, or empty if it has none. If there are several, the last one is used, as in Go. */
   readonly commonName: string;
   /** The validity period, in milliseconds since 1970. */
   readonly fromMs: number;
@@ -46,7 +49,7 @@ export const isSame = (one: Certificate, other: Certificate): boolean =>
 export const isSameCa = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject && one.keyInfo === other.keyInfo;
 
-/** The maximum length of a name in a message. */
+/** The length to which names are truncated in error messages. */
 const maxShown = 200;
 
 export const quoted = (name: string): string => JSON.stringify(name.slice(0, maxShown));
@@ -56,15 +59,15 @@ export const titleOf = ({ subject = '' }: X509Certificate): string =>
   quoted(subject.replaceAll('\n', ', '));
 
 /**
- * Parses DER by way of PEM. Given raw bytes, Node.js would search them for PEM first, and could read another
- * certificate that is embedded in an extension.
+ * Parses a DER certificate by converting it to PEM first. Given raw bytes, Node.js would search them for a PEM block,
+ * and could pick up a different certificate that is embedded in an extension.
  *
  * @throws Error when the bytes are not a certificate
  */
 export const x509Of = (der: Buffer): X509Certificate =>
   new X509Certificate(pemOf('CERTIFICATE', der));
 
-/** @throws Error naming the certificate, and why Go cannot read it */
+/** Parses a certificate's fields. @throws Error if Go's crypto/x509 would fail to parse the certificate */
 export function readCertificate(x509: X509Certificate): Certificate {
   try {
     return parse(x509);
@@ -85,7 +88,7 @@ function parse(x509: X509Certificate): Certificate {
   const [from, to] = partsOf(validity);
   const extensions = version === 3 ? rest.find(({ tag }) => tag === 0xa3) : undefined;
   const key = keyOf(keyInfo);
-  // These calls throw if the part is malformed.
+  // The next three lines only validate the public key, the issuer and the signature, and throw if one is malformed.
   if (key.kind.startsWith('P-')) void x509.publicKey;
   commonNamesOf(issuer);
   bitsOf(signature);

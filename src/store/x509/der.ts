@@ -30,10 +30,10 @@ export function ensureWellFormed(isWellFormed: boolean): asserts isWellFormed {
   if (!isWellFormed) throw new Malformed();
 }
 
-/** The value with which these bytes begin. */
+/** Parses the first DER value in a buffer. */
 export function valueIn(der: Buffer): Value {
   const [tag = 0, first = 0] = [der[0], der[1]];
-  // A length of 128 or more follows a byte that says how many bytes the length has.
+  // In DER's long form, used for lengths from 128, the first byte gives the number of length bytes that follow.
   const start = first < 128 ? 2 : 2 + first - 128;
   const digits = der.subarray(2, start);
   const length = first < 128 ? first : digits.reduce((sum, digit) => 256 * sum + digit, 0);
@@ -57,7 +57,7 @@ export function partsOf(value: Value | undefined, tag: number = tags.sequence): 
   return parts;
 }
 
-/** Removes the first of these parts and returns it, if it has this tag. */
+/** Reads an optional field: removes and returns the first element of `parts` if it has the given tag. */
 export const optional = (parts: Value[], tag: number): Value | undefined =>
   parts[0]?.tag === tag ? parts.shift() : undefined;
 
@@ -95,7 +95,7 @@ export function identifierOf(value: Value | undefined, limit: number = 2 ** 31):
   const body = bodyOf(value, tags.identifier);
   const numbers: number[] = [];
   let number = 0;
-  // Each byte has seven bits of a number. The eighth says that more follow.
+  // Each byte holds seven bits of an OID component. The high bit is set if the component continues.
   for (const byte of body) {
     number = 128 * number + (byte % 128);
     ensureWellFormed(number < limit && (number > 0 || byte === 0));
@@ -118,7 +118,7 @@ export function timeOf(value: Value | undefined): number {
   const [, year, month, day, hour, minute, second, zone] = form.exec(century + text) ?? [];
   const local = `${year}-${month}-${day}T${hour}:${minute}:${second ?? '00'}`;
   const ms = Date.parse(local + zone);
-  // `Date` accepts invalid days, such as February 30.
+  // Check that the date survives a round trip, because `Date` accepts invalid days such as February 30.
   ensureWellFormed(!Number.isNaN(ms) && new Date(`${local}Z`).toISOString().startsWith(local));
   ensureWellFormed(isShort || second !== undefined);
   return ms;

@@ -22,16 +22,16 @@ export interface Extensions {
   readonly isCa: boolean | null;
   /** The maximum number of intermediate CAs below this certificate. */
   readonly maxPathLength: number;
-  /** Null without the key usage extension. */
+  /** What the key may be used for. Null if the certificate has no key usage extension. */
   readonly keyUsage: { readonly signs: boolean; readonly signsCertificates: boolean } | null;
   /** The extended key usage, as object identifiers. */
   readonly purposes: readonly string[];
   readonly names: Names;
   readonly nameConstraints: NameConstraints | null;
   readonly policies: Policies;
-  /** Whether it has one of the `delegations`. */
+  /** Whether the certificate has an IP or AS resource extension (RFC 3779), or is a proxy certificate (RFC 3820). */
   readonly hasDelegation: boolean;
-  /** The subject and authority key identifiers, or empty. They are only hints. */
+  /** The subject and authority key identifiers, or empty if absent. They only affect which issuer is tried first. */
   readonly keyId: string;
   readonly issuerKeyId: string;
   /** A critical extension that Go does not understand, or null. */
@@ -58,12 +58,15 @@ type Name = keyof typeof identifiers;
 
 const known = new Map<string, string>(Object.entries(identifiers).map(([name, id]) => [id, name]));
 
-/** IP and AS resources (RFC 3779), and proxy certificates (RFC 3820). OpenSSL enforces them, and Go does not. */
+/**
+ * The extension OIDs for IP and AS resources (RFC 3779) and proxy certificates (RFC 3820). OpenSSL enforces these
+ * extensions, but Go does not.
+ */
 const delegations = ['1.3.6.1.5.5.7.1.7', '1.3.6.1.5.5.7.1.8', '1.3.6.1.5.5.7.1.14'];
 
 const neverCritical = ['subjectKeyIdentifier', 'authorityKeyIdentifier', 'authorityInfoAccess'];
 
-/** @throws Error when Go cannot read an extension */
+/** Parses a certificate's extensions. @throws Error if Go's crypto/x509 would fail to parse one */
 export function extensionsOf(list: readonly Value[]): Extensions {
   const { bodies, critical } = indexOf(list);
   const find = (name: Name): Value | undefined => {
@@ -126,7 +129,10 @@ function keyUsageOf(extension: Value | undefined): Extensions['keyUsage'] {
   return { signs: (first & 0x80) !== 0, signsCertificates: (first & 0x04) !== 0 };
 }
 
-/** Checks the pointers to revocation lists and issuers. They are never fetched, but Go refuses malformed ones. */
+/**
+ * Validates the syntax of the CRL distribution points and authority information access extensions. Their URLs are never
+ * fetched, but Go rejects a certificate in which they are malformed.
+ */
 function checkPointers(lists: readonly Value[], issuers: readonly Value[]): void {
   for (const list of lists) {
     const place = optional(partsOf(list), 0xa0);

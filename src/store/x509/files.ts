@@ -1,10 +1,13 @@
-/** Extracts certificates and keys from PEM files. OpenSSL parses PEM differently, so it is given only these blocks. */
+/**
+ * Extracts certificates and keys from PEM files. OpenSSL is given only the extracted blocks, because its own PEM parser
+ * differs from Go's.
+ */
 
 import { type Certificate, readCertificate, titleOf, x509Of } from './certificate.ts';
 import { type Block, blocksIn, hasMalformedBlock, pemOf } from './pem.ts';
 import type { Chain } from './verify.ts';
 
-/** OpenSSL also writes `TRUSTED CERTIFICATE`. Other blocks, such as keys, are skipped. */
+/** Returns the certificate blocks in a PEM file, including OpenSSL's `TRUSTED CERTIFICATE` blocks. */
 export const certificateBlocksIn = (contents: string): Block[] =>
   blocksIn(contents).filter(({ label }) => label.endsWith('CERTIFICATE'));
 
@@ -35,12 +38,12 @@ export function certificatesIn(contents: string): Chain {
 export function keyIn(contents: string): string {
   const key = blocksIn(contents).find(({ label }) => /(^| )PRIVATE KEY$/.test(label));
   if (key === undefined) throw missingBlockError('private key', contents);
-  // OpenSSL refuses all headers except those of an encrypted key.
+  // Keep only the PEM headers that describe a key's encryption, because OpenSSL rejects all others.
   const headers = key.headers.filter((line) => /^(Proc-Type|DEK-Info):/.test(line));
   return pemOf(key.label, key.bytes, headers);
 }
 
-/** The error for a file in which nothing was found. */
+/** Creates the error for a PEM file that lacks the expected certificate or private key. */
 export function missingBlockError(wanted: 'certificate' | 'private key', contents: string): Error {
   const lack = `it has no ${wanted}`;
   if (contents.includes('\0')) {

@@ -1,4 +1,4 @@
-/** Verifies certificates as etcd does. OpenSSL does the handshake, and must accept them too. */
+/** Verifies certificates by etcd's rules. OpenSSL performs the TLS handshake, and must also accept the certificates. */
 
 export { type Certificate, isSame, isSameCa, quoted, titleOf } from './certificate.ts';
 export {

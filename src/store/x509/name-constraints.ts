@@ -1,6 +1,6 @@
 /**
- * A CA may limit the alternative names of the certificates below it (RFC 5280, section 4.2.1.10). As in Go,
- * it cannot limit their subjects.
+ * Name constraints, with which a CA restricts the subject alternative names in the certificates issued under it (RFC
+ * 5280, section 4.2.1.10). As in Go, constraints on the subject name are not supported.
  */
 
 import { isIP } from 'node:net';
@@ -8,12 +8,12 @@ import { ensureWellFormed, optional, partsOf, type Value } from './der.ts';
 import { addressText, countOf, hostOfUri, isDomain, type Names, namesOf } from './names.ts';
 
 export interface NameConstraints {
-  /** The permitted names. A kind of name without an entry is unrestricted. */
+  /** The permitted names. If the list for one type of name is empty, all names of that type are permitted. */
   readonly permitted: Names;
   readonly excluded: Names;
   /** Whether there are constraints on kinds of names that Go does not know. */
   readonly hasOthers: boolean;
-  /** Whether they list only DNS names and IPv4 ranges, without a minimum or maximum distance. */
+  /** Whether the constraints list only DNS names and IPv4 ranges, and do not use RFC 5280's `minimum` or `maximum`. */
   readonly isSimple: boolean;
 }
 
@@ -56,13 +56,16 @@ function areConstraints({ hosts, addresses, emails, uris }: Names): boolean {
   );
 }
 
-/** Null if the address is malformed, or needs quotes. */
+/** Returns the domain of an email address, or null if the address is malformed or its local part needs quoting. */
 function domainOfEmail(email: string): string | null {
   const [, local = '', domain = ''] = /^([\w!#-'*+\--/=?^`{-~]+)@(.*)$/.exec(email) ?? [];
   return local !== '' && isDomain(local) && isDomain(domain) ? domain : null;
 }
 
-/** `example.org` covers itself and all names below it, `.example.org` only those below, and an empty one all names. */
+/**
+ * Whether a domain name matches a constraint. `example.org` matches that domain and its subdomains, `.example.org`
+ * matches only the subdomains, and an empty constraint matches every name.
+ */
 function covers(constraint: string, name: string): boolean {
   const [suffix, lower] = [constraint.toLowerCase(), name.toLowerCase()];
   return lower === suffix || lower.endsWith(suffix.replace(/^(?=[^.])/, '.'));

@@ -4,10 +4,10 @@ import { isAscii } from 'node:buffer';
 import { isIP, SocketAddress } from 'node:net';
 import { ensureWellFormed, type Value } from './der.ts';
 
-/** Alternative names, of the kinds that Go knows. Name constraints have the same kinds. */
+/** Subject alternative names or name constraints, grouped by the name types that Go supports. */
 export interface Names {
   readonly hosts: readonly string[];
-  /** In a constraint, a mask follows the address. */
+  /** IP addresses, as raw bytes. In a name constraint, each address is followed by its netmask. */
   readonly addresses: readonly Buffer[];
   readonly emails: readonly string[];
   readonly uris: readonly string[];
@@ -27,7 +27,7 @@ export function namesOf(values: readonly Value[]): Names {
 export const countOf = ({ hosts, addresses, emails, uris }: Names): number =>
   hosts.length + addresses.length + emails.length + uris.length;
 
-/** @throws Error when Go cannot read a name */
+/** Parses subject alternative names. @throws Error if Go's crypto/x509 would fail to parse one */
 export function alternativeNamesOf(values: readonly Value[]): Names {
   const names = namesOf(values);
   ensureWellFormed(names.addresses.every(({ length }) => length === 4 || length === 16));
@@ -35,7 +35,7 @@ export function alternativeNamesOf(values: readonly Value[]): Names {
   throw new Error('has a malformed URI among its names');
 }
 
-/** Go only refuses empty labels, spaces and control characters. */
+/** Whether a domain name is valid by Go's rules, which only reject empty labels, spaces and control characters. */
 export const isDomain = (name: string): boolean =>
   name === '' || name.split('.').every((label) => /^[!-~]+$/.test(label));
 

@@ -1,9 +1,9 @@
 /**
- * Requires that OpenSSL also accepts a chain, so that a bug in `verify` alone admits nobody.
+ * Requires that OpenSSL also accepts a certificate chain, so that a bug in `verify` alone cannot let an attacker in.
  *
- * OpenSSL rejects some chains that etcd accepts. These are the exceptions below, which docs/store/security.md lists.
- * Node.js reports only OpenSSL's last error, so a harmless one may mask an unknown CA. An exception therefore never
- * suffices: the path is checked again, link by link.
+ * OpenSSL rejects some chains that etcd accepts. This module makes exceptions for those, which docs/store/security.md
+ * lists. Node.js reports only OpenSSL's last error, so a harmless error may mask an unknown CA. Whenever an exception
+ * applies, each certificate in the chain is therefore checked again, independently of `verify`.
  */
 
 import type { TLSSocket } from 'node:tls';
@@ -15,13 +15,15 @@ import { allows, type Chain, type VerifyFailure, type VerifyOptions } from './ve
 export interface Verified extends VerifyOptions {
   /** The certificates that the peer has sent. */
   readonly presented: Chain;
-  /** The path that `verify` has found. */
+  /** The certificate chain from the leaf to a trusted CA, as built by `verify`. */
   readonly path: Chain;
   /** Whether the handshake used a program's own `secureContext`, which may lack the CAs. */
   readonly hasCustomContext?: boolean;
 }
 
-/** Returns null if OpenSSL has accepted the peer of this socket, or an exception applies. */
+/**
+ * Returns a failure if OpenSSL rejected the peer's certificate, unless that is a known difference from etcd's rules.
+ */
 export function opensslFault(socket: TLSSocket, verified: Verified): VerifyFailure | null {
   if (socket.authorized) return null;
   const code = String(socket.authorizationError);
@@ -30,19 +32,19 @@ export function opensslFault(socket: TLSSocket, verified: Verified): VerifyFailu
 }
 
 function isException(code: string, verified: Verified): boolean {
-  // If OpenSSL may have tried a different path, it can report any error.
+  // Tolerate any error code if OpenSSL may have built a different certificate chain than `verify` did.
   if (verified.hasCustomContext || mayMissPath(verified)) return true;
   const { path } = verified;
   switch (code) {
-    // The chain ends at a trusted CA that is not a root. An unknown CA has other codes.
+    // OpenSSL reports this if the chain ends at a trusted intermediate CA. An unknown CA causes other error codes.
     case 'UNABLE_TO_GET_ISSUER_CERT':
-    // OpenSSL enforces key usage and nsCertType, and ignores anyExtendedKeyUsage.
+    // Unlike Go, OpenSSL enforces key usage and nsCertType, and ignores anyExtendedKeyUsage.
     case 'INVALID_PURPOSE':
-    // A date lacks seconds, or has a time zone.
+    // Unlike Go, OpenSSL rejects a validity date that lacks seconds or has a time zone offset.
     case 'ERROR_IN_CERT_NOT_BEFORE_FIELD':
     case 'ERROR_IN_CERT_NOT_AFTER_FIELD':
       return true;
-    // Node.js has no codes for these errors.
+    // Node.js has no specific codes for OpenSSL's errors about constraint violations and short keys.
     case 'UNSPECIFIED':
       return hasStricterConstraints(path) || path.some(hasShortKey);
     default:
@@ -50,7 +52,10 @@ function isException(code: string, verified: Verified): boolean {
   }
 }
 
-/** OpenSSL takes the first issuer that fits, does not backtrack, and trusts a leaf only if it is self-signed. */
+/**
+ * Whether OpenSSL may fail to find the certificate chain that `verify` found. OpenSSL takes the first matching issuer,
+ * does not backtrack, and directly trusts a leaf certificate only if it is self-signed.
+ */
 function mayMissPath({ path, presented, authorities }: Verified): boolean {
   if (path.length === 1) return true;
   const candidates = [...presented, ...authorities];
@@ -68,7 +73,8 @@ function mayMissPath({ path, presented, authorities }: Verified): boolean {
 /** Whether OpenSSL enforces constraints that Go ignores, or interprets differently. */
 function hasStricterConstraints(path: Chain): boolean {
   const [{ names, commonNames }] = path;
-  // Without DNS names, OpenSSL reads a common name with a dot as a host, and fails on one with a NUL.
+  // If a certificate has no DNS names, OpenSSL treats a common name that contains a dot as a host name, and rejects a
+  // common name that contains a NUL.
   const hasHostInSubject = names.hosts.length === 0 && commonNames.some((it) => /[.\0]/.test(it));
   const hasEmailInSubject = path.some(({ x509 }) => /^emailAddress=/m.test(x509.subject));
   return path.some(({ nameConstraints, hasDelegation }) => {
@@ -78,10 +84,13 @@ function hasStricterConstraints(path: Chain): boolean {
   });
 }
 
-/** Some lists of cipher suites cannot lower OpenSSL's security level: see `withSecurityLevel`. */
+/**
+ * Whether an RSA key may be too short for OpenSSL, whose security level cannot always be lowered: see
+ * `withSecurityLevel`.
+ */
 const hasShortKey = ({ key }: Certificate): boolean => key.kind === 'RSA' && key.bits < 2048;
 
-/** Whether the path leads from the peer's certificate to a trusted one. It relies on no decision of `verify`. */
+/** Checks, independently of `verify`, that the chain leads from the peer's certificate to a trusted certificate. */
 function isTrustedPath({ path, presented, authorities, purpose, nowMs }: Verified): boolean {
   if (!isSame(path[0], presented[0])) return false;
   const isTrusted = (one: Certificate): boolean => authorities.some((it) => isSame(it, one));

@@ -1,23 +1,23 @@
-/** Options for OpenSSL, which does the handshake. It fails on some input that Go accepts. */
+/** Builds the TLS options for OpenSSL, which performs the handshake, and avoids input that only Go would accept. */
 
 import type { Certificate } from './certificate.ts';
 import type { Chain } from './verify.ts';
 
 /**
- * Sets OpenSSL's security level to allow RSA with 1024 bits, as Go does. The default depends on the version of Node.js.
- * The level is valid only in a list with suites of TLS 1.2, whose names do not begin with TLS.
+ * Adds a security level to a cipher list, so that OpenSSL allows 1024-bit RSA keys, as Go does. The default level
+ * depends on the Node.js version. A list with only TLS 1.3 suites (`TLS_*`) cannot have a level, and is left unchanged.
  */
 export const withSecurityLevel = (ciphers: string): string =>
   ciphers.split(':').every((name) => name.startsWith('TLS_')) ? ciphers : `${ciphers}:@SECLEVEL=1`;
 
-/** The option `cert` of node:tls. */
+/** Formats a certificate chain for the `cert` option of node:tls. */
 export const certOption = ([leaf, ...rest]: Chain): string =>
   [leaf, ...rest.filter(canBeSent)].map(({ x509 }) => x509).join('');
 
 /**
- * The option `cert` for outbound connections, which send no other certificates than these, as in etcd. OpenSSL would
- * add the issuers from `ca` to a lone certificate, and a server rejects those if its CRL has an equal serial number.
- * Node.js cannot turn that off, so such a certificate is sent twice.
+ * Builds the `cert` option for outbound connections so that, as in etcd, only the configured certificates are sent.
+ * Given a single certificate, OpenSSL appends its issuers from `ca`, and a server rejects the connection if an issuer's
+ * serial number happens to be in its CRL. Node.js cannot disable this, so the single certificate is listed twice.
  */
 export function exactCertOption(chain: Chain, authorities: readonly Certificate[]): string {
   const [{ x509 }, ...rest] = chain;
@@ -28,13 +28,16 @@ export function exactCertOption(chain: Chain, authorities: readonly Certificate[
   return wouldBeCompleted ? String(x509).repeat(2) : certOption(chain);
 }
 
-/** The option `ca`. OpenSSL verifies peers against these CAs, names them to clients, and completes chains with them. */
+/**
+ * Builds the `ca` option of node:tls. OpenSSL uses these CAs to verify peers, to tell clients which issuers it accepts,
+ * and to complete its own certificate chain.
+ */
 export const caOption = (authorities: readonly Certificate[]): string[] =>
   withoutCycles(authorities.filter(canBeSent)).map(({ x509 }) => String(x509));
 
 /**
- * OpenSSL fails if it must send a CA with a weak key or signature. Omitting it is harmless: it is valid only
- * for peers that trust it, and they already have it.
+ * Whether OpenSSL can send a CA certificate: the handshake fails if it has a weak key or signature. Omitting such a
+ * certificate is harmless, because a peer accepts it only if it is already among that peer's trusted CAs.
  */
 export const canBeSent = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
   (key.kind !== 'RSA' || key.fault === null) &&

@@ -6,8 +6,9 @@
  * - `getPeerCertificate` follows one path, by OpenSSL's rules. It misses certificates that are out of order, or that
  *   have the same subject as another.
  *
- * The first API is used until it has leaked a quarter of a limit. After that it is used only for chains that fail with
- * the second API, and at the limit not at all. Valid chains that need it are cached.
+ * `getPeerX509Certificate` is used until it has leaked a quarter of `maxLeakedBytes`. After that, it is used only for
+ * chains that fail verification with `getPeerCertificate`, and once the limit is reached, it is no longer used. Valid
+ * chains that only it can read are cached.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -27,10 +28,13 @@ const caveat =
 export class PeerChains {
   readonly #maxLeakedBytes: number;
   #leakedBytes = 0;
-  /** Valid chains that need the leaking call, by their first fingerprint. The limit on leaks bounds their number. */
+  /**
+   * Caches the valid chains that only the leaky `getPeerX509Certificate` can read, by leaf fingerprint.
+   * `maxLeakedBytes` also bounds the size of this cache.
+   */
   readonly #unusual = new Map<string, readonly X509Certificate[]>();
 
-  /** @param maxLeakedBytes the limit on leaked memory. Chains of any kind may use the first quarter */
+  /** @param maxLeakedBytes how much memory `getPeerX509Certificate` may leak before it is no longer called */
   constructor(maxLeakedBytes: number) {
     this.#maxLeakedBytes = maxLeakedBytes;
   }
@@ -54,7 +58,7 @@ export class PeerChains {
     const [leaf, ...rest] = all;
     const hasLeaked = rest.length > 0 && !socket.getPeerX509Certificate()?.issuerCertificate;
     if (leaf === undefined || !hasLeaked) return fault;
-    // An estimate of OpenSSL's structures.
+    // Estimate the size of the OpenSSL structures that were leaked for each certificate.
     for (const { raw } of rest) this.#leakedBytes += 4096 + 4 * raw.length;
     const isOnePath = rest.every((issuer, at) => all[at]?.checkIssued(issuer));
     if (fault === null && !isOnePath) this.#unusual.set(leaf.fingerprint256, all);
@@ -62,22 +66,22 @@ export class PeerChains {
   }
 }
 
-/** One instance for the process, because the leak affects the whole process. */
+/** A single shared instance, because the limit on the memory that Node.js leaks applies to the whole process. */
 export const peerChains: PeerChains = new PeerChains(32 * 2 ** 20);
 
-/** Bounds the parsing time. `verify` never follows a longer path. */
+/** The maximum chain length to parse, which bounds the parsing time. `verify` never builds a longer chain. */
 const maxPathLength = 21;
 
-/** The path that Node.js has found, including the trusted CA. */
+/** Returns the certificate chain that Node.js has built for `leaf`, including the trusted CA. */
 export function pathOf(leaf: DetailedPeerCertificate): X509Certificate[] {
   const path = new Set<DetailedPeerCertificate>();
   let next = leaf;
-  // A root is its own issuer.
+  // Stop at the first repeated certificate, because a root CA is its own issuer.
   for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
   return [...path].slice(0, maxPathLength).map(({ raw }) => x509Of(raw));
 }
 
-/** Node.js adds the trusted root, whose serial number must not be looked up in a revocation list. */
+/** Returns the peer's chain without the root CA that Node.js appends, which must not be checked against the CRL. */
 const onePathOf = (socket: TLSSocket): X509Certificate[] =>
   pathOf(socket.getPeerCertificate(true)).filter((it, at) => at === 0 || !it.checkIssued(it));
 

@@ -3,7 +3,7 @@
 export interface Block {
   /** The label after BEGIN, such as `CERTIFICATE`. */
   readonly label: string;
-  /** The lines before the bytes, such as `Proc-Type: 4,ENCRYPTED`. */
+  /** The header lines before the base64 data, such as `Proc-Type: 4,ENCRYPTED`. */
   readonly headers: readonly string[];
   readonly bytes: Buffer;
 }
@@ -30,7 +30,10 @@ export function blocksIn(contents: string): Block[] {
   return blocks;
 }
 
-/** Removes byte order marks, which editors add and concatenation spreads. Go would skip the block after one. */
+/**
+ * Splits PEM text into lines. Removes byte order marks, which some editors add, and which end up in the middle of
+ * concatenated files. (Go would skip a block that follows a byte order mark.)
+ */
 const linesOf = (contents: string): string[] =>
   contents.replaceAll('\ufeff', '').split(/[ \t]*\r?\n|[ \t]+$/);
 
@@ -53,7 +56,7 @@ export function hasMalformedBlock(contents: string): boolean {
   return begun.length > blocksIn(contents).length;
 }
 
-/** Whether the text ends within a block, as a file does while it is written. */
+/** Whether the text ends in the middle of a PEM block, as a partly written file does. */
 export function isCutOff(contents: string): boolean {
   const last = linesOf(contents).findLast((line) => /-----(BEGIN |END .*-----)/.test(line));
   return last?.startsWith('-----BEGIN ') ?? false;

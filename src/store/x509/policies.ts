@@ -1,6 +1,6 @@
 /**
- * A CA may require that the certificates below it share a policy (RFC 5280, section 6.1). Any policy is acceptable
- * here, so a set of the still valid policies replaces the RFC's policy tree.
+ * Certificate policy validation (RFC 5280, section 6.1): a CA may require that all certificates issued under it share a
+ * policy. The verifier accepts any policy, so it tracks a set of valid policies instead of the RFC's policy tree.
  */
 
 import {
@@ -17,7 +17,7 @@ export interface Policies {
   readonly own: readonly string[];
   /** Pairs of an issuer's policy and the equivalent policy of the subject. */
   readonly mappings: readonly (readonly [string, string])[];
-  /** The skip counts of requireExplicitPolicy, inhibitPolicyMapping and inhibitAnyPolicy. */
+  /** For each of these three constraints, the number of further certificates in the chain before it takes effect. */
   readonly requireExplicitPolicy: number;
   readonly inhibitPolicyMapping: number;
   readonly inhibitAnyPolicy: number;
@@ -61,7 +61,11 @@ export function policiesOf(
   };
 }
 
-/** @param chain from the top down, without the trusted CA, whose policies do not count */
+/**
+ * Whether a certificate chain satisfies its policy constraints.
+ *
+ * @param chain ordered from the top CA to the leaf. It excludes the trusted CA, whose policies are ignored
+ */
 export function satisfiesPolicies(
   chain: readonly { readonly policies: Policies; readonly isSelfIssued: boolean }[],
 ): boolean {

@@ -18,21 +18,25 @@ import {
 import { blocksIn, hasMalformedBlock } from './pem.ts';
 import type { Chain } from './verify.ts';
 
-/** Each serial number, with the CAs that have revoked it. Both are written as in a `Certificate`. */
+/**
+ * Maps each revoked serial number to the names of the CAs that revoked it. Both are hex strings, as in `Certificate`.
+ */
 export type Revoked = ReadonlyMap<string, readonly string[]>;
 
 export interface Crl {
-  /** The issuer and the serial numbers are written as in a `Certificate`. */
+  /** The name of the CA that issued the list. Like `serials`, it is a hex string, as in `Certificate`. */
   readonly issuer: string;
   readonly serials: readonly string[];
-  /** When the list expires, in milliseconds since 1970. Infinite if it does not say. */
+  /** When the CRL expires, in milliseconds since 1970. Infinite if the CRL has no expiry time. */
   readonly nextUpdateMs: number;
   readonly der: Buffer;
 }
 
 /**
- * @param files each is DER, or PEM with the lists of one or more CAs
- * @throws Error when a list is incomplete. Skipping it would accept revoked certificates
+ * Parses certificate revocation lists (CRLs).
+ *
+ * @param files the file contents. Each is one CRL in DER, or one or more CRLs in PEM
+ * @throws Error if a CRL is malformed or truncated, because skipping it would accept revoked certificates
  */
 export function crlsIn(files: readonly Buffer[]): Crl[] {
   try {
@@ -51,7 +55,7 @@ export function revokedBy(crls: readonly Crl[]): Revoked {
   return revoked;
 }
 
-/** @throws Error as `crlsIn` does */
+/** Returns the revoked serial numbers in a CRL file. @throws Error if a CRL is malformed or truncated */
 export const revokedIn = (file: Buffer): Revoked => revokedBy(crlsIn([file]));
 
 function listsIn(file: Buffer): Buffer[] {
@@ -67,20 +71,20 @@ const isTime = (value: Value | undefined): boolean =>
 
 function parse(der: Buffer): Crl {
   const [signed] = partsOf(valueIn(der));
-  // The version is optional. The algorithm and the issuer follow, and then the time of issue.
+  // Skip the CRL's optional version. The next fields are the signature algorithm, the issuer and the issue time.
   const [, issuer, issued, ...rest] = partsOf(signed).filter(({ tag }) => tag !== tags.integer);
   ensureWellFormed(isTime(issued));
   const entries = rest.filter(({ tag }) => tag === tags.sequence).flatMap((it) => partsOf(it));
-  // etcd ignores the sign.
+  // Like etcd, ignore the sign of a negative serial number.
   const serials = entries.map(({ body }) => integerOf(valueIn(body)).toString(16).replace('-', ''));
   const nextUpdateMs = isTime(rest[0]) ? timeOf(rest[0]) : Infinity;
   return { issuer: hexOf(issuer), serials, nextUpdateMs, der };
 }
 
-/** Whether the list comes from the issuer of a certificate on this path. Used only for warnings. */
+/** Whether a CRL was issued by the issuer of any certificate in a chain. Used only for warnings. */
 export function coversPath(crl: Crl, path: Chain): boolean {
   const ca = path.findLast(({ subject }) => subject === crl.issuer);
-  // The key of the CA above a trusted intermediate is unknown.
+  // If the chain ends at a trusted intermediate CA, its issuer's key is unknown, so only compare the names.
   return ca ? mayBeSignedBy(crl, ca) : path.at(-1)?.issuer === crl.issuer;
 }
 
@@ -95,7 +99,7 @@ const hashes = new Map([
   ['1.3.101.112', null],
 ]);
 
-/** Distinguishes CAs with the same name. True if the signature has an unusual algorithm. */
+/** Checks a CRL's signature, to tell apart CAs with the same name. Returns true if the algorithm is unsupported. */
 function mayBeSignedBy({ der }: Crl, { x509 }: Certificate): boolean {
   try {
     const [signed, algorithm, signature] = partsOf(valueIn(der));

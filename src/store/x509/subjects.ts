@@ -3,7 +3,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { ensureWellFormed, identifierOf, partsOf, tags, type Value } from './der.ts';
 
-/** @throws Error when Go cannot read a part of the name */
+/** Returns the common names in a distinguished name. @throws Error if Go's crypto/x509 would fail to parse the name */
 export function commonNamesOf(name: Value | undefined): string[] {
   const commonNames: string[] = [];
   for (const attribute of partsOf(name).flatMap((set) => partsOf(set, tags.set))) {

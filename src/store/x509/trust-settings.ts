@@ -7,7 +7,7 @@ import { includesPurpose, type Purpose } from './verify.ts';
 
 export interface CertificateWithTrust {
   readonly certificate: Certificate;
-  /** False if the settings reject the purpose, or trust only other purposes. */
+  /** Whether the certificate's OpenSSL trust settings, if any, allow the requested purpose, such as `serverAuth`. */
   readonly isTrusted: boolean;
 }
 

@@ -15,7 +15,8 @@ export interface Trust {
 }
 
 /**
- * Verifies a client. As in etcd, the revocation list applies to exactly the certificates it sent, even unneeded ones.
+ * Verifies a client's certificate chain. As in etcd, the CRL is applied to exactly the certificates that the client
+ * sent, even those that are not needed to build the chain.
  */
 export function verifyClient(presented: Chain, trust: Trust): Verdict {
   const { path, fault } = verify(presented, { ...trust, purpose: 'clientAuth' });
@@ -27,7 +28,8 @@ export function verifyServer(presented: Chain, trust: Trust, host: string | null
   const { path, fault } = verify(presented, { ...trust, purpose: 'serverAuth' });
   if (fault !== null) return { path, fault };
   const [leaf, ...issuers] = [...presented, ...path.slice(1)] as const;
-  // OpenSSL also sends trusted CAs, whose serial numbers may collide with one in another issuer's list.
+  // A trusted CA counts as revoked only if its own issuer has revoked it. OpenSSL servers send such CAs in their
+  // chains, and a CA's serial number may coincide with one in another issuer's CRL.
   const counted = issuers.filter((it) => !isTrusted(it, trust) || isRevokedByIssuer(it, trust));
   return {
     path,
@@ -41,7 +43,9 @@ const isTrusted = (certificate: Certificate, { authorities }: Trust): boolean =>
 const isRevokedByIssuer = ({ serial, issuer }: Certificate, { revoked }: Trust): boolean =>
   !(revoked instanceof Error) && (revoked?.get(serial)?.includes(issuer) ?? false);
 
-/** As in etcd, only serial numbers are compared. */
+/**
+ * Returns a failure if any of the certificates is revoked. As in etcd, only serial numbers are compared, not issuers.
+ */
 export function revocationFault(all: Chain, revoked: Trust['revoked']): VerifyFailure | null {
   if (revoked instanceof Error) {
     return { kind: 'list', text: 'is refused, because the revocation list cannot be used' };

@@ -1,5 +1,5 @@
 /**
- * Looks for a path from a certificate to a trusted CA, by the rules of Go's crypto/x509, which are etcd's.
+ * Builds and verifies a chain from a certificate to a trusted CA, by the rules of Go's crypto/x509, which etcd uses.
  *
  * OpenSSL's rules differ. It enforces key usage and `nsCertType`, ignores `anyExtendedKeyUsage`, and gives up if the
  * first issuer with the right name fails. But it accepts more algorithms, and is less strict about CA certificates.
@@ -26,7 +26,7 @@ export interface VerifyOptions {
 }
 
 export interface VerifyFailure {
-  /** `purpose` applies only to the leaf certificate. `list` means that the revocation list is unusable. */
+  /** The type of failure. `purpose`: the leaf's extended key usage does not match. `list`: the CRL is unusable. */
   readonly kind:
     | 'missing'
     | 'untrusted'
@@ -37,12 +37,15 @@ export interface VerifyFailure {
     | 'host'
     | 'name'
     | 'other';
-  /** Completes the sentence "the certificate …". Released peers parse it: see server/net/fault-codes.ts. */
+  /**
+   * The reason, phrased to follow the words "the certificate". Peers that run released versions parse this text: see
+   * server/net/fault-codes.ts.
+   */
   readonly text: string;
 }
 
 export interface Verdict {
-  /** Each certificate is signed by the next. The last one is trusted, or the search has failed there. */
+  /** The certificate chain, leaf first. It ends at a trusted CA, or at the certificate where verification failed. */
   readonly path: Chain;
   readonly fault: VerifyFailure | null;
 }
@@ -51,8 +54,8 @@ export interface Verdict {
 const maxRsaBits = 8192;
 
 /**
- * Bounds the work for a chain in which many certificates have the same name. Go tries 100 issuers. Here, one that the
- * peer has sent counts as five, because its key may be slow, and the search blocks the event loop.
+ * Limits how many candidate issuers are tried, in case many certificates have the same name. Go's limit is 100. Here,
+ * each candidate supplied by the peer counts as five, because its key may be slow to verify and block the event loop.
  */
 const tries = { max: 100, ofTrusted: 1, ofShown: 5 } as const;
 
@@ -68,7 +71,11 @@ export const includesPurpose = (identifiers: readonly string[], purpose: Purpose
 export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolean =>
   own.length === 0 || includesPurpose(own, purpose);
 
-/** @param presented the chain that the peer has sent. The order of the certificates after the leaf does not matter */
+/**
+ * Verifies that a peer's certificate chains up to a trusted CA.
+ *
+ * @param presented the certificates that the peer sent, leaf first. The order of the others does not matter
+ */
 export function verify(presented: Chain, options: VerifyOptions): Verdict {
   const [leaf, ...intermediates] = presented;
   const { authorities } = options;
@@ -130,14 +137,14 @@ function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate):
   }
 }
 
-/** @param text describes the problem with the last certificate of the path */
+/** Builds a failed verification result. `text` describes the problem with the last certificate in `path`. */
 function refused(path: Chain, text: string, kind: VerifyFailure['kind'] = 'other'): Verdict {
   if (path.length === 1 && kind !== 'other') return { path, fault: { kind, text } };
   const culprit = path.length === 1 ? 'it' : `its authority ${titleOf(lastOf(path).x509)}`;
   return { path, fault: { kind, text: `is not acceptable: ${culprit} ${text}` } };
 }
 
-/** Checks the last certificate of a path. Null if it is valid in that position. */
+/** Checks the last certificate of a partial chain. Returns null if the certificate is valid in that position. */
 function refusalOfLast(path: Chain, isTrusted: boolean, options: VerifyOptions): Verdict | null {
   const last = lastOf(path);
   const { purpose, nowMs } = options;
@@ -157,7 +164,7 @@ function refusalOfLast(path: Chain, isTrusted: boolean, options: VerifyOptions):
   return text === null ? null : refused(path, text);
 }
 
-/** @param depth the number of CAs below the issuer */
+/** Returns why `issuer` may not act as a CA with `depth` intermediate CAs below it, or null if it may. */
 function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
   const { isCa, version, keyUsage, maxPathLength } = issuer;
   // Versions 1 and 2 have no basic constraints, so such a certificate is a CA only if it is trusted.
@@ -167,7 +174,9 @@ function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): st
   return `allows only ${maxPathLength} CAs below it (pathlen)`;
 }
 
-/** Checks the constraints of a path. This is slow for many names, so it runs only once the path is trusted. */
+/**
+ * Checks a chain's name and policy constraints. This can be slow, so it runs only for chains that end at a trusted CA.
+ */
 function checkConstraints(path: Chain): Verdict {
   const [leaf, ...issuers] = path;
   for (const [at, { nameConstraints }] of issuers.entries()) {

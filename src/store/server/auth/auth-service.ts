@@ -34,7 +34,7 @@ export function authService(options: LoginOptions): Methods {
   };
   const checkedChange = (name: string): Method =>
     unary((bytes, call) => {
-      // A malformed request would stop every member that applies it.
+      // Validate the request before proposing it, because a malformed log entry would crash every member.
       accessChanges[name]?.check(bytes);
       if (name === 'RoleGrantPermission') checkPermission(bytes);
       change(name, bytes, call);
@@ -42,7 +42,7 @@ export function authService(options: LoginOptions): Methods {
   const changes = Object.keys(accessChanges)
     .filter((name) => name !== 'UserAdd' && name !== 'UserChangePassword')
     .map((name) => [service + name, checkedChange(name)] as const);
-  /** A linearizable read, which any member can answer. */
+  /** Builds a method that responds after a linearizable read. Any member can serve such a method. */
   const read = (answer: (bytes: Buffer, call: UnaryCall) => Uint8Array): Method =>
     unary((bytes, call) => {
       const request = Buffer.from(bytes);
@@ -110,8 +110,8 @@ export function authService(options: LoginOptions): Methods {
 const everything: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
 
 /**
- * Rejects a permission with an empty key, which could cover all keys. The check is here because the state machine must
- * still accept such permissions from existing logs.
+ * Rejects a permission with an empty key, which could cover all keys. The check runs before the request is proposed,
+ * because the state machine must still accept such permissions from existing logs.
  *
  * @throws GrpcError
  */
@@ -125,7 +125,9 @@ interface NewPassword {
   readonly hashedPassword: string;
 }
 
-/** Hashes a password, or takes the bcrypt hash that the client has sent instead, in base64. */
+/**
+ * Calls `use` with the password's hash. If the client has sent a base64-encoded bcrypt hash instead, uses that hash.
+ */
 function withHash(
   passwords: PasswordQueue,
   { password, hashedPassword }: NewPassword,

@@ -1,4 +1,4 @@
-/** Admits each call: identifies its user, and delays the call until the member has a state to serve. */
+/** Authenticates each RPC, and delays it until the member has caught up far enough to serve it. */
 
 import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -20,7 +20,7 @@ const withoutUser: ReadonlySet<string> = new Set([
   '/grpc.health.v1.Health/Watch',
 ]);
 
-/** The methods that only root may call. Other users do not even learn whether a request is valid. */
+/** The methods that only root may call. Other users are rejected before their request is even validated. */
 const onlyRoot: ReadonlySet<string> = new Set([
   drainMethod,
   ...['Defragment', 'Hash', 'HashKV', 'Snapshot', 'MoveLeader', 'Downgrade'].map(
@@ -38,7 +38,7 @@ const forOperators: ReadonlySet<string> = new Set([
   ),
 ]);
 
-/** On this stream, each watch is refused individually. */
+/** The Watch stream is not authorized as a whole. Permissions are checked for each watch that is created on it. */
 const watchPath = '/etcdserverpb.Watch/Watch';
 
 export interface AuthenticationOptions {
@@ -81,12 +81,18 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
     const rights = member.rightsOf(call);
     if (onlyRoot.has(path)) rights?.requireRoot();
   };
-  /** Whether authentication is disabled. A stream may continue after it is enabled. */
+  /**
+   * Whether authentication is disabled. Records the user in a client certificate even then, because authentication may
+   * be enabled while a stream is open.
+   */
   const isAuthDisabled = (call: UnaryCall): boolean => {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
     return !machine.access.isEnabled;
   };
-  /** Identifies the user. False if the member must catch up first, for example on a recent grant of the root role. */
+  /**
+   * Identifies the call's user. Returns false if the member must catch up on the log before it can decide, for example
+   * because the user may have just been granted the root role.
+   */
   const isKnown = (call: UnaryCall): boolean =>
     identify(call, options) &&
     (!onlyRoot.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
@@ -129,8 +135,8 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
 }
 
 /**
- * Sets the identity of a call, if it has a valid token, or a certificate instead. False if this member may be behind:
- * it may not know the token yet, or that calls no longer need one.
+ * Sets `call.identity` from a valid token or, if there is no token, from the client certificate. Returns false if the
+ * member must catch up first, because unapplied log entries may register the token or disable authentication.
  */
 function identify(
   call: UnaryCall,
@@ -140,7 +146,7 @@ function identify(
   if (token === undefined) {
     const { certificateName: user } = call;
     if (user !== undefined) call.identity = { user, since: null };
-    // The member may have acknowledged an AuthDisable that it has not applied yet.
+    // Before rejecting an anonymous call, catch up on acknowledged writes, which may include an AuthDisable.
     return user !== undefined || member.hasAcknowledged;
   }
   if (signedTokens !== null) {
@@ -149,7 +155,7 @@ function identify(
     if (claims === null) return true;
     const { username: user, revision } = claims;
     const since = access.find(user)?.since;
-    // A higher `since` means that the user's password has changed since the login.
+    // The token is invalid if the user's password was set (`since`) after the token was issued (`revision`).
     if (since !== undefined && since <= revision) call.identity = { user, since, revision };
     return revision <= access.revision;
   }
@@ -160,10 +166,11 @@ function identify(
 }
 
 /**
- * etcd's Go client logs in before each stream, and may get a local token from a member that is out of service. It
- * abandons a rejected watch or renewal, but logs in again if the whole stream fails.
+ * Fails a stream from etcd's Go client if its token is only valid at another member. That client logs in before each
+ * stream, and may get such a local token from a member that is out of service. It gives up on a rejected watch or lease
+ * renewal, but logs in again if the whole stream fails.
  *
- * @throws GrpcError when that client presents a token that only another member knows
+ * @throws GrpcError with the code `unavailable`
  */
 function checkLocalToken(call: UnaryCall): void {
   if (call.identity !== undefined || !isFromGoClient(call)) return;
@@ -171,13 +178,13 @@ function checkLocalToken(call: UnaryCall): void {
   throw new GrpcError(codes.unavailable, 'this token is only valid at the member that issued it');
 }
 
-/** Continues when this member has applied all earlier acknowledged writes. */
+/** Waits until this member has applied all acknowledged writes, then identifies the user and calls `next`. */
 function catchUp(call: UnaryCall, options: AuthenticationOptions, next: () => void): void {
   const { outage } = options.member;
-  // A member with corrupt keys still applies the log.
+  // Fail if the member is out of service. A member with corrupt keys is exempt, because it still applies the log.
   if (outage && outage !== 'corrupt') return call.fail(rejectionOf(call, outage));
   const proceed = (): void => {
-    // The method would never learn that its client has disconnected meanwhile.
+    // Do not start the handler if the client has disconnected, because the handler would never be notified of that.
     if (call.isOver) return;
     identify(call, options);
     next();
@@ -188,7 +195,7 @@ function catchUp(call: UnaryCall, options: AuthenticationOptions, next: () => vo
 /** The maximum number of messages that are buffered until a stream's user is identified. */
 const maxWaiting = 1000;
 
-/** Keeps the messages of a stream until it can begin. */
+/** Buffers a stream's incoming messages until the member has caught up and the stream's handler has started. */
 function bufferUntilReady(
   call: StreamCall,
   options: AuthenticationOptions,
@@ -206,7 +213,7 @@ function bufferUntilReady(
       receiver = begin();
       for (const action of waiting.splice(0)) action(receiver);
     } catch (error) {
-      // Unlike `fail`, this lets the method release its resources.
+      // Use `abort` rather than `fail`, so that the stream's handler can release its resources.
       call.abort(grpcErrorOf(error));
     }
   });

@@ -57,7 +57,7 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
   const isAlone = isOut || options.isolation.isIsolated;
   if (isAlone && shouldRedirect(call)) return redirect();
   if (isOut) return withoutMajority();
-  // The quorum login and the local login race. The first response wins.
+  // Try a normal login through the quorum. If the member is isolated, also try a local login. The first response wins.
   const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
   options.isolation.during(call, () =>
@@ -70,8 +70,9 @@ const attempts = new WeakMap<Account, number>();
 const attemptsPerLocalLogin = 10;
 
 /**
- * Whether to redirect a login to another member. etcd's Go client uses one token for all members, so a local token
- * would break its other calls. It gets one only on every tenth attempt, which a single-endpoint client reaches quickly.
+ * Whether an isolated member should make the client retry its login at another member. etcd's Go client uses one token
+ * for all members, so a token that is valid only here would break its other calls. Every tenth attempt is still served
+ * locally, so that a Go client with no other endpoint can log in.
  */
 function shouldRedirect(call: UnaryCall): boolean {
   if (!isFromGoClient(call)) return false;
@@ -89,7 +90,7 @@ async function logInWithMajority(
   if (call.isOver) return;
   const { access } = member.machine;
   if (!access.isEnabled) throw apiError('authNotEnabled');
-  // Users may change while the password is checked.
+  // Capture the auth revision now, because users may be modified while the password is being checked.
   const { revision } = access;
   const header = member.header(member.machine.keys.revision);
   const known = access.find(user);
@@ -110,8 +111,9 @@ async function logInWithMajority(
 }
 
 /**
- * Authenticates root against this member's local state, so that root can take a backup without a quorum. The cluster
- * may have a newer password, so a mismatch is not rejected here, and members that know the newer one reject the token.
+ * Authenticates root against this member's local state, so that root can take a backup without a quorum. The local
+ * password may be outdated, so a mismatch does not fail the call. If the client logs in with an outdated password,
+ * members that know the new password reject the token.
  */
 async function logInLocally(
   { member, host, tokens, signedTokens }: LoginOptions,
@@ -120,7 +122,7 @@ async function logInLocally(
 ): Promise<void> {
   const { access } = member.machine;
   if (user !== root && !access.isRoot(user)) return;
-  // This code makes other clients retry, because the majority may come back.
+  // The `unavailable` code makes clients retry, which succeeds once the quorum is back.
   if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
   const { isEnabled, revision } = access;
   const header = member.header(member.machine.keys.revision);

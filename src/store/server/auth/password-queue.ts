@@ -1,8 +1,8 @@
 /**
  * Schedules password hashing.
  *
- * A burst of logins can outlast the clients' timeouts. Identical logins therefore share one hash, abandoned calls are
- * dropped, and calls that are about to time out are deprioritized.
+ * Hashing the passwords for a burst of logins can take longer than the clients' timeouts. Identical logins therefore
+ * share one hash computation, abandoned calls are dropped, and calls that are about to time out are deprioritized.
  */
 
 import { createHash } from 'node:crypto';
@@ -16,7 +16,7 @@ import type { OnStep } from '../passwords/bcrypt.ts';
 /** The maximum number of queued hashes. */
 const maxWaiting = 200;
 
-/** How long the last observed client timeout is assumed to apply to other clients too. */
+/** After a client has timed out, other clients are assumed to have the same timeout for this long. */
 const rememberedMs = 10_000;
 
 export interface Caller {
@@ -32,7 +32,7 @@ interface Waiter extends Caller {
 
 interface Job {
   readonly work: (onStep: OnStep) => Promise<unknown>;
-  /** Oldest first. */
+  /** The calls that are waiting for this job's result, oldest first. */
   waiters: Waiter[];
 }
 
@@ -44,7 +44,7 @@ export interface PasswordQueueOptions {
 
 export class PasswordQueue {
   readonly #options: PasswordQueueOptions;
-  /** Oldest first. A job stays here while it runs, so that equal logins can join it. */
+  /** The hashing jobs, oldest first. A running job stays in the map, so that identical logins can share its result. */
   readonly #jobs = new Map<string | symbol, Job>();
   #isWorking = false;
   /** When a caller last gave up, and how long it had waited. */
@@ -54,12 +54,12 @@ export class PasswordQueue {
     this.#options = options;
   }
 
-  /** To be called when a call arrives, because its deadline counts from then. */
+  /** Records a call's arrival time, from which its deadline is counted. Must be called as soon as the call arrives. */
   callerOf(call: Caller['call']): Caller {
     return { call, sinceMs: this.#options.clock.now() };
   }
 
-  /** Rejects if the queue is full, or the caller has given up. */
+  /** Hashes a password. Rejects if the queue is full, or the client has disconnected or timed out. */
   hash(caller: Caller, password: string): Promise<string> {
     const { host, bcryptCost } = this.#options;
     return this.#add(caller, Symbol(), password, (onStep) =>
@@ -67,9 +67,10 @@ export class PasswordQueue {
     );
   }
 
-  /** Whether a password has this hash. Rejects like `hash`. */
+  /** Checks a password against a hash. Rejects if the queue is full, or the client has disconnected or timed out. */
   check(caller: Caller, user: string, password: string, hash: string): Promise<boolean> {
-    // Include the user name: all unknown users have the same hash, so a shared job would reveal them by timing.
+    // Include the user name in the job's key. All unknown users have the same hash, so their logins would otherwise
+    // share a job, and the response time would reveal which users exist.
     const login = JSON.stringify([user, password, hash]);
     const key = createHash('sha256').update(login).digest('base64');
     return this.#add(caller, key, login, (onStep) =>
@@ -78,8 +79,10 @@ export class PasswordQueue {
   }
 
   /**
-   * @param key jobs with the same key have the same result
-   * @param kept the data that stays in memory while the caller waits
+   * Queues a hashing job, or joins an identical one, and returns its result.
+   *
+   * @param key identifies jobs that have the same result
+   * @param kept the data that stays in memory while the caller waits, and counts towards the client's memory limit
    */
   async #add<Result>(
     caller: Caller,
@@ -124,8 +127,9 @@ export class PasswordQueue {
   }
 
   /**
-   * Picks the oldest job, unless callers have recently timed out. In that case the oldest caller would time out during
-   * its hash, and so would each later one. A job must then have a caller with half of its time left, or be the newest.
+   * Picks the next hashing job, normally the oldest. If clients have recently timed out, the queue is overloaded, and
+   * in FIFO order every client would time out before its hash is done. In that case, picks the oldest job with a client
+   * that has at least half of its timeout left, or else the newest job.
    */
   #next(): [string | symbol, Job] | undefined {
     this.#dropAbandoned();

@@ -19,7 +19,7 @@ import type { SigningKeys } from '../config/auth-flags.ts';
 
 interface Method {
   readonly hash: string | null;
-  /** A type of key, or the name of its curve, as Node.js calls them. */
+  /** The required key type or, for ECDSA, the curve name, as Node.js reports it. */
   readonly key: string;
   /** The minimum size that RFC 7518 requires for HMAC secrets and RSA keys. */
   readonly leastBits?: number;

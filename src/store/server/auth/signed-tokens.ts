@@ -27,7 +27,7 @@ export class SignedTokens {
   readonly #header: string;
   readonly #ttlMs: number;
   readonly #nowMs: () => number;
-  /** Caches tokens with a valid signature, because some methods take milliseconds to verify one. */
+  /** Caches the tokens whose signature is valid, because some signing algorithms take milliseconds per verification. */
   readonly #verified = new Map<string, Claims>();
 
   /** @throws Error naming the key that cannot be used */
@@ -50,13 +50,13 @@ export class SignedTokens {
     return `${signed}.${sign(signed).toString('base64url')}`;
   }
 
-  /** Null if the token is invalid or has expired. */
+  /** Returns a token's claims, or null if the token is invalid or has expired. */
   read(token: string): Claims | null {
     const claims = this.#verified.get(token) ?? this.#verify(token);
     return claims !== null && this.#nowMs() < 1000 * claims.exp ? claims : null;
   }
 
-  /** The header is not read, because the token must not choose how it is verified. */
+  /** Verifies a JWT's signature. Ignores the JWT header, so that a token cannot choose the verification algorithm. */
   #verify(token: string): Claims | null {
     const [, signed, body, signature] = /^([\w-]+\.([\w-]+))\.([\w-]+)$/.exec(token) ?? [];
     if (signed === undefined || body === undefined || signature === undefined) return null;

@@ -1,8 +1,8 @@
 /**
- * The tokens of users who have logged in with a password. A token is a secret, a dot, and the log index of the command
- * that announced its hash to all members. The index shows a member whether it has applied that command yet. A member
- * forgets a token after some minutes without use, and all tokens when it stops. With `--auth-token jwt`, there are
- * signed tokens instead: see signed-tokens.ts.
+ * The tokens of users who have logged in with a password. A token has the form `SECRET.INDEX`, where INDEX is the log
+ * index of the command that replicated the secret's hash. From the index, a member can tell whether it has applied that
+ * command yet. A member forgets a token after some minutes without use, and forgets all tokens when it stops. With
+ * `--auth-token jwt`, signed tokens are used instead: see signed-tokens.ts.
  */
 
 import { createHash } from 'node:crypto';
@@ -33,7 +33,7 @@ export const maxTokens = 50_000;
 export class Tokens {
   readonly #clock: Clock;
   readonly #ttlMs: number;
-  /** Keyed by digest, in the order of their last use. */
+  /** The valid tokens, keyed by the hash of their secret, from least to most recently used. */
   readonly #known = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
   /** The auth revision at which all tokens were last validated. */
   #checkedRevision = 0;
@@ -43,14 +43,14 @@ export class Tokens {
     this.#ttlMs = ttlMs;
   }
 
-  /** @param revision the auth revision at login */
+  /** Registers a token. `revision` is the auth revision at login. */
   add({ user, since, digest }: TokenNote, revision: number): void {
     if (this.#known.size >= maxTokens) this.#known.delete(this.#known.keys().next().value ?? '');
     const identity = { user, since, revision };
     this.#known.set(digest, { identity, usedAtMs: this.#clock.now() });
   }
 
-  /** Returns a token that only this member knows. */
+  /** Registers and returns a token that is not replicated, and is therefore only valid at this member. */
   addLocal(
     { user, since }: Omit<TokenNote, 'digest'>,
     revision: number,
@@ -68,7 +68,7 @@ export class Tokens {
     return this.#known.size;
   }
 
-  /** Forgets the tokens that are too old, or that a change of users has invalidated. */
+  /** Deletes the tokens that have expired, or were invalidated by an auth change such as a new password. */
   deleteEnded(access: Pick<AccessControl, 'revision' | 'isLoggedIn'>): void {
     const hasChanged = access.revision !== this.#checkedRevision;
     this.#checkedRevision = access.revision;

@@ -1,6 +1,6 @@
 /**
- * The directory for scheduled backups. Each call has a deadline, because a backup that hangs would keep old tables in
- * use.
+ * The directory for scheduled backups. Each file system call has a timeout, because a hung backup would keep obsolete
+ * SSTables from being deleted.
  */
 
 import { createHash } from 'node:crypto';
@@ -40,7 +40,9 @@ export class BackupDirectory extends AuxiliaryVolume {
     return (entries ?? []).filter((entry) => entry.isFile()).map(({ name }) => name);
   }
 
-  /** Unlike a recursive `mkdir`, this fsyncs each parent directory and preserves the cause of a failure. */
+  /**
+   * Creates a directory and its parents. Unlike a recursive `mkdir`, it fsyncs each parent and keeps the real error.
+   */
   async #create(path: string): Promise<void> {
     const parent = dirname(path);
     if ((await this.call(() => stat(parent)).catch(nullIfGone)) === null)
@@ -51,7 +53,7 @@ export class BackupDirectory extends AuxiliaryVolume {
     await this.#sync(parent);
   }
 
-  /** A string that changes whenever the file does. Null if the file is gone. */
+  /** Returns a file's size and timestamps as a string, to detect modifications. Null if the file does not exist. */
   async stamp(name: string): Promise<string | null> {
     const found = await this.call(() => stat(join(this.path, name))).catch(nullIfGone);
     return found && `${found.size} ${found.mtimeMs} ${found.ctimeMs}`;
@@ -90,18 +92,18 @@ export class BackupDirectory extends AuxiliaryVolume {
       });
       return await use(file);
     } finally {
-      // Close the file even if it opens after the deadline. Errors are ignored, because important data is already
-      // synced.
+      // Close the file even if `open` completes after its timeout. Errors from `close` are ignored, because the
+      // important data has already been synced.
       const closing = Promise.allSettled([opening?.then((file) => this.run(() => file.close()))]);
       await this.withDeadline(() => closing);
     }
   }
 
   /**
-   * Whether a backup matches the SHA-256 at its end. It is read from the disk, and not from the system's cache, if the
-   * file system allows that.
+   * Whether a backup file matches its trailing SHA-256 checksum. The read bypasses the page cache if the file system
+   * supports that.
    *
-   * @param pause is called between steps, and may wait or throw
+   * @param pause called after each chunk. It may return a promise to throttle the read, or throw to abort it
    */
   async isIntact(name: string, pause: () => Promise<void> | null): Promise<boolean> {
     const { O_RDONLY, O_DIRECT = 0 } = constants;

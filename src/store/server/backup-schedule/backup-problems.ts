@@ -39,7 +39,7 @@ function remedyOf(error: unknown, directory: string): Text {
   return remedyFor(error);
 }
 
-/** @param ageMs null if there is no good backup */
+/** Builds the warning for an overdue backup. `ageMs` is the age of the last valid backup, or null if there is none. */
 export function overdue(ageMs: number | null, intervalMs: number, delayReason: string): Problem {
   const last =
     ageMs === null ? 'there is no good backup' : `the last good one is ${durationText(ageMs)} old`;

@@ -1,5 +1,5 @@
 /**
- * A member's list of its cluster's backups in the directory: which are intact, how old they are, and which to delete.
+ * Tracks this cluster's backups in the backup directory: which are intact, how old they are, and which to delete.
  */
 
 import { join } from 'node:path';
@@ -18,8 +18,8 @@ interface Entry extends NamedBackup {
   /** When the backup was taken, on the member's monotonic clock. Minus infinity if unknown. */
   readonly takenMs: number;
   /**
-   * Null until this member verifies the backup. Until then it counts as good, because the member that wrote it verified
-   * it. `isGood` is null after an I/O error.
+   * The result of this member's last checksum verification, or null if there was none. An unverified backup is assumed
+   * to be valid, because the member that wrote it has verified it. `isGood` is null after an I/O error.
    */
   check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean | null } | null;
 }
@@ -28,7 +28,9 @@ export interface CatalogOptions {
   readonly directory: BackupDirectory;
   readonly clock: Pick<Clock, 'now'>;
   readonly timeOfDayMs: () => number;
-  /** Called between steps, and may wait or throw. */
+  /**
+   * Called periodically while a backup is verified. It may return a promise to throttle the work, or throw to abort.
+   */
   readonly pause: () => Promise<void> | null;
 }
 
@@ -36,9 +38,12 @@ const isDamaged = ({ check }: Entry): boolean => check?.isGood === false;
 
 export class Catalog {
   readonly #options: CatalogOptions;
-  /** Sorted from newest to oldest. */
+  /** The backups in the directory, newest first. */
   #entries: Entry[] = [];
-  /** When the directory was last seen without a draft. A backup that appears afterwards was started after this time. */
+  /**
+   * The last time that the directory contained no draft (unfinished backup). Any backup that appears later must have
+   * been started after this time.
+   */
   #lastWithoutDraftMs: number | null = null;
 
   constructor(options: CatalogOptions) {
@@ -56,17 +61,17 @@ export class Catalog {
     return this.#options.clock.now() - (takenMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** The paths of the backups that have failed their check. */
+  /** The paths of the backups that failed checksum verification. */
   get damaged(): string[] {
     const { path } = this.#options.directory;
     return this.#entries.filter(isDamaged).map(({ name }) => join(path, name));
   }
 
   /**
-   * Records a listing of the directory.
+   * Updates the catalog from a directory listing.
    *
-   * @param backups the newest first
-   * @param isQuiet whether the directory has no draft of another member
+   * @param backups the backups in the directory, newest first
+   * @param isQuiet whether no other member has an unfinished backup in the directory
    */
   update(backups: readonly NamedBackup[], isQuiet: boolean): void {
     const known = new Map(this.#entries.map((entry) => [entry.name, entry]));
@@ -83,7 +88,7 @@ export class Catalog {
     const nowMs = clock.now();
     const ageMs = timeOfDayMs() - timeMs;
     const namedMs = nowMs - Math.max(0, ageMs);
-    // This member has seen the backup appear, so it is recent, whatever its author's clock says.
+    // A backup that has appeared since an earlier listing is recent, even if the writing member's clock is wrong.
     if (this.#lastWithoutDraftMs !== null && number > (this.newest?.number ?? 0))
       return Math.max(namedMs, this.#lastWithoutDraftMs);
     return ageMs < -maxClockSkewMs ? Number.NEGATIVE_INFINITY : namedMs;
@@ -112,12 +117,13 @@ export class Catalog {
     const kept: Entry[] = [];
     const old: Entry[] = [];
     for (const entry of this.#entries) {
-      // After a member's directory was rolled back, an earlier backup may be the last copy of some writes.
+      // Keep an older backup that has a higher revision than the newest one. That happens after a member's data
+      // directory was rolled back, and the older backup may be the only copy of the lost writes.
       if (entry.revision > (kept[0] ?? entry).revision) continue;
       if (kept.length === keep) old.push(entry);
       else if (await this.#isGood(entry)) kept.push(entry);
     }
-    // Another member may have renamed its new backup without having fsynced the directory yet.
+    // Make the newer backups durable before deleting old ones: another member may not have fsynced its rename yet.
     if (old.length > 0) await directory.syncDirectory();
     for (const { name } of old) await directory.remove(name);
     this.#entries = this.#entries.filter((entry) => !old.includes(entry));

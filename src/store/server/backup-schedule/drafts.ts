@@ -14,12 +14,12 @@ import type { SendBlob } from '../backup/send-file.ts';
 import type { BackupDirectory } from './backup-directory.ts';
 import type { Source } from './source.ts';
 
-/** How often the writing member updates its draft's modification time, in milliseconds. */
+/** How often a member touches the backup file that it is writing, to show that the file is not abandoned. */
 const touchMs = 500;
 
 /**
- * A draft is abandoned when it has not changed for this long, in milliseconds. The time depends on whether its author
- * is connected.
+ * An unfinished backup file (draft) counts as abandoned if it has not changed for this long. The timeout is longer if
+ * the member that writes the file is still connected.
  */
 const abandonedAfterMs = { connected: 120_000, away: 3000 } as const;
 
@@ -32,14 +32,20 @@ export interface DraftsOptions {
 
 export class Drafts {
   readonly #options: DraftsOptions;
-  /** The drafts of other members, and since when each is unchanged. No clock of another machine is trusted. */
+  /**
+   * Other members' unfinished backup files, and when each was last seen to change. The time is taken from the local
+   * clock, because the clocks of other hosts may be wrong.
+   */
   #watched = new Map<string, { readonly stamp: string; readonly sinceMs: number }>();
 
   constructor(options: DraftsOptions) {
     this.#options = options;
   }
 
-  /** Deletes abandoned drafts, and resolves to whether any draft remains. Must not run while this member writes one. */
+  /**
+   * Deletes abandoned drafts (unfinished backup files), and returns whether any draft remains. Must not be called while
+   * this member is writing a draft.
+   */
   async sweep(drafts: readonly Draft[]): Promise<boolean> {
     const { directory, source, clock } = this.#options;
     const before = this.#watched;
@@ -59,7 +65,7 @@ export class Drafts {
     return this.#watched.size > 0;
   }
 
-  /** Keeps a new draft while `use` runs, and then deletes it, unless `use` has renamed it. */
+  /** Creates a temporary backup file (draft), and calls `use`. Then deletes the file, unless `use` has renamed it. */
   async withNew<Result>(
     cluster: string,
     use: (name: string, send: SendBlob) => Promise<Result>,
@@ -71,7 +77,7 @@ export class Drafts {
         use(name, this.#writerOf(file)).finally(this.#keepTouching(file)),
       );
     } finally {
-      // If this fails, the next sweep deletes the draft.
+      // Ignore a failure to delete the file, because the next `sweep` tries again.
       await directory.remove(name).catch(() => {});
     }
   }
@@ -85,7 +91,7 @@ export class Drafts {
     });
   }
 
-  /** The file is durable when the last blob is written. */
+  /** Returns a function that appends backup chunks to `file`, and fsyncs the file after the last chunk. */
   #writerOf(file: FileHandle): SendBlob {
     const { directory, spare } = this.#options;
     let [writtenBytes, checkedUntil] = [0, 0];

@@ -42,25 +42,25 @@ export interface ScheduleOptions {
   readonly problems: Pick<Problems, 'set'>;
 }
 
-/** The longest interval between two listings of the directory, when idle and when a backup is due. In milliseconds. */
+/** How often the backup directory is polled: normally (`idle`), and while a backup is due (`due`). */
 const pollMs = { idle: 10_000, due: 250 } as const;
 
-/** After a failure, the schedule waits this many times as long as the attempt took. */
+/** After a failed backup, the delay before the retry is this multiple of the failed attempt's duration. */
 const backoffFactor = 10;
 
 /**
- * A backup is overdue after two intervals plus this grace period, which also applies after startup. In milliseconds.
+ * A backup is overdue after two intervals plus this grace period. Nothing is reported for this long after startup.
  */
 const graceMs = 5000;
 
-/** How long shutdown waits for the draft to be removed, in milliseconds. */
+/** How long shutdown waits for an aborted backup's partial file to be deleted. */
 const stopMs = 1000;
 
 /** A backup uses at most half of the event loop's time. */
 const pace: Pace = { workMs: 4, restMs: 4 };
 
 export class BackupSchedule {
-  /** The number of failed attempts. */
+  /** The number of scheduled backup attempts that have failed. */
   failures = 0;
   readonly #options: ScheduleOptions;
   readonly #directory: BackupDirectory;
@@ -145,7 +145,7 @@ export class BackupSchedule {
       waitMs = Math.min(this.intervalMs, restMs);
     }
     if (this.#isStopped) return;
-    // Add jitter, so that members whose drafts have collided do not collide again.
+    // Add jitter, so that members that started a backup at the same moment do not collide again.
     const jitterMs = randomInt(Math.ceil(Math.min(pollMs.due, this.intervalMs / 10)));
     this.#cancelPoll = clock.after(waitMs + jitterMs, () => {
       this.#polling = this.#pollAndReschedule();
@@ -161,12 +161,13 @@ export class BackupSchedule {
     if (obstacle !== null) return this.#waitBecause(obstacle);
     if (await this.#drafts.sweep(drafts))
       return this.#waitBecause('another member is writing a backup');
-    // A due backup has priority, because verifying old backups may take longer than this process stays up.
+    // Verify existing backups only if no backup is due. Otherwise, a process that restarts often might spend all its
+    // uptime on verification, and never take a backup.
     if (this.#dueInMs > 0) await this.#catalog.checkNewest();
     try {
       if (this.#dueInMs <= 0) await this.#take(cluster);
     } finally {
-      // Prune after a failure too, because that frees space if `keep` was lowered.
+      // Delete old backups even if the new backup failed, because that frees space if `keep` was lowered.
       await this.#prune();
     }
   }
@@ -175,7 +176,7 @@ export class BackupSchedule {
     this.#delayReason = reason;
   }
 
-  /** Updates the catalog, and resolves to the drafts of this cluster, apart from `ownDraft`. */
+  /** Lists the directory, and updates the catalog. Returns this cluster's unfinished backups, except `ownDraft`. */
   async #list(cluster: string, ownDraft?: string): Promise<Draft[]> {
     const names = (await this.#directory.list()).filter((name) => name !== ownDraft);
     const isOurs = (file: { readonly cluster: string }): boolean => file.cluster === cluster;
@@ -186,7 +187,8 @@ export class BackupSchedule {
   }
 
   async #take(cluster: string): Promise<void> {
-    // Catch up before creating the draft, so that a partitioned member does not block the others.
+    // Confirm a quorum before creating the draft file, which acts as a lock. Otherwise, a partitioned member would
+    // block the other members' backups.
     const isCurrent = await this.#options.source.catchUp();
     if (this.#isStopped) return;
     if (!isCurrent) return this.#waitBecause('this member cannot reach a quorum');

@@ -9,16 +9,16 @@ import { nodesOf } from '../cluster/cluster-service.ts';
 import { idOf, type Member } from '../member/member.ts';
 
 export interface Source {
-  /** See `authorTag`. */
+  /** Identifies this member in the names of unfinished backup files: see `authorTag`. */
   readonly author: string;
-  /** See `clusterTag`. Null while the member has no cluster. */
+  /** Identifies the cluster in backup file names: see `clusterTag`. Null if the member has not joined a cluster yet. */
   cluster(): string | null;
   isConnectedTo(author: string): boolean;
-  /** Why the member's state must not be saved now, or null. */
+  /** Returns the reason why the member cannot take a backup now, or null if it can. */
   obstacle(): string | null;
-  /** Waits until the member has every acknowledged write. Resolves to false if no majority confirms that. */
+  /** Waits until the member has applied all acknowledged writes. Resolves to false if it cannot reach a quorum. */
   catchUp(): Promise<boolean>;
-  /** See `takeBackup`. */
+  /** Takes a backup, and passes its chunks to `send`: see `takeBackup`. */
   take(send: SendBlob, pause: () => Promise<void> | null): Promise<BackupPosition>;
 }
 

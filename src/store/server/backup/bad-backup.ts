@@ -1,12 +1,12 @@
 import { DataFault } from '../directory/data-fault.ts';
 
-/** A file is damaged, or is not a backup. Another file may be usable. */
+/** Thrown when a file is corrupt or is not a backup. The caller may fall back to another backup file. */
 export class BadBackup extends DataFault {
-  /** The message without its advice. It names the file. */
+  /** The part of the error message that names the file and the problem, without the suggested fix. */
   readonly finding: string;
 
   constructor(finding: string, advice?: string) {
-    // A starting member can get this error while it takes over a directory of etcd.
+    // The error needs a startup error code, because it can occur while a member migrates an etcd data directory.
     super(advice === undefined ? finding : `${finding}. ${advice}`, { code: 'DIRECTORY_DAMAGED' });
     this.finding = finding;
   }

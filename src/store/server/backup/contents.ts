@@ -33,7 +33,7 @@ export interface BackupOptions {
   readonly createSort: () => ExternalSort;
 }
 
-/** How many leases are handled in one step. */
+/** The number of leases to process before yielding to other work. */
 const stepLeases = 200;
 
 /** A point-in-time view of the store, taken at construction. Later writes do not change it. */
@@ -54,7 +54,11 @@ export class BackupContents {
     this.#sortedLeases = options.createSort();
   }
 
-  /** Call it once, before `visit`. @param copiedBytes see `sortPairs` */
+  /**
+   * Sorts the leases and key-value pairs into backup order. Must be called once, before `visit`.
+   *
+   * @param copiedBytes the size up to which key-value pairs are copied into the sort: see `sortPairs`
+   */
   *sort(copiedBytes: number): Steps<void> {
     while (this.#leases.length > 0) {
       for (const { id, ttl } of this.#leases.splice(-stepLeases)) {
@@ -84,7 +88,7 @@ export class BackupContents {
     }
   }
 
-  /** The entries of the buckets that are small. */
+  /** Returns the entries of any bucket except `key` and `lease`, which may be too large to build in memory. */
   #smallBucketEntries(bucket: BucketName): readonly Entry[] {
     if (bucket === 'cluster') return [entry('clusterVersion', storageVersion)];
     if (bucket === 'meta') return this.#meta();

@@ -1,14 +1,14 @@
 /**
- * Sorts more byte strings than fit into memory. Whenever the memory is full, its strings are sorted, and written to a
- * file as a run. A reader merges all runs, and keeps one block of each. If all strings fit into memory, no file is
- * written.
+ * An external merge sort for byte strings. Whenever the in-memory buffer is full, it is sorted and written to a
+ * temporary file as a *run*. A reader merges the runs, holding one block of each in memory. If all strings fit into the
+ * buffer, no file is written.
  */
 
 import { sortSteps } from '../../mvcc/sorting.ts';
 import { awaited, type Steps } from '../../mvcc/steps.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
-/** A temporary file. If its methods are synchronous, the steps of a sort can be run synchronously. */
+/** The temporary file of an external sort. If its methods are synchronous, the whole sort can run synchronously. */
 export interface Scratch {
   write(bytes: Buffer, offset: number): void | Promise<void>;
   read(offset: number, length: number): Buffer | Promise<Buffer>;
@@ -19,7 +19,10 @@ export interface Scratch {
 /** The memory overhead of a string, excluding its characters, in bytes. */
 const overheadBytes = 40;
 
-/** The number of blocks per run. Merging this many runs needs as much memory as building one run. */
+/**
+ * The number of blocks in each sorted run. The merge holds one block per run in memory, so merging this many runs needs
+ * as much memory as building one run.
+ */
 const blocksInRun = 512;
 
 /** A sorted sequence of strings in the file. Within a block, each string has a four-byte length prefix. */
@@ -42,16 +45,16 @@ export class ExternalSort {
     this.#runBytes = runBytes;
   }
 
-  /** Adds the string that consists of these parts. */
+  /** Adds the concatenation of `parts` to the strings to be sorted. */
   *add(...parts: readonly string[]): Steps<void> {
-    // `+` would keep the parts in memory, and also the strings that they are slices of.
+    // Use `join`, because the result of `+` would keep the parts alive, along with any strings they were sliced from.
     const text = parts.join('');
     this.#strings.push(text);
     this.#bytes += overheadBytes + text.length;
     if (this.#bytes >= this.#runBytes) yield* this.#writeRun();
   }
 
-  /** Call it after the last `add`. */
+  /** Sorts the strings that are still buffered. Must be called after the last `add`, and before reading. */
   *finish(): Steps<void> {
     if (this.#runs.length > 0) yield* this.#writeRun();
     else this.#strings = [...(yield* sortSteps(this.#strings, defaultThresholds.stepPairs))];
@@ -91,8 +94,8 @@ export class ExternalSort {
         inMemory = [];
         return strings;
       }
-      // Strings up to the smallest last string of the current blocks are safe to emit: no unread block has a smaller
-      // one.
+      // Take the last string of each run's current block. Everything up to the smallest of these can be emitted,
+      // because no unread block contains a smaller string.
       const bound = open.map(({ last }) => last).reduce((a, b) => (a < b ? a : b));
       const strings: string[] = [];
       for (const run of open) run.takeUpTo(bound, strings);

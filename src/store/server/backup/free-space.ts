@@ -1,4 +1,4 @@
-/** Keeps backups, restores and their temporary files from filling a disk, on which a member may have its log. */
+/** Prevents backups, restores and their temporary files from filling up a disk that may also hold a member's WAL. */
 
 import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
@@ -9,14 +9,14 @@ import { DataFault } from '../directory/data-fault.ts';
 /** A file cannot be written, because its disk has too little free space. */
 class InsufficientSpace extends DataFault {
   override readonly name: string = 'InsufficientSpace';
-  /** This code makes a member that restores at startup wait for space, as it does for any full disk. */
+  /** With the code ENOSPC, a member that is restoring at startup waits for free space, as for any full disk. */
   readonly code = 'ENOSPC';
 }
 
-/** Returns how many bytes may still be written to a directory. Negative if free space is already below the reserve. */
+/** Returns how many bytes may be written to a directory while leaving a safety margin free. May be negative. */
 export type AvailableSpace = (directory: string) => Promise<number>;
 
-/** The reserve that must stay free: this fraction of the file system, capped at this many bytes. */
+/** The disk space that must stay free: the fraction `share` of the file system, but at most `bytes`. */
 const reserve = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
 
 /** The free space is checked again after this many bytes, because other processes write too. */
@@ -24,7 +24,7 @@ export const spaceCheckIntervalBytes: number = 4 * 2 ** 20;
 
 function availableBytesOf(directory: string, found: StatsFs): number {
   const { blocks, bavail } = found;
-  // Some mounted object stores report no size.
+  // Assume unlimited space if the file system reports no size, as some mounted object stores do.
   if (blocks === 0) return Number.POSITIVE_INFINITY;
   const bsize = blockBytesOf(directory, found);
   return bavail * bsize - Math.min(reserve.bytes, reserve.share * blocks * bsize);
@@ -33,7 +33,7 @@ function availableBytesOf(directory: string, found: StatsFs): number {
 export const availableOnDisk: AvailableSpace = async (directory) =>
   availableBytesOf(directory, await statfs(directory));
 
-/** @throws InsufficientSpace */
+/** @throws InsufficientSpace if `bytes` exceeds the available space, `spareBytes` */
 export function checkFits(directory: string, bytes: number, spareBytes: number): void {
   if (bytes <= spareBytes) return;
   throw new InsufficientSpace(
@@ -41,7 +41,11 @@ export function checkFits(directory: string, bytes: number, spareBytes: number):
   );
 }
 
-/** Blocks the event loop, so a serving member must not call it. @throws InsufficientSpace */
+/**
+ * Checks that `bytes` more bytes fit on a directory's disk. The check blocks, so a running member must not use it.
+ *
+ * @throws InsufficientSpace
+ */
 export function checkFreeSpace(directory: string, bytes: number): void {
   checkFits(directory, bytes, availableBytesOf(directory, statfsSync(directory)));
 }

@@ -1,6 +1,6 @@
 /**
- * The entries of a backup's bucket `key`: the pairs that survived the last compaction, and then all later events, in
- * the order of their revisions.
+ * Produces the entries of a backup's `key` bucket in revision order: first the key-value pairs that survived the last
+ * compaction, then all later puts and deletions.
  *
  * A single scan feeds all key-value pairs into an external sort. Small pairs are copied into the sort, because looking
  * up millions of them afterwards is many times slower. For a large pair, the sort holds only the key and the size.
@@ -35,8 +35,9 @@ export const inMemoryValue = (bytes: Uint8Array): LazyValue => ({
 });
 
 /**
- * A sort record consists of the revision, the key, one of these tags, and either the encoded pair or its size. If the
- * value is stored separately from its key, the size is followed by the pair without its value.
+ * The type tags of the external sort's records. A record consists of the revision, the key, a tag, and either the
+ * encoded key-value pair (`copied`) or its size (`large`). If the value is stored separately from its key, the size is
+ * followed by the encoded pair without its value.
  */
 const tags = { copied: 'c', large: 'l' } as const;
 
@@ -45,7 +46,7 @@ function encoded(kv: KeyValue): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
-/** @param copiedBytes pairs up to this size are copied */
+/** Sorts all key versions by revision. Only key-value pairs of up to `copiedBytes` are copied into the sort. */
 export function* sortPairs(
   state: HistoryState,
   sort: ExternalSort,
@@ -61,7 +62,7 @@ export function* sortPairs(
   yield* sort.finish();
 }
 
-/** @param sort the sort that `sortPairs` filled */
+/** Calls `take` for each entry of the backup's `key` bucket. `sort` must have been filled by `sortPairs`. */
 export function* visitKeyBucket(
   state: HistoryState,
   sort: ExternalSort,
@@ -79,7 +80,7 @@ export function* visitKeyBucket(
     if (pair === null) break;
     yield* takeEvent(pair.revision, false, pair);
   }
-  // Only the map `changes` records deletions, and the order within a revision.
+  // For uncompacted revisions, follow the `changes` map, which also has the deletions and the order within a revision.
   const puts = new Map<string, SortedPair>();
   const range = { from: sortable(state.compactRevision), to: null };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
@@ -102,7 +103,8 @@ export function* visitKeyBucket(
 }
 
 /**
- * Finds the pair of a put that was overwritten within the same revision. It is stored only in the overwriting change.
+ * Finds a key-value pair that was put and then overwritten within one revision. Such a pair is stored only in the
+ * record of the change that overwrote it.
  */
 function* overwrittenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
   const range = { from: at, to: sortable(revisionOf(at) + 1) };
@@ -156,7 +158,7 @@ class SortedPairs {
     this.#read = sort.reader();
   }
 
-  /** The next pair, unless there is none or it is later than this revision. */
+  /** Returns the next key-value pair, or null if there is none at or before `revision`. */
   *nextUpTo(revision: number): Steps<SortedPair | null> {
     if (this.#at === this.#records.length) [this.#records, this.#at] = [yield* this.#read(), 0];
     const text = this.#records[this.#at];

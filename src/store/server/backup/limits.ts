@@ -1,17 +1,17 @@
-/** How backups and restores share the memory budget. All sizes are in bytes. */
+/** The memory limits for backups and restores, derived from the member's memory budget. All sizes are in bytes. */
 
 const mebibyte = 2 ** 20;
 
 const clamp = (value: number, min: number, max: number): number =>
   Math.max(min, Math.min(max, Math.floor(value)));
 
-/** The memory of one sort: see `ExternalSort`. */
+/** Returns the buffer size for one `ExternalSort`. */
 export const sortBytesOf = (budgetBytes: number): number =>
   clamp(budgetBytes / 32, mebibyte, 32 * mebibyte);
 
 /** Key-value pairs up to this size are copied into the sort. Larger ones are read again from their source. */
 export const copiedBytes = 1024;
 
-/** How many backups a member sends at once. */
+/** Returns the maximum number of backups that a member streams to clients concurrently. */
 export const maxConcurrentBackups = (budgetBytes: number): number =>
   clamp(budgetBytes / (256 * mebibyte), 1, 4);

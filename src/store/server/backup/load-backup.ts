@@ -1,8 +1,8 @@
 /**
  * Loads the keys of a backup into a storage engine, using bounded memory.
  *
- * The events are sorted by key. Each of the engine's maps is then written directly to SSTables in its own key order,
- * which avoids both lookups and table merges.
+ * The backup's puts and deletions are first sorted by key. Each of the engine's maps is then written directly to
+ * SSTables in its own key order, which avoids both lookups and table merges.
  */
 
 import { type Change, type Engine, MachineEngine, nodeDisk } from '../../../lsm/index.ts';
@@ -39,12 +39,12 @@ import { number64 } from './schema.ts';
 import { blockingScratch } from './scratch.ts';
 
 export interface LoadOptions {
-  /** The directory of the new engine. */
+  /** The directory in which to create the storage engine's files. */
   readonly directory: string;
   /** Whether only the newest state is wanted, without its history. */
   readonly newestOnly: boolean;
   readonly onProgress: OnProgress;
-  /** The memory of a sort, in bytes. */
+  /** The buffer size of each external sort, in bytes. */
   readonly sortBytes: number;
 }
 
@@ -75,15 +75,16 @@ export async function loadBackup(backup: Backup, options: LoadOptions): Promise<
 }
 
 /**
- * A sort record consists of the event's key, its key in `changes`, and one of these tags. A small pair follows in
- * encoded form. A large pair is represented by its offset and length in the backup, and its version record.
+ * The type tags of the external sort's records. A record consists of the user key, the event's key in the `changes`
+ * map, a tag and a payload. For a small key-value pair (`copied`), the payload is the encoded pair. For a `large` one,
+ * it is the pair's offset and length in the backup file, followed by its metadata.
  */
 const tags = { deletion: 'd', copied: 'c', large: 'l' } as const;
 
 interface SortedEvent extends BackupEvent {
   /** The event's key in `changes`. */
   readonly at: string;
-  /** The tag and its payload. */
+  /** The end of the sort record: its type tag and payload (see `tags`). */
   readonly rest: string;
 }
 
@@ -95,15 +96,15 @@ const emptyValue = new Uint8Array(0);
 /** The target size of a table, in bytes. */
 const tableBytes = 8 * 2 ** 20;
 
-/** The free space is checked again after this many bytes of a table. */
+/** While an SSTable is being written, the free disk space is checked each time this many bytes have been added. */
 const spaceCheckBytes = 64 * 1024;
 
-/** The length of a large pair's location: tag, offset and size. */
+/** The length of a reference to a large key-value pair in the backup file: 1 tag byte, 8 for offset and 8 for size. */
 const locationLength = 17;
 
 /**
- * Returns the version record of an encoded pair whose value is stored separately, and otherwise an empty string. The
- * record lets the loader write the keys without random reads of their values.
+ * If a key-value pair's value is large enough to be stored separately, returns the pair's encoded metadata. Otherwise
+ * returns an empty string. With the metadata, the loader can write the keys without random reads of their values.
  */
 function encodedVersionOf(pair: Buffer): string {
   const kv = keyValue.decode(pair);
@@ -119,7 +120,7 @@ class Loader {
   readonly #versions: EngineVersions;
   readonly #options: LoadOptions;
   readonly #events: ExternalSort;
-  /** Sorts for the maps that are not ordered by user key. */
+  /** The external sorts that reorder the entries of the three maps that are not ordered by user key. */
   readonly #changes: ExternalSort;
   readonly #leased: ExternalSort;
   readonly #values: ExternalSort;
@@ -220,7 +221,7 @@ class Loader {
     }
   }
 
-  /** Returns an event's version record. A large value is queued for `#largeValues` to write. */
+  /** Returns the key version to store for a backup event. A large value is queued for `#largeValues` to write later. */
   #versionOf(event: SortedEvent): Version {
     const { key, revision, rest } = event;
     const [location, version] = [rest.slice(0, locationLength), rest.slice(locationLength)];
@@ -283,14 +284,14 @@ class Loader {
     return isDeletion ? deleted(key, revision) : this.#pairAt(rest);
   }
 
-  /** @param rest a tag and its payload */
+  /** Decodes the key-value pair in a sort record's tag and payload, reading it from the backup file if it is large. */
   #pairAt(rest: string): KeyValue {
     if (rest[0] === tags.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
     const [offset, length] = [revisionOf(rest.slice(1)), revisionOf(rest.slice(9))];
     return keyValue.decode(this.#backup.file.read(offset, length));
   }
 
-  /** Writes the entries of a map, table by table. */
+  /** Writes a map's sorted entries to the storage engine, one SSTable at a time. */
   async #write(map: Pick<EngineMap<unknown>, 'keyOf'>, entries: Iterable<Stored>): Promise<void> {
     const iterator = entries[Symbol.iterator]();
     let step = iterator.next();
@@ -304,13 +305,13 @@ class Loader {
           bytes += key.length + value.length;
           if (bytes > checkedUntil) {
             checkedUntil = bytes + spaceCheckBytes;
-            // The engine may not have written any of this table yet.
+            // Require space for the whole table so far, because the engine may not have written any of it yet.
             checkFreeSpace(directory, checkedUntil);
           }
           yield [map.keyOf(key), value];
         }
       } catch (error) {
-        // The engine would mistake this error for a failure of its disk.
+        // Rethrow the error later, outside the storage engine, which would mistake it for a disk failure.
         failure = error;
       }
     }

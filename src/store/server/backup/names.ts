@@ -10,12 +10,12 @@
 import { createHash, randomBytes } from 'node:crypto';
 
 export interface BackupName {
-  /** When the backup's state was current, by its author's clock. In milliseconds since 1970. */
+  /** When the backup was started, according to the member that wrote it, in milliseconds since 1970. */
   readonly timeMs: number;
-  /** See `clusterTag`. */
+  /** Identifies the cluster that was backed up: see `clusterTag`. */
   readonly cluster: string;
   readonly revision: number;
-  /** Orders the backups of a cluster without a clock: see `nextNumber`. */
+  /** A sequence number that orders a cluster's backups without relying on clocks: see `nextNumber`. */
   readonly number: number;
 }
 
@@ -39,7 +39,7 @@ export function backupName({ timeMs, cluster, revision, number }: BackupName): s
 const backupPattern =
   /^backup-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([\da-f]+(?:-restored)?)-r(\d{1,16})-n(\d{1,15})\.db$/;
 
-/** Null if `name` is not the name of a backup. */
+/** Parses the file name of a scheduled backup. Returns null for any other name. */
 export function parseBackupName(name: string): NamedBackup | null {
   const [, year, month, dayAndHour, minute, second, cluster, revision, number] =
     backupPattern.exec(name) ?? [];
@@ -53,13 +53,13 @@ export const newestFirst = (a: BackupName, b: BackupName): number =>
   b.number - a.number || b.timeMs - a.timeMs;
 
 /**
- * The number of a new backup. It is above all numbers in the directory. It is also at least the index of the last
- * applied entry, so that backups keep their order when they are collected from the directories of several members.
+ * Returns the sequence number for a new backup, which is higher than that of every backup in the directory. It is also
+ * at least the applied index, so that backups from different members' directories sort correctly when combined.
  */
 export const nextNumber = (newest: BackupName | undefined, appliedIndex: number): number =>
   Math.max((newest?.number ?? 0) + 1, appliedIndex);
 
-/** A short hash of a node's name, which itself may not be valid in a file name. */
+/** Identifies a node in file names by a short hash, because the node's name may contain invalid characters. */
 export const authorTag = (node: string): string =>
   createHash('sha256').update(node).digest('hex').slice(0, 8);
 
@@ -69,11 +69,11 @@ export const newDraftName = (cluster: string, author: string): string =>
 export interface Draft {
   readonly name: string;
   readonly cluster: string;
-  /** See `authorTag`. */
+  /** Identifies the member that is writing the file: see `authorTag`. */
   readonly author: string;
 }
 
-/** Null if `name` is not the name of a draft. */
+/** Parses the file name of a draft (an unfinished backup). Returns null for any other name. */
 export function parseDraftName(name: string): Draft | null {
   const [, cluster, author = ''] = /^draft-(.+)-([\da-f]{8})-[\da-f]{8}\.part$/.exec(name) ?? [];
   return cluster === undefined ? null : { name, cluster, author };

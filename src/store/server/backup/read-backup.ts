@@ -35,9 +35,9 @@ export interface ReadBackupOptions {
   readonly scratchDirectory?: string;
 }
 
-/** An event, with its encoded pair. */
+/** A put or deletion that was read from a backup, together with its raw bbolt entry. */
 export interface ReadEvent extends BackupEvent {
-  /** The pair of a deletion has only its key. */
+  /** The decoded key-value pair. For a deletion, only the key is set. */
   readonly kv: KeyValue;
   readonly entry: PlacedEntry;
   /** The approximate number of file bytes read up to and including this event. */
@@ -48,9 +48,9 @@ const hashBytes = 32;
 const chunkBytes = 1024 * 1024;
 
 /**
- * Checks a backup, and keeps it open while `use` runs.
+ * Opens a backup, verifies its checksum, and passes it to `use`.
  *
- * @throws DataFault, also for damage that `use` finds
+ * @throws DataFault if the backup is invalid, including corruption that is only found while `use` reads it
  */
 export function readBackup<Result>(
   path: string,
@@ -61,8 +61,8 @@ export function readBackup<Result>(
 }
 
 /**
- * Like `readBackup`, for the database of an etcd that may be running. It has no SHA-256, and its pairs may move within
- * the file.
+ * Like `readBackup`, but reads the database file of an etcd that may be running. Such a file has no SHA-256 checksum,
+ * and its entries may move while it is being read.
  */
 export function readChangingDatabase<Result>(
   path: string,
@@ -200,7 +200,7 @@ function compactRevisionIn(meta: ReadonlyMap<string, Buffer>): number {
   return Math.max(...compactions);
 }
 
-/** An open backup. Its events and its leases can be read once. */
+/** An open backup file. `events()` and `leases()` can each be iterated only once. */
 export class Backup {
   readonly file: BoltSource;
   readonly sha256: string;
@@ -225,14 +225,14 @@ export class Backup {
     this.#reader = reader;
   }
 
-  /** The newest revision. It is known when all events have been read. */
+  /** The backup's latest revision. Only valid after `events()` has been fully iterated. */
   get revision(): number {
     return Math.max(this.#lastRevision, this.compactRevision);
   }
 
   /**
-   * Whether the file originates from a backup of this store that had authentication enabled, but etcd sees it as
-   * disabled.
+   * Whether authentication was enabled when raftwright wrote this backup, although etcd reads it as disabled. See
+   * users.ts for the reason.
    */
   get wasEnabledInStore(): boolean {
     return this.#users.inStore.isEnabled && !this.#users.inEtcd.isEnabled;
@@ -243,7 +243,8 @@ export class Backup {
   }
 
   /**
-   * The auth state of a file that etcdutl restored and etcd never ran on. Valid only after all events have been read.
+   * The users and roles to use if etcdutl restored this file, but etcd never ran on it. Only valid after `events()` has
+   * been fully iterated.
    */
   get accessIfUnused(): AccessState {
     return this.#users.isAsBackedUp(this.#lastChange) ? this.#users.inStore : this.#users.inEtcd;
@@ -259,7 +260,7 @@ export class Backup {
       const { main: revision, isDeletion } = parsed;
       this.#lastRevision = revision;
       const kv = keyValue.decode(entry.value);
-      // `etcdutl snapshot restore --bump-revision` marks the revision with a pair without a key.
+      // Skip the placeholder entry with an empty key that `etcdutl snapshot restore --bump-revision` adds.
       if (kv.key === '') continue;
       if (!isDeletion && kv.modRevision !== revision) {
         throw new BoltFault(
@@ -279,7 +280,7 @@ export class Backup {
   *leases(): Iterable<Pick<Lease, 'id' | 'ttl'>> {
     for (const [key, value] of this.#reader.entries('lease')) {
       const { ID, TTL } = storedLease.decode(value);
-      // Bucket keys are unique, so this rules out duplicate lease IDs, which would prevent a member from starting.
+      // Each lease must be stored under its own ID. This rules out duplicate IDs, with which a member could not start.
       if (key !== number64(ID)) throw new BoltFault(`the lease ${ID} is stored under another id`);
       yield { id: ID, ttl: TTL };
     }

@@ -39,9 +39,10 @@ export async function checkIsDataDirectory(path: string): Promise<void> {
 }
 
 /**
- * Applies the whole log, including the last entries, which may not be committed: acknowledged writes can be among them.
+ * Rebuilds a stopped member's state. Applies the whole log, including the last entries that are not known to be
+ * committed, because they may contain acknowledged writes.
  *
- * @param directory the directory of the new engine
+ * @param directory the directory in which to create the new storage engine's files
  * @throws StoreRefusal or EngineFault when the directory is damaged or in use
  */
 export async function readDirectory(
@@ -77,7 +78,7 @@ export async function readDirectory(
   }
 }
 
-/** The state for a new cluster, from a keyspace to which commands were applied. */
+/** Builds a restored cluster's initial state from a keyspace that was rebuilt by replaying a log. */
 export async function restoredFrom(
   files: MemberState,
   keyspace: Keyspace,
@@ -85,7 +86,7 @@ export async function restoredFrom(
   source: string,
 ): Promise<RestoredState> {
   while (await stepByStep(keyspace.deferred.execute(), () => files.pause()));
-  // The new machine has the same versions, and no members.
+  // Create a new state machine that has the same key data, but none of the old cluster's members.
   const machine = new StoreMachine(
     () => new Keyspace(keyspace.versions, keyspace.thresholds),
     files,
@@ -98,7 +99,8 @@ export async function restoredFrom(
 }
 
 /**
- * A state initialized with copies of another engine's tables. The log store locks the source directory before the copy.
+ * A member state that starts from copies of the SSTables in another data directory. The log store has locked that
+ * directory by the time the tables are copied.
  */
 class CopiedState extends MemberState {
   readonly #from: string;

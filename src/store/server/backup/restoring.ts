@@ -12,22 +12,22 @@ import type { StoreMachine } from '../machine/store-machine.ts';
  */
 export type OnProgress = (step: string, done: number, total: number) => void;
 
-/** A state whose keys are in the engine of the new directory. */
+/** The state that a restore has read. Its keys are already in the new data directory's storage engine. */
 export interface RestoredState {
-  /** A new machine that has only the keyspace, without leases. */
+  /** A new state machine that contains only the keys. The leases have not been added yet. */
   readonly machine: StoreMachine;
   readonly files: MachineFiles & { close(): Promise<void> };
-  /** The leases can be read once. */
+  /** The leases to restore. They can be iterated only once. */
   readonly leases: Iterable<Pick<Lease, 'id' | 'ttl'>>;
   readonly access: AccessState;
-  /** See `Backup`. */
+  /** Whether authentication was enabled when raftwright wrote the backup, although etcd reads it as disabled. */
   readonly wasEnabledInStore?: boolean;
   readonly keyCount: number;
-  /** Identifies the source of the state, the same on every machine. */
+  /** Identifies the backup or directory that was restored. Every host that restores it computes the same value. */
   readonly source: string;
 }
 
-/** The engine of a restore reads nothing twice, so its cache is small. */
+/** The storage engine options for a restore. The cache is small, because a restore reads nothing twice. */
 export const engineOptions: Pick<EngineOptions, 'cacheBytes' | 'memtableBytes'> = {
   cacheBytes: 4 * 2 ** 20,
   memtableBytes: 8 * 2 ** 20,

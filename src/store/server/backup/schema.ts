@@ -35,7 +35,7 @@ export const metaKeys = {
 
 export const storageVersion = '3.6.0';
 
-/** Identifies one change to a key. Its encoding is the key in the bucket `key`. */
+/** Identifies one change to a key. Encoded revisions are the keys of etcd's `key` bucket. */
 export interface Revision {
   readonly main: number;
   /** The position of the change among those of its revision. */
@@ -48,7 +48,7 @@ export function revisionKey({ main, sub, isDeletion }: Revision): string {
   return isDeletion ? `${text}t` : text;
 }
 
-/** @returns null when the key does not have this form */
+/** Decodes a key of etcd's `key` bucket. Returns null if the key is malformed. */
 export function parseRevisionKey(key: string): Revision | null {
   const isDeletion = key.length === 18 && key.endsWith('t');
   if ((key.length !== 17 && !isDeletion) || key[8] !== '_') return null;
@@ -67,10 +67,10 @@ export function parse64(text: string, at: number): bigint {
   return Buffer.from(text.slice(at, at + 8), 'latin1').readBigInt64BE();
 }
 
-/** A value of the bucket `lease`, whose keys are the ids. */
+/** A lease as stored in etcd's `lease` bucket, which is keyed by lease ID. */
 export interface StoredLease {
   readonly ID: bigint;
-  /** In seconds. */
+  /** The lease's time to live, in seconds. */
   readonly TTL: number;
 }
 

@@ -30,8 +30,8 @@ export function openUnlinked(directory: string): number {
 const truncatedMessage = 'a temporary file is shorter than what was written to it';
 
 /**
- * A scratch file with blocking I/O, for a process that has nothing else to do while it waits for the disk. Its writes
- * throw `InsufficientSpace`.
+ * Creates a temporary file with blocking I/O, for a process that has nothing else to do while it waits for the disk.
+ * Writes throw `InsufficientSpace` if the disk is nearly full.
  */
 export function blockingScratch(directory: string): Scratch {
   let file = -1;
@@ -61,7 +61,8 @@ export class ScratchFault extends Error {
 }
 
 /**
- * A scratch file for a running member, which never blocks and never fills the disk. Its writes throw `ScratchFault`.
+ * Creates a temporary file with asynchronous I/O, for use in a running member. Writes throw `ScratchFault` if they
+ * fail, or would fill up the disk.
  */
 export function memberScratch(directory: string, spare: AvailableSpace): Scratch {
   let file: FileHandle | null = null;

@@ -13,10 +13,10 @@ import { bucketNames } from './schema.ts';
  */
 export type SendBlob = (blob: Buffer, remainingBytes: number) => Promise<void> | null;
 
-/** The size of a blob, as in etcd. */
+/** The size of the chunks in which a backup is sent. etcd uses the same size. */
 const blobBytes = 32 * 1024;
 
-/** How many entries are planned in one step. */
+/** The number of entries to add to the page layout before yielding to other work. */
 const stepEntries = 200;
 
 export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void> {

@@ -28,7 +28,7 @@ export interface SnapshotOptions extends TakeBackupOptions {
   readonly problems: Pick<Problems, 'note'>;
 }
 
-/** The maximum number of backups that wait for a slot. */
+/** The maximum number of backup requests that may be queued behind the running ones. */
 const maxWaiting = 8;
 
 /** How many bytes may be queued for a client. */

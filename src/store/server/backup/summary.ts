@@ -1,4 +1,4 @@
-/** Reads the same parts of a backup as a restore, but writes nothing. */
+/** Validates and summarizes a backup by reading everything that a restore would read, without writing anything. */
 
 import { realLoop } from '../../../replica/event-loop.ts';
 import { databaseBytesOf, leaseDatabaseBytes } from '../../mvcc/sizes.ts';
@@ -10,7 +10,7 @@ export interface BackupSummary {
   readonly revision: number;
   readonly versions: number;
   readonly leases: number;
-  /** The size that counts towards the quota, if the history is kept. */
+  /** The database size, as counted for the quota, if the backup is restored with its history. */
   readonly databaseBytes: number;
 }
 

@@ -26,10 +26,10 @@ export interface BackupPosition {
 }
 
 /**
- * Sends the state at the time of this call.
+ * Takes a backup of the member's current state, and passes it to `send` in chunks.
  *
- * @param pause is called between steps, and may wait or throw
- * @throws ScratchFault, or the error of a read, of `send` or of `pause`
+ * @param pause called periodically. It may return a promise to throttle the backup, or throw to abort it
+ * @throws ScratchFault if a temporary file cannot be written, or any error from a disk read, `send` or `pause`
  */
 export async function takeBackup(
   member: Member,
@@ -51,8 +51,8 @@ export async function takeBackup(
     createSort: () => new ExternalSort(memberScratch(directory, spare), sortBytesOf(budgetBytes)),
   });
   try {
-    // Copying pairs into the sort is only an optimization. Skip it when space is short: the backup may need the same
-    // disk.
+    // Copying small values into the sort's temporary file is only an optimization. Skip it when disk space is low,
+    // because the backup itself may be written to the same disk.
     const hasSpace = (await spare(directory).catch(() => 0)) > 4 * size.bytes;
     await stepByStep(contents.sort(hasSpace ? copiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);

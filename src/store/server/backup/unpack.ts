@@ -12,8 +12,8 @@ import type { OnProgress } from './restoring.ts';
 import { openUnlinked } from './scratch.ts';
 
 /**
- * Formats that Node.js 20 cannot read: the name, the offset and hex bytes of the magic number, and a command to unpack
- * it.
+ * The archive formats that Node.js 20 cannot read. Each row has the format's name, the offset of its magic number, the
+ * magic number in hex, and a shell command that unpacks the format.
  */
 const unsupportedFormats = [
   ['zstd', 0, '28b52ffd', 'zstd -dc FILE'],
@@ -25,7 +25,7 @@ const unsupportedFormats = [
 ] as const;
 
 /**
- * Returns the descriptor of a plain file with the backup.
+ * Opens a backup, and returns a file descriptor. A piped or compressed backup is first unpacked to a temporary file.
  *
  * @param path `-` for the standard input
  * @param directory for temporary files
@@ -37,7 +37,7 @@ export async function openUnpacked(
   onProgress: OnProgress,
 ): Promise<number> {
   if (path === '-' && isatty(0)) throw new DataFault('- needs a backup on the standard input');
-  // Also closes the file that `input` reads.
+  // Pipes `input` through `decoder` into a temporary file, and closes the file that `input` reads.
   const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
     const copy = openUnlinked(directory);
     try {

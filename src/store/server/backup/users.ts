@@ -43,10 +43,10 @@ const keys = {
   isEnabled: 'authEnabled',
   revision: 'authRevision',
   /**
-   * Records whether authentication is enabled in this store. etcd cannot verify passwords that were set here and would
-   * reject every login, so if there are any, `authEnabled` is written as false. etcd never reads, changes or deletes
-   * this key, so it can become stale. To detect that, since 0.4.0 the flag byte is followed by the keyspace revision
-   * and the auth revision.
+   * The key that records whether authentication is enabled in raftwright. etcd cannot verify raftwright's own password
+   * hashes and would reject every login, so if any user has such a hash, `authEnabled` is written as false. etcd never
+   * reads, changes or deletes this key, so it can become stale. To detect that, since 0.4.0 the flag byte is followed
+   * by the keyspace revision and the auth revision.
    */
   isEnabledHere: 'authEnabledInRaftwright',
 } as const;
@@ -81,11 +81,13 @@ export function userEntries(
 export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 
 /**
- * The users and roles in a database file. If this store wrote the file, etcd and the store interpret it differently.
+ * The users and roles in a database file. If raftwright wrote the file, etcd and raftwright interpret it differently.
  */
 export interface StoredUsers {
   readonly inEtcd: AccessState;
-  /** Equal to `inEtcd` if the file has never been a backup of the store. */
+  /**
+   * The auth state as raftwright interprets it. Equal to `inEtcd` unless the file originates from a raftwright backup.
+   */
   readonly inStore: AccessState;
   /**
    * Whether etcd seems to have changed nothing since the store wrote the backup.
@@ -112,12 +114,13 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
     isEnabled: isOn(keys.isEnabled) || (!isOfEtcd && isOn(keys.isEnabledHere)),
     revision,
     users: users.map(({ name, password, roles: granted, options }) => {
-      // In etcd, a user with an empty password can be given a new one, so it must not become a no-password user.
+      // In etcd, a user whose password is merely empty can be given a new one. Substitute a hash that matches nothing,
+      // because here an empty hash means that the user can never have a password.
       const isEmptied = isOfEtcd && password === '' && !options?.noPassword;
       return { name, password: isEmptied ? unknownPassword : password, since: 1, roles: granted };
     }),
     roles: roles.map(({ name, keyPermission }) => {
-      // In etcd, a range from the empty key has no keys. Here it would begin before all keys.
+      // Drop etcd permissions with an empty start key: they grant nothing in etcd, but would grant a range here.
       const granted = keyPermission.filter(({ key }) => key !== '' || !isOfEtcd);
       return { name, permissions: granted.map(toPermission) };
     }),

@@ -3,8 +3,8 @@
  * log record and an fsync, however many writes it holds.
  *
  * As in LevelDB's `BuildBatchGroup`, the writes that arrive while a batch is in flight form the next batch. A full
- * batch is sent immediately, unless the log already holds as much as the cluster can apply soon. Writes that would then
- * wait too long are shed: see replica/overload.
+ * batch is sent immediately, unless the log already has as many pending entries as the cluster can apply promptly.
+ * Under such backpressure, writes that would wait too long are rejected (load shedding): see replica/overload.
  */
 
 import type { Clock, MachineLoad, Outcome } from '../../../replica/index.ts';
@@ -23,9 +23,9 @@ export interface WriteBatchesOptions {
     bytes: number,
     limitMs: number,
   ) => Promise<Outcome<Uint8Array>>;
-  /** See `Replica`. */
+  /** Provides the replica's `slowUntilMs` to the overload control: see `Replica`. */
   readonly slowUntilMs: () => number;
-  /** See `Replica`. */
+  /** Returns the load on the state machine: see `Replica.machineLoad`. */
   readonly machineLoad: () => MachineLoad;
   /** Whether all members understand batches. Until then, each write is sent alone. */
   readonly isSupported: () => boolean;
@@ -34,13 +34,13 @@ export interface WriteBatchesOptions {
   readonly thresholds: Thresholds;
 }
 
-/** How long a write waits: see `Replica.submit`. */
+/** The time limits for a write: see `Replica.submit`. */
 export interface Wait {
   readonly timeoutMs: number;
   readonly limitMs: number;
 }
 
-/** The origin of a write: see `RequestContext`. The member's own writes have neither an account nor a sender. */
+/** The client call that a write came from: see `RequestContext`. Internal writes have no `account` or `sender`. */
 interface Origin {
   readonly account?: object;
   readonly sender?: object | undefined;
@@ -56,7 +56,10 @@ interface Write extends Queued {
 export class WriteBatches {
   readonly #options: WriteBatchesOptions;
   readonly #lanes: Lanes<Write>;
-  /** The lanes that have a batch in flight that is not full. */
+  /**
+   * The write queues (lanes) that have a partly filled batch in flight. Until it completes, they send only full
+   * batches.
+   */
   readonly #busy = new Set<Lane<Write>>();
   #isFlushDue = false;
 
@@ -73,12 +76,12 @@ export class WriteBatches {
     });
   }
 
-  /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
+  /** Queues a write. Calls `done` once, with the write's result and its batch's log index. `done` must not throw. */
   add(command: Uint8Array, { timeoutMs, limitMs }: Wait, call: Origin, done: Write['done']): void {
     const nowMs = this.#options.clock.now();
     const write: Write = {
       client: call.account ?? call.sender ?? null,
-      // The overhead also bounds the number of writes in a batch, and in the log since the last snapshot.
+      // The fixed cost per write also limits how many tiny writes fit in a batch, or in the log between snapshots.
       cost: command.length + requestOverheadBytes,
       startMs: nowMs - (call.elapsedMs ?? 0),
       deadlineMs: nowMs + timeoutMs,
@@ -92,7 +95,10 @@ export class WriteBatches {
     this.#flushSoon(lane);
   }
 
-  /** Any write may join the next batch of small ones, so that writes keep their order while there is no backlog. */
+  /**
+   * Chooses a write's queue (lane). Any write that fits into the next batch goes to the queue for small writes, which
+   * preserves the order of writes while there is no backlog. Other writes are queued by size.
+   */
   #laneOf({ cost }: Write): Lane<Write> {
     const [small] = this.#lanes.all;
     const fits = small.queue.cost + cost < this.#options.thresholds.batchBytes;
@@ -146,7 +152,7 @@ export class WriteBatches {
     const { clock, submit, thresholds } = this.#options;
     const nowMs = clock.now();
     let [deadlineMs, latestMs] = [nowMs, nowMs];
-    // One client's short deadline must not end the wait of the others.
+    // Use the latest deadline in the batch, so that one client's short timeout does not fail the other writes.
     for (const write of writes) {
       deadlineMs = Math.max(deadlineMs, write.deadlineMs);
       latestMs = Math.max(latestMs, write.latestMs);
@@ -157,7 +163,7 @@ export class WriteBatches {
   }
 }
 
-/** Gives each write its part of the batch's outcome. */
+/** Splits a batch's outcome into per-write results, and passes each result to its write's callback. */
 function answer(writes: readonly Write[], outcome: Outcome<Uint8Array>): void {
   if (outcome.kind !== 'done') {
     for (const write of writes) write.done(outcome);

@@ -17,15 +17,21 @@ import { lengthOf, oldRange } from '../../mvcc/versions.ts';
 import { sharedPauses } from '../pauses.ts';
 import { copyOf, PairCursor } from './pair-cursor.ts';
 
-/** A page ends at this number of rows, or when their names or the values that were read have this many bytes. */
+/**
+ * The limits for one page of a key listing: the number of rows, the bytes of key names, and the bytes of values read.
+ */
 const page = { rows: 100, nameBytes: 256 * 1024, valueBytes: 32 * 1024 * 1024 };
 
 const maxVersions = 50;
 
-/** How much of a value is sent, in bytes. */
+/** The maximum length of a value's preview in a key listing, and in a key's history. */
 const excerptBytes = { list: 80, history: 2000 };
 
-/** @param readable the keys that may be listed, as sorted ranges that do not overlap */
+/**
+ * Lists one page of the keys and folders under a prefix.
+ *
+ * @param readable the key ranges that the user may read, sorted and disjoint
+ */
 export async function listKeys(
   { live, values }: RangeState,
   readable: readonly KeyRange[],
@@ -41,7 +47,7 @@ export async function listKeys(
       const isFull = nameBytes >= page.nameBytes || valueBytes >= page.valueBytes;
       if (isFull || rows.length === page.rows) return { rows, next: kv.key };
       valueBytes += lengthOf(kv.value);
-      // A slash at the very beginning does not end a folder.
+      // A key's leading slash is not treated as a folder separator.
       const folder = kv.key.slice(0, kv.key.indexOf('/', prefix.length || 1) + 1);
       nameBytes += (folder || kv.key).length;
       if (folder === '') {
@@ -64,7 +70,7 @@ export async function listKeys(
   return { rows, next: '' };
 }
 
-/** The parts of some ranges that lie in another. */
+/** Intersects each of `ranges` with `outer`, and drops the empty results. */
 function within(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[] {
   return ranges
     .map(({ from, to }) => ({
@@ -83,7 +89,7 @@ export async function listVersions(
   const versions: Excerpt[] = [];
   let kv = (await live.read(range, 1))[0]?.[1] ?? (await earlier.next());
   for (; kv !== undefined; kv = await earlier.next()) {
-    // Compacted versions stay in `old` until they are collected.
+    // Stop at the compacted revision, because older versions stay in `old` until they are garbage-collected.
     const isOldest = kv.modRevision <= compactRevision;
     if (isOldest && kv.version === 0) break;
     if (versions.length === maxVersions) return { versions, more: true };

@@ -4,7 +4,7 @@ import { type Entries, type KeyRange, restOf, type View } from '../../mvcc/order
 import type { Version } from '../../mvcc/versions.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
-/** The maximum number of pairs per read. Reads start smaller, because a listing often needs only one. */
+/** The maximum number of keys read per batch. The first batches are smaller, as a listing often needs only one key. */
 const maxPairs = 256;
 
 export class PairCursor {
@@ -29,7 +29,7 @@ export class PairCursor {
     this.#isReverse = isReverse;
   }
 
-  /** The next pair, or undefined at the end. It is a promise only if pairs must be read. */
+  /** Returns the next key version, or undefined at the end. Returns a promise only if a new batch must be read. */
   next(): Version | undefined | Promise<Version | undefined> {
     const entry = this.#entries[this.#at++];
     return entry === undefined && this.#rest !== null ? this.#read(this.#rest) : entry?.[1];
@@ -53,5 +53,5 @@ export class PairCursor {
   }
 }
 
-/** A copy of a byte string. A slice would keep the whole key or value in memory. */
+/** Copies a substring, because a V8 string slice would keep the whole original key or value in memory. */
 export const copyOf = (slice: string): string => Buffer.from(slice, 'latin1').toString('latin1');

@@ -1,6 +1,6 @@
 /**
- * Finds the prefixes that take the most space, in one pass over sorted keys. Keys with a common prefix follow each
- * other. So only the prefixes of the last key are open, and the sums of all others are final.
+ * Finds the key prefixes that use the most space, in one pass over sorted keys. Keys with a common prefix are adjacent,
+ * so only the totals for the current key's prefixes can still grow (they are *open*). All other totals are final.
  *
  *     app/logs/1   app/logs/2   app/users/1      open: '', 'app/', the key      final: 'app/logs/' and its keys
  */
@@ -11,13 +11,15 @@ import { copyOf } from './pair-cursor.ts';
 /** The maximum number of prefixes and keys in a result. */
 const maxNames = 25;
 
-/** Keys that are the same in this many bytes count as one prefix. */
+/** Keys are truncated to this length, so longer keys that only differ after it are reported as one prefix. */
 const nameBytes = 512;
 
-/** Below this share of the space, only folders appear in the result. */
+/**
+ * A key or prefix that uses less than this fraction of the space is omitted, unless it is a prefix that ends in `/`.
+ */
 const minShare = 0.01;
 
-/** The sums of the keys that begin with the first `length` bytes of the last key. */
+/** The running totals for one prefix: the first `length` bytes of the most recently added key. */
 interface Group {
   /** The prefix length. For a group of exactly one key, the key's length plus one. */
   readonly length: number;
@@ -30,12 +32,12 @@ const emptyGroup = (length: number): Group => ({ length, keys: 0, bytes: 0, hist
 
 export class SpaceTally {
   readonly #all = emptyGroup(0);
-  /** The innermost open group, and those that contain it, the outermost first. */
+  /** The totals for the current key's prefixes: `#inner` for the longest, `#outer` for the rest, shortest first. */
   #inner = this.#all;
   readonly #outer: Group[] = [];
   #last: string | null = null;
   #largest: Usage[] = [];
-  /** The sum of all versions so far. */
+  /** The total size of all key versions added so far. */
   bytes = 0;
 
   /** Counts a version of a key. Keys must be added in sorted order. */
@@ -53,7 +55,7 @@ export class SpaceTally {
     else this.#inner.keys++;
   }
 
-  /** Ends the tally. */
+  /** Finishes counting, and returns the total usage and the largest prefixes and keys. */
   result(): { readonly total: Usage; readonly largest: readonly Usage[] } {
     this.#closeTo(0);
     this.#prune();
@@ -64,7 +66,7 @@ export class SpaceTally {
     return { total: { name: '', isKey: false, keys, bytes, historyBytes }, largest };
   }
 
-  /** Closes the groups that are longer than `length`, and leaves one of that length open. */
+  /** Finalizes the totals of all prefixes longer than `length`, and adds them to the prefix of that length. */
   #closeTo(length: number): void {
     while (this.#inner.length > length) {
       const closed = this.#inner;
@@ -103,9 +105,9 @@ function commonLength(a: string, b: string): number {
 }
 
 /**
- * Chooses a group's display name. Every prefix of `common` longer than `outerLength` selects the same keys, so this
- * takes the most natural: up to a slash, another separator, or a number. Null if the keys share only digits or one
- * character.
+ * Chooses the prefix to display for a group of keys. Every prefix of `common` that is longer than `outerLength` selects
+ * the same keys, so this picks the most readable: one that ends at a slash, at another separator, or before a number.
+ * Returns null if `common` adds only digits or a single character to the parent prefix.
  */
 function nameOf(common: string, outerLength: number): string | null {
   const own = common.slice(outerLength);

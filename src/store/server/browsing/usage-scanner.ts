@@ -1,6 +1,6 @@
 /**
- * Measures the space used by each key prefix. This reads every version, which is slow in a large store. A member
- * therefore runs one scan at a time, at half speed, and calls for the same ranges share it.
+ * Measures the space used by each key prefix. This reads every key version, which is slow in a large store. A member
+ * therefore runs one scan at a time, using half of the event loop's time. Requests for the same ranges share a scan.
  */
 
 import { realLoop } from '../../../replica/event-loop.ts';
@@ -41,13 +41,13 @@ type SpaceCall = Pick<StreamCall, 'isOver' | 'waitingBytes' | 'send' | 'end' | '
 interface Waiting {
   readonly call: SpaceCall;
   readonly ranges: readonly KeyRange[];
-  /** Equal ranges have the same id. */
+  /** The serialized `ranges`. Requests with the same ID share a scan. */
   readonly id: string;
 }
 
 export class UsageScanner {
   readonly #options: UsageScannerOptions;
-  /** The oldest first. */
+  /** The requests that are waiting for a scan, oldest first. */
   #waiting: Waiting[] = [];
   #isRunning = false;
   readonly #results = new Map<string, readonly Uint8Array[]>();
@@ -57,7 +57,7 @@ export class UsageScanner {
   }
 
   /**
-   * Sends the progress and the result to a call, and ends it.
+   * Serves a space usage request: streams progress messages and then the result, and ends the call.
    *
    * @param ranges sorted, without overlap
    * @throws GrpcError when too many calls wait
@@ -71,7 +71,7 @@ export class UsageScanner {
     if (!this.#isRunning) void this.#run();
   }
 
-  /** Drops the calls that are over, and returns the others. */
+  /** Removes finished and cancelled requests from the queue, and returns the rest. */
   #open(): readonly Waiting[] {
     this.#waiting = this.#waiting.filter(({ call }) => !call.isOver);
     return this.#waiting;
@@ -133,7 +133,7 @@ function finish(call: SpaceCall, result: readonly Uint8Array[]): void {
   call.end();
 }
 
-/** Merges the newest and the earlier versions of a range, in the order of their keys. */
+/** Adds a range's current and historical key versions to `tally`, in key order. */
 async function tallyRange(
   { live, old }: RangeState,
   range: KeyRange,

@@ -208,7 +208,12 @@ function toRequest<Value>(codec: Codec<Value>, operation: unknown): PlannedOpera
   const fields = fieldsOf(signature, 'an operation', operation);
   const [kind, second] = kinds.filter((name) => has(fields, name));
   if (kind === undefined)
-    throw wrongTypeError(signature, 'an operation', 'one of these, with its key', operation);
+    throw wrongTypeError(
+      signature,
+      'an operation',
+      'a get, range, put or delete with a key',
+      operation,
+    );
   if (second !== undefined)
     throw usageError(signature, `${kind} and ${second} must be two operations`);
   const { [kind]: keys, value } = fields;

@@ -113,7 +113,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
   count: read(
     'count(keys, { revision, mayBeOld, signal })',
     [],
-    [['limit'], 'it counts all keys', 'revision'],
+    [['limit'], 'count() always counts all keys in the range', 'revision'],
   ),
   put: {
     usage: 'put(key, value, lease) or put(key, value, { ttlSeconds, ifAbsent })',
@@ -138,7 +138,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
       codec,
       filter,
       [starts, 'from is the first revision to see, such as range.revision + 1', 'from'],
-      [['limit'], 'leave the loop', 'revision'],
+      [['limit'], 'break out of the loop to stop watching', 'revision'],
     ],
   },
   follow: {
@@ -150,7 +150,10 @@ export const signatures: { readonly [name in Name]: Signature } = {
       timeout,
       codec,
       filter,
-      [['from', 'limit', ...starts], 'it begins with all current values. See watch and range'],
+      [
+        ['from', 'limit', ...starts],
+        'follow() always begins with all current values. See watch and range',
+      ],
     ],
   },
   commit: {

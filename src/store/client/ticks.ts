@@ -77,7 +77,7 @@ function isAtLeast({ key, value }: KeyValue, tick: Date): boolean {
   const advice = `correct the clocks of the replicas. If that time is wrong, delete the key ${fromByteString(key)}`;
   throw new StoreError(
     codes.failedPrecondition,
-    `the job has run for ${time} already: ${advice}`,
+    `the job's last run is dated in the future, at ${time}: ${advice}`,
     false,
   );
 }

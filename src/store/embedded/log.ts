@@ -43,7 +43,7 @@ export function warnOfUnset(options: StoreOptions<unknown>, log: (line: string) 
     const value = options[option];
     if (!(option in options) || (value !== undefined && value !== null)) continue;
     const msg = `the option ${option} of startStore is ${value}, so ${risks[option]}`;
-    const remedy = `give it a value. If you want this, leave ${option} out`;
+    const remedy = `give it a value. If this is intended, leave ${option} out`;
     process.emitWarning(`${msg}: ${remedy}`, { code: 'RAFTWRIGHT_UNSET_OPTION' });
     // Also log the warning, because process warnings may be disabled with --no-warnings, or not be recorded.
     if (options.log)

@@ -91,7 +91,7 @@ test('a bbolt file is readable with only one valid meta page', () => {
   }
 });
 
-test('BoltWriter throws if the entries differ from its plan', () => {
+test('BoltWriter throws if the written entries do not match the precomputed page layout', () => {
   const planner = new Planner();
   planner.bucket('a');
   planner.entry('b', 1);

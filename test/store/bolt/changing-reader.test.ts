@@ -1,4 +1,4 @@
-/** A file is read while another process commits to it. */
+/** Tests reading a bbolt file while another process commits to it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ const entries = Array.from(
   (_, at) => [`${at}`.padStart(40, '0'), `${at}`] as const,
 );
 
-/** In each file, the preceding bucket has another size, so the same page has different contents. */
+/** Three versions of a bbolt file. The first bucket's size differs, so the entries are on different pages in each. */
 const files = [1, 9000, 30_000].map((bytes) =>
   written([
     ['before', [['key', 'x'.repeat(bytes)]]],
@@ -19,7 +19,7 @@ const files = [1, 9000, 30_000].map((bytes) =>
   ]),
 );
 
-/** A reader whose file is replaced each time this many ranges have been read. */
+/** Creates a reader whose underlying file switches to another version after every `reads` reads. */
 function changingAfter(reads: number): ChangingReader {
   let count = 0;
   const present = (): Buffer => {
@@ -51,7 +51,7 @@ test('ChangingReader returns each entry once while concurrent commits move the p
   }
 });
 
-test('ChangingReader gives up on a file that changes on every read, and reports corruption in a static one', () => {
+test('ChangingReader gives up on a bbolt file that changes on every read, and reports corruption in an unchanging file', () => {
   assert.throws(() => changingAfter(1).buckets, /changes faster/);
   const damaged = written([['key', entries]]).fill(0, 5 * 4096, 6 * 4096);
   const read = (offset: number, bytes: number) => damaged.subarray(offset, offset + bytes);

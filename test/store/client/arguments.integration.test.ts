@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { bytes, connect, json, type Transaction } from '../../../src/store/client/index.ts';
 import { Members } from '../server/members.ts';
 
-/** An object whose methods take anything. */
+/** Removes the parameter types from an object's methods, so that tests can pass invalid arguments. */
 type Loose<Target> = { readonly [name in keyof Target]: (...given: unknown[]) => never };
 const loose = <Target>(target: Target): Loose<Target> => target as never;
 
@@ -267,7 +267,7 @@ test('a pending lock call fails with CANCELLED when its client is closed', async
   const store = open();
   const refused = assert.rejects(store.lock('closing'), { code: 1 });
   while ((await holder.count({ prefix: 'closing/' })) < 2);
-  // Each response follows one for the lock call, so afterwards that call is waiting for the lock.
+  // These requests are answered after the lock call's own requests, so afterwards it is waiting for the lock.
   for (let call = 0; call < 3; call++) await store.get('closing');
   store.close();
   await refused;

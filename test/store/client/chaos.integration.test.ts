@@ -1,4 +1,4 @@
-/** Programs that keep running while servers and connections fail. */
+/** Tests that client applications keep working while servers and connections fail. */
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
@@ -63,7 +63,7 @@ test('under server and connection failures, no write is lost or duplicated, and 
       assert.equal(lock.signal.aborted, false);
     },
   ];
-  /** How often each program has done its job. */
+  /** The number of iterations that each client workload has completed. */
   const turns = [...jobs, ...jobs].map(() => 0);
   const programs = [...jobs, ...jobs].map(async (job, at) => {
     const client = newClient();

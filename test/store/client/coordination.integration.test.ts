@@ -23,7 +23,7 @@ function open(t: TestContext, endpoint: string): Client {
   return store;
 }
 
-/** A lease that is long enough for any slow machine. */
+/** Lock options with a TTL so long that the lease cannot expire, even on a slow host. */
 const long = { ttlSeconds: 3600 };
 
 const second = (count: number): Date => new Date(1000 * count);
@@ -144,13 +144,13 @@ test('after a lost response, increment reports an unknown outcome, while shouldR
   assert.equal(await store.shouldRun('job', second(1)), true);
   assert.equal((await other.entry('job:last-tick'))?.version, 1);
 
-  // Only the request that writes has an ID after the name.
+  // Match the request that creates the lock key: only that request has a lease ID after the lock's name.
   relay.loseAnswerTo(/lock\/[\da-f]{4}/);
   assert.ok(await store.tryLock('lock', long));
   assert.equal(await other.count({ prefix: 'lock/' }), 1);
 });
 
-test('with an unresponsive server, a release and a campaign end long before the request timeout', async (t) => {
+test('releasing a lock and ending a campaign do not wait for the request timeout if the server is unresponsive', async (t) => {
   const relay = await Relay.start(port);
   const store = open(t, relay.endpoint);
   const leases = [await store.lease(3600), await store.lock('silent', long)];

@@ -13,7 +13,7 @@ import { StoreClient, text } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { testWithEach } from './stores.ts';
 
-/** A client, plus access to the leases of keys, which the client hides. */
+/** Opens a client, plus helpers to inspect a key's lease, which the client API does not expose. */
 function open(endpoint: string) {
   const channel = new Channel(parseEndpoints([endpoint], undefined), hangMs);
   const call = (method: string, request: Uint8Array) =>

@@ -10,7 +10,7 @@ import { WatchMultiplexer } from '../../../src/store/client/watch-multiplexer.ts
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 
-/** A client that is closed after the tests, also when one fails. */
+/** Creates a client that is closed after the tests, even if a test fails. */
 function connectTo(endpoints: readonly string[], timeoutMs = 60_000): StoreClient<string> {
   const store = connect({ endpoints, timeoutMs });
   after(() => store.close());
@@ -19,7 +19,7 @@ function connectTo(endpoints: readonly string[], timeoutMs = 60_000): StoreClien
 
 const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 5));
 
-/** Three members, each behind a relay. */
+/** Starts three members, each behind a TCP proxy that can inject faults. */
 async function start(): Promise<{ members: Members; relays: readonly Relay[] }> {
   const members = await Members.start(3);
   return { members, relays: await Promise.all(members.ports.map((port) => Relay.start(port))) };

@@ -13,7 +13,7 @@ import type { Subscription } from '../../../src/store/client/watch-multiplexer.t
 import { framed } from '../../rpc/framed.ts';
 import { hangMs } from '../../support/process.ts';
 
-/** A client of a server that answers each call with the next of these. */
+/** Connects a client to a mock server that handles successive calls with the given handlers, in order. */
 async function connectTo(
   t: TestContext,
   server: Http2Server,
@@ -52,7 +52,7 @@ test('1,000 concurrent client writes succeed on a server that allows 100 streams
 
 test("the client counts a lease's TTL from the successful grant attempt, not from an earlier attempt", async (t) => {
   const ttlSeconds = 20;
-  // Time passes only during the first attempt, and that takes longer than the lease lasts.
+  // The clock advances only during the first LeaseGrant attempt, and by more than the lease's TTL.
   let nowMs = performance.now();
   t.mock.method(performance, 'now', () => nowMs);
   let attempts = 0;

@@ -1,4 +1,4 @@
-/** Names, passwords and permissions. */
+/** Tests the client's password login and permission errors. */
 
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
@@ -78,7 +78,7 @@ testWithEach(
     await addUsers(port);
     const asRoot = async (path: string, request: object): Promise<void> => {
       const root = { name: 'root', password: 'root-secret' };
-      // Without access control, there is no token.
+      // While authentication is disabled, the client has no token.
       const token = (await post(port, 'auth/authenticate', root)).body['token'];
       const { status, body } = await post(port, path, request, token?.toString());
       assert.equal(status, 200, `${path}: ${JSON.stringify(body)}`);

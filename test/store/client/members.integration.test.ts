@@ -72,7 +72,7 @@ test('addMember and removeMember add and remove a replica as documented', async 
   await assert.rejects(start('b', `a=${a},b=${b}`), { code: 'MEMBER_REMOVED', message });
 });
 
-test('membership calls reject invalid arguments, and a store started without peers', async () => {
+test('membership changes are rejected if their arguments are invalid, or the store was started without peers', async () => {
   await using store = await startStore(longTimeout);
   const client = store.client as unknown as {
     [name in 'health' | 'addMember' | 'removeMember']: (...args: unknown[]) => Promise<unknown>;
@@ -100,7 +100,7 @@ test(
   },
 );
 
-test('a membership change can be retried after a lost response, and updateMember moves a replica', async (t) => {
+test('a membership change can be retried after a lost response, and updateMember changes a peer address', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-members-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const [a = '', b = '', moved = '', listen = ''] = (await freePorts(4)).map(

@@ -12,7 +12,7 @@ import { integrationTest } from '../../support/tiers.ts';
 import { serve } from './scripted.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
-/** A server that fails each write and each grant of a lease. Returns its address. */
+/** Starts a mock server that fails every write and lease grant with the given error. Returns its address. */
 async function startFailing(t: TestContext, error: () => GrpcError): Promise<string> {
   const method: Method = { kind: 'unary', handle: (_, call) => call.fail(error()) };
   const port = await serve(t, { 'KV/Put': method, 'KV/Txn': method, 'Lease/LeaseGrant': method });
@@ -55,7 +55,7 @@ test('a failed write has mayHaveHappened set, unless the server rejected it befo
     () => store.lease(5),
     () => store.lock('k'),
   ];
-  // After an error that allows a retry, the next one is "permission denied".
+  // If the client retries after the error under test, the retry fails with "permission denied".
   for (const [error, mayHaveHappened] of [
     [apiError('noSpace'), true],
     [exhausted('grpc: trying to send message larger than max (3 vs. 2)'), true],

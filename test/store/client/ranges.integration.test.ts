@@ -1,4 +1,4 @@
-/** Ranges: their revision, their limit, and transactions that depend on them. */
+/** Tests range reads: their revision, their `limit` option, and conflict detection in transactions. */
 
 import assert from 'node:assert/strict';
 import { connect, type StoreClient, type Transaction } from '../../../src/store/client/index.ts';
@@ -40,7 +40,7 @@ async function listThenWatch(store: StoreClient<string>): Promise<void> {
   }
 }
 
-/** How often a transaction runs if another client does something between its first read and its write. */
+/** Returns how many attempts a transaction needs if another client interferes between its first read and its commit. */
 async function attemptsOf(
   store: StoreClient<string>,
   read: (tx: Transaction<string>) => Promise<unknown>,
@@ -97,7 +97,7 @@ testWithEach(
     using store = connect({ endpoints: [await start()], timeoutMs: 120_000 });
     await listThenWatch(store);
     await ownWrites(store);
-    // These counts need no nesting, two levels, and three.
+    // With these key counts, the conflict checks need no nested transactions, two levels of them, and three levels.
     for (const count of [3, 200, 4100]) await conflicts(store, count);
     const nothing = (tx: Transaction<string>) => keysIn(tx.range({ from: 'z' }));
     assert.equal(await attemptsOf(store, nothing, () => store.put('zz', '')), 2);

@@ -74,7 +74,7 @@ export class Relay {
     this.cut();
   }
 
-  /** Cuts the connection of the next request that matches, when the server answers it. */
+  /** Simulates a lost response: closes the connection when the server responds to the next matching request. */
   loseAnswerTo(request: RegExp): void {
     this.#doomed = request;
   }

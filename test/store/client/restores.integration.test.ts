@@ -18,7 +18,7 @@ async function start(): Promise<readonly [Restorable, StoreClient<string>]> {
   return [servers, store];
 }
 
-test('a watch fails, and `follow` reads again, after each kind of restore', async () => {
+test('after each kind of restore, a client watch fails, and follow() rereads its keys', async () => {
   const [servers, store] = await start();
   await store.put('a', 'backup');
   const backup = await servers.backup();
@@ -70,7 +70,7 @@ test('a watch fails if its start revision was obtained before a restore', async 
   await assert.rejects(store.watch('a', { from: revision + 1 }).ready, replaced);
 });
 
-test('a transaction is retried when a restore reuses the revision that it read', async () => {
+test('a client transaction is retried after a restore, even if the restored store reuses the same revision numbers', async () => {
   const [servers, store] = await start();
   const backup = await servers.backup();
   const revision = await store.put('a', 'earlier');

@@ -29,7 +29,7 @@ async function startWithLearner(): Promise<{ voter: string; learner: string }> {
   return { voter, learner };
 }
 
-/** The first outcome of `whileLeading`: it becomes the leader, or reports an error. */
+/** Runs `whileLeading` until it wins the election or reports an error, and returns that outcome. */
 async function firstOutcome(store: StoreClient<string>): Promise<'led' | StoreError> {
   const stop = new AbortController();
   await store.whileLeading('job', () => stop.abort('led'), {
@@ -40,7 +40,7 @@ async function firstOutcome(store: StoreClient<string>): Promise<'led' | StoreEr
 }
 
 test(
-  'the client fails over from an etcd learner if it can, and whileLeading otherwise keeps retrying',
+  'the client fails over from an etcd learner, and whileLeading keeps retrying if the learner is the only endpoint',
   needsEtcd,
   async () => {
     const { voter, learner } = await startWithLearner();

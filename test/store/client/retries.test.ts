@@ -1,4 +1,6 @@
-/** After which errors the client moves to another server. etcd's rules are in client/v3/retry_interceptor.go. */
+/**
+ * Tests which errors make the client fail over to another server. etcd's rules are in client/v3/retry_interceptor.go.
+ */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -17,7 +19,7 @@ const unary = (handle: (call: UnaryCall) => void): Method => ({
   handle: (_, call) => handle(call),
 });
 
-/** Two servers. The one that gets the first call fails all calls. */
+/** Starts two mock servers. Whichever receives the first call fails that call and all later ones with `error`. */
 async function startPair(t: TestContext, error: GrpcError) {
   let faulty: string | undefined;
   const start = async (name: string): Promise<string> => {
@@ -44,10 +46,10 @@ async function startPair(t: TestContext, error: GrpcError) {
 
 type FailoverScope = 'a write' | 'a read' | 'the next call' | 'nothing';
 
-/** For each error, the kind of call that moves to the next server. Each kind includes those after it. */
+/** For each error, what fails over to the next server. If a write does, so does a read, and so does the next call. */
 const rules: readonly (readonly [GrpcError, FailoverScope])[] = [
   [apiError('atLearner'), 'a write'],
-  // As etcd 3.4 sends it.
+  // The form in which etcd 3.4 sends this error.
   [new GrpcError(codes.unavailable, apiError('atLearner').message), 'a write'],
   [apiError('noLeader'), 'a write'],
   [apiError('unhealthy'), 'a write'],
@@ -55,7 +57,7 @@ const rules: readonly (readonly [GrpcError, FailoverScope])[] = [
   [apiError('leaderChanged'), 'a read'],
   [apiError('stopped'), 'a read'],
   [apiError('timedOut'), 'a read'],
-  // etcd's client also repeats a write after these two, although it may have happened.
+  // etcd's own client retries a write after the next two errors, although the write may have been applied.
   [new GrpcError(codes.cancelled, 'context canceled'), 'a read'],
   [new GrpcError(codes.deadlineExceeded, 'context deadline exceeded'), 'a read'],
   [apiError('corrupt'), 'the next call'],
@@ -83,7 +85,7 @@ for (const [error, scope] of rules) {
   });
 }
 
-test('a denied watch logs in again once, because etcd 3.4 reports an expired token as permission denied', async (t) => {
+test('the client logs in again once if a watch is denied, because etcd 3.4 reports an expired token as permission denied', async (t) => {
   const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
   const denial = { created: true, canceled: true, watchId: -1, cancelReason };
   let [logins, valid] = [0, '2'];

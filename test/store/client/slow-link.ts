@@ -1,4 +1,4 @@
-/** A slow link to a scripted server, in virtual time. The sockets are real, and on the loopback. */
+/** Simulates a slow network link to a mock server, using virtual time and real loopback sockets. */
 
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
@@ -13,7 +13,9 @@ interface Shape {
   readonly bytesPerSecond: number;
 }
 
-/** One direction. Each connection has a buffer without a limit, like the kernel's, and they share the link evenly. */
+/**
+ * One direction of the link. Each connection has an unbounded buffer, and all connections share the bandwidth evenly.
+ */
 class Direction {
   readonly #shape: Shape;
   readonly #buffers = new Map<Socket, Buffer>();
@@ -58,7 +60,7 @@ export class SlowLink {
   private constructor(t: TestContext, shape: Shape) {
     this.up = new Direction(shape);
     this.down = new Direction(shape);
-    // The mock timers of Node.js 20 lose a timer when one that has fired is cleared.
+    // Works around a bug in the mock timers of Node.js 20: clearing a timer that has already fired drops another timer.
     t.mock.method(globalThis, 'setTimeout', (action: () => void, ms: number) => {
       const timer = { atMs: this.nowMs + ms, action, unref() {} };
       this.#timers.add(timer);
@@ -68,7 +70,7 @@ export class SlowLink {
     t.mock.method(performance, 'now', () => this.nowMs);
   }
 
-  /** @param handlers by names such as `KV/Put` */
+  /** @param handlers the mock server's RPC handlers, keyed by names such as `KV/Put` */
   static async start(
     t: TestContext,
     shape: Shape,
@@ -90,7 +92,7 @@ export class SlowLink {
     return link;
   }
 
-  /** Lets time pass until the promise is settled, or for two minutes. */
+  /** Advances virtual time until the promise settles, but by at most two minutes. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([promise]).then(() => {

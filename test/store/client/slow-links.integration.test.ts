@@ -19,11 +19,11 @@ import { SlowLink } from './slow-link.ts';
 
 type Handle = UnaryMethod['handle'];
 
-/** 1 Mbit/s. */
+/** A slow link with a bandwidth of 1 Mbit/s. */
 const thin = { roundTripMs: 600, bytesPerSecond: 125_000 };
 const near = { roundTripMs: 0, bytesPerSecond: 1_000_000 };
 
-/** A value that takes 16 s on the thin link. */
+/** A value that takes 16 s to transfer at 1 Mbit/s. */
 const long = 'x'.repeat(2_000_000);
 
 const found = (value: string): Buffer =>
@@ -44,7 +44,7 @@ function delayed(ms: number, handle: Handle): Handle {
   };
 }
 
-test('the client uses a slow response even after it has hedged the request to another server', async (t) => {
+test('the client accepts a late response from the first server after it has also sent the request to a second server', async (t) => {
   const link = await SlowLink.start(t, near, { 'KV/Range': delayed(8000, quick['KV/Range']) });
   using store = connect({ endpoints: [link.endpoint] });
   assert.equal(await link.run(store.get('a')), 'short');
@@ -85,7 +85,7 @@ test('an explicit timeoutMs also aborts a large transfer that is making progress
   assert.ok(link.nowMs < 20_500, `${link.nowMs} ms`);
 });
 
-test('the default client timeout resumes once a large request has been uploaded', async (t) => {
+test('the default client timeout, paused during a large upload, resumes once the upload is complete', async (t) => {
   const link = await SlowLink.start(t, thin, { 'KV/Put': () => {} });
   using store = connect({ endpoints: [link.endpoint] });
   await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });

@@ -1,4 +1,4 @@
-/** Stores for tests: this one, and a real etcd where it is installed. */
+/** Starts servers for client tests: a raftwright store, or a real etcd if it is installed. */
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { Child } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
 import type { Certificate, TestCa } from './certificates.ts';
 
-/** For tests that need etcd. */
+/** Test options that skip a test if etcd is not installed. */
 export const needsEtcd: { readonly skip: false | string } = {
   skip:
     spawnSync('etcd', ['--version']).status === 0

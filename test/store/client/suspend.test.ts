@@ -11,7 +11,7 @@ import { hangMs } from '../../support/process.ts';
 import { stepClock, suspend } from '../../support/suspend.ts';
 import { serve } from './scripted.ts';
 
-/** No regular renewal falls within a test. */
+/** A TTL so long that no scheduled lease renewal happens during a test. */
 const ttlSeconds = 36_000;
 const ttlMs = 1000 * ttlSeconds;
 
@@ -38,7 +38,7 @@ async function scriptedLease(t: TestContext, { onGrant = () => {}, onRenewal = (
   return client.lease(ttlSeconds);
 }
 
-test('a suspend beyond the TTL ends leases, locks and leaderships, and a clock step does not', async (t) => {
+test('suspending the host for longer than the TTL ends leases, locks and leadership, but a wall-clock jump does not', async (t) => {
   const client = await realClient(t);
   const held = [
     await client.lease(ttlSeconds),
@@ -54,7 +54,7 @@ test('a suspend beyond the TTL ends leases, locks and leaderships, and a clock s
   assert.equal((await client.lease(ttlSeconds)).signal.aborted, false);
 });
 
-test('whileLeading aborts its work after a suspend', { timeout: hangMs }, async (t) => {
+test('whileLeading aborts its callback after a host suspend', { timeout: hangMs }, async (t) => {
   const client = await realClient(t);
   const stop = new AbortController();
   const work = async (signal: AbortSignal): Promise<void> => {
@@ -66,7 +66,7 @@ test('whileLeading aborts its work after a suspend', { timeout: hangMs }, async 
   assert.match(String(stop.signal.reason), /not renewed in time/);
 });
 
-test('a lease that survives a suspend is renewed at once', { timeout: hangMs }, async (t) => {
+test('a lease that survives a host suspend is renewed at once', { timeout: hangMs }, async (t) => {
   const renewal = new AbortController();
   const lease = await scriptedLease(t, { onRenewal: () => renewal.abort() });
   suspend(ttlMs / 2);
@@ -74,7 +74,7 @@ test('a lease that survives a suspend is renewed at once', { timeout: hangMs }, 
   assert.equal(lease.signal.aborted, false);
 });
 
-test('a suspend between a grant and its response counts against the lease', async (t) => {
+test('a host suspend during a LeaseGrant call counts towards the TTL of the lease', async (t) => {
   const lease = await scriptedLease(t, { onGrant: () => suspend(2 * ttlMs) });
   assert.equal(lease.signal.aborted, true);
 });

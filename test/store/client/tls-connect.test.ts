@@ -1,4 +1,4 @@
-/** Which servers the client trusts. test/store/x509 compares its verdicts with Go's. */
+/** Tests which server certificates the client accepts. test/store/x509 compares the same rules with Go's. */
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -36,7 +36,7 @@ const team = issueCa(root, { extensions: [has.constraints([host('team.example')]
 const named = (...names: readonly string[]): Issued =>
   issue(team, { subject: sequence(...names.map((name) => commonName(name))) });
 
-/** `accepted`, or why the client refuses a server that presents this certificate. */
+/** Connects to a server that presents this certificate. Returns `accepted`, or the reason for the rejection. */
 async function verdictOn(
   own: Issued,
   options: ConnectionOptions,
@@ -88,7 +88,7 @@ test('a custom checkServerIdentity receives the chain up to the trusted CA', asy
   assert.deepEqual(issuers, [team, root, root].map(derOf));
 });
 
-test('no client TLS option leaves server verification to Node.js alone', async () => {
+test('the client applies its own server certificate checks even with the crl or secureContext option', async () => {
   const servername = 'db.team.example';
   const proper = issue(team, { extensions: [has.names(host(servername))] });
   const secureContext = createSecureContext({ ca: root.cert });
@@ -156,7 +156,7 @@ const trust = (...purposes: readonly ('server' | 'client' | 'any')[]): Buffer =>
   has.purposes(...purposes).value;
 const reject: typeof trust = (...purposes) => der(0xa0, trust(...purposes).subarray(2));
 
-/** What `openssl x509 -trustout` writes. */
+/** Formats a certificate with trust settings, as `openssl x509 -trustout` does. */
 function withTrust({ cert }: Issued, ...settings: readonly Buffer[]): string {
   const bytes = Buffer.concat([new X509Certificate(cert).raw, sequence(...settings)]);
   return blockOf('TRUSTED CERTIFICATE', bytes);
@@ -194,7 +194,7 @@ test('a distrusted intermediate CA is rejected although its root is trusted', as
   assert.equal(await verdictOn(leaf(root), { ca }), 'accepted');
 });
 
-test('an expired or unrelated crl causes a warning', async (t) => {
+test('the client warns if its CRL has expired or was issued by an unrelated CA', async (t) => {
   const codes: string[] = [];
   t.mock.method(process, 'emitWarning', (_: string, { code }: { code: string }) =>
     codes.push(code),

@@ -1,4 +1,4 @@
-/** Transactions while others change the keys that they read. */
+/** Tests client transactions while other clients modify the keys that are being read. */
 
 import assert from 'node:assert/strict';
 import { type AddressInfo, createServer } from 'node:net';
@@ -13,7 +13,7 @@ import {
 } from '../../../src/store/api/kv.ts';
 import { connect } from '../../../src/store/client/index.ts';
 
-/** A store in which all keys change before each read. Their value is the revision. */
+/** Starts a mock store in which every key changes before each read. A key's value is the revision that was read. */
 async function startBusyStore(): Promise<string> {
   let newest = 1;
   const range: Method = {

@@ -114,19 +114,19 @@ function* remedies(): Iterable<Text> {
   yield quotaRemedy;
 }
 
-test('suggested remedies are also well-formed when rendered for an embedded member', () => {
+test('the fixes suggested in warnings are well-formed when worded for an embedded member', () => {
   const all = Array.from(remedies(), (remedy) => render(remedy));
   for (const remedy of all) {
     assert.doesNotMatch(remedy, /\b(its|an?|the|same|another|this|no|own) (the option|flags:)/);
     assert.doesNotMatch(remedy, /etcdctl|(?<!npx )raftwright|rejoinAs|^check the network/);
-    // Only the flags of ctl appear outside `flags`.
+    // Only `raftwright ctl` flags may appear bare. Server flags must be shown inside the `flags` option.
     assert.doesNotMatch(remedy, /(?<!\['|same )--(?!endpoints|peer-urls)/);
   }
   assert.match(all.join(), /compare the address with its option peers\./);
   assert.match(all.join(), /"npx raftwright ctl \S+ \S+ compaction REVISION"/);
 });
 
-test('message templates refer only to existing flags, and render no duplicate articles', () => {
+test('message templates refer only to existing flags, and never render a doubled article such as "the the"', () => {
   const folder = repositoryFile('src/store/server');
   const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts'))

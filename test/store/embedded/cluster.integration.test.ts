@@ -8,7 +8,7 @@ import { hangMs } from '../../support/process.ts';
 
 const longTimeout = { timeoutMs: hangMs };
 
-/** The value in a member's local state. */
+/** Reads a key's value from one member's local state. */
 async function valueAt(
   { endpoint }: ClusterMember,
   key: string,
@@ -54,11 +54,11 @@ test('a partitioned test cluster member receives no writes, even after a restart
   await client.put('key', 'new').finally(() => client.close());
   assert.equal(await valueAt(former, 'key'), undefined);
   await former.restart();
-  // A member that has started answers only when it has caught up.
+  // A restarted member serves requests only after it has caught up.
   await assert.rejects(valueAt(former, 'key', 500), /in time/);
   await cluster.heal();
   await leader.stop();
-  // The majority needs it now.
+  // The quorum now depends on the member that was partitioned.
   assert.equal(await cluster.client.get('key'), 'new');
 });
 

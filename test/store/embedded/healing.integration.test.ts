@@ -1,4 +1,4 @@
-/** The handle and the client of `startStore` stay valid while their member repairs itself. */
+/** Tests that the store and client returned by `startStore` stay usable while their member repairs corruption. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +40,7 @@ async function site(t: TestContext) {
   return { a, b, c, root, start, stopAll, damageA, lines };
 }
 
-test('an embedded member repairs corruption at the same endpoint, and its client and a watch continue', async (t) => {
+test('an embedded member keeps its endpoint while it repairs corruption, and its client and an open watch keep working', async (t) => {
   const { a, b, damageA, lines } = await site(t);
   const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
   assert.equal((await changes.next()).value?.value, 'first');
@@ -72,7 +72,7 @@ test('a corrupt embedded member can start before its peers, and be stopped while
   assert.equal(await a.client.get('key'), 'first');
 });
 
-test('`ready` and `isReady` of a wiped member wait until it can vote, so that the next one can be wiped safely', async (t) => {
+test('a wiped member reports ready only once it is a voter again, so that the next member can be wiped safely', async (t) => {
   const { a, b, c, start, root } = await site(t);
   for (const [name, old] of Object.entries({ a, b, c })) {
     await old.stop();

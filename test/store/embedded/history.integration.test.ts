@@ -1,4 +1,4 @@
-/** An embedded store keeps its history as long as that fits, and no longer. */
+/** Tests that an embedded store compacts its history automatically, and only when space runs out. */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -40,7 +40,7 @@ test('current keys can fill the quota of an embedded store, and deleting them fr
   await store.client.put('k', value);
 });
 
-test('an embedded store honours an explicit retention even if puts must be rejected', async () => {
+test('an embedded store honours an explicit history retention period, even if it must then reject puts', async () => {
   await using store = await startStore({
     ...small,
     flags: [quota, '--auto-compaction-retention=0'],
@@ -54,7 +54,7 @@ test('an embedded store honours an explicit retention even if puts must be rejec
 });
 
 deepTest(
-  'an embedded store accepts overwrites of one key that total several times its disk size',
+  'an embedded store keeps accepting overwrites of one key after the bytes written far exceed its disk size',
   needsSmallDisk,
   async () => {
     const directory = join((await SmallDisk.mount(16)).path, 'data');

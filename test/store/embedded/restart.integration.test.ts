@@ -1,4 +1,6 @@
-/** A start does not rewrite unchanged files, because programs such as nodemon react to each write. */
+/**
+ * Startup must not rewrite unchanged files, because file watchers such as nodemon restart the program on each write.
+ */
 
 import assert from 'node:assert/strict';
 import { linkSync, mkdtempSync, rmSync, statSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** `startStore`: a store for a test, and a full member. */
+/** Tests `startStore`, both as a temporary test store and as a persistent cluster member. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -56,7 +56,7 @@ test('a temporary store prints nothing, and leaves no process state or files beh
   const stdout = await runProgram(
     t,
     `import { cachedDataVersionTag } from 'node:v8';
-    // The tag changes with each flag of V8.
+    // V8's version tag depends on its flags, so it reveals whether the store has changed any V8 flag.
     const traces = () => JSON.stringify([cachedDataVersionTag(), process.umask(),
       process.eventNames().filter((name) => /^SIG|^un/.test(String(name)))]);
     const [before, exits] = [traces(), process.listenerCount('exit')];
@@ -296,7 +296,7 @@ test('startStore explains the fix if a bundler has inlined the package', async (
 
 test('an embedded store stops even without a quorum, and with a client that never disconnects', async (t) => {
   const peers = await peersOf(['a', 'b', 'c']);
-  // With such timers, `raftwright serve` would wait for minutes.
+  // With these Raft timeouts, `raftwright serve` would take minutes to shut down.
   const flags = ['--election-timeout=50000'];
   const store = await startStore({
     ...longTimeout,

@@ -20,7 +20,7 @@ function withUser(): AccessControl {
 
 const refusal = (name: string) => ({ name: 'RefusedRequest', refusal: name });
 
-test('a user may read a range if the permissions together cover it', () => {
+test('a user may read a key range that is covered by the union of several permissions', () => {
   const random = createRandom(1);
   const letters = ['a', 'b', 'c', 'd', 'e', 'f'];
   const letter = (): string => letters[nextInteger(random, 0, letters.length)] ?? 'a';
@@ -36,7 +36,7 @@ test('a user may read a range if the permissions together cover it', () => {
     const { from, to } = rangeOf(keys);
     return from <= key && (to === null || key < to);
   };
-  // Each letter, the key immediately after it, and one key after all others.
+  // The keys to check: each letter, the key immediately after each letter, and one key that sorts after all others.
   const keys = [...letters.flatMap((name) => [name, `${name}\0`, `${name}z`]), 'z'];
   for (let round = 0; round < 500; round++) {
     const access = withUser();

@@ -48,7 +48,7 @@ function drawRange(draw: (below: number) => number): KeyRange {
   return { from: keys[from] as string, to: keys[from + 1 + draw(keys.length)] ?? null };
 }
 
-/** Two keyspaces with the same history. The first has deferred the deletions at its end. */
+/** Builds two keyspaces with the same random history. The final deletions are deferred only in the first keyspace. */
 function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
   const [keyspace, direct] = [keyspaceInMemory(), keyspaceInMemory()];
   const rest = drawRange(draw);
@@ -68,7 +68,7 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
   return [keyspace, direct];
 }
 
-/** Applies the same few puts and deletions to both. */
+/** Applies the same few random puts and deletions to both keyspaces. */
 function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: Keyspace): void {
   for (let left = draw(4); left > 0; left--) {
     const key = keys[draw(keys.length)] as string;
@@ -152,7 +152,7 @@ test('a deferred deletion stops once a snapshot has replaced the keyspace', () =
   assert.deepEqual(keyspace.deferred.remaining[0]?.rest, before);
 });
 
-test('a deferred deletion step releases its view if the pause callback fails', async (t) => {
+test('a deferred deletion releases its storage view if it is aborted between two steps', async (t) => {
   const [keyspace] = drawPair(() => 0);
   const release = t.mock.fn();
   const view = { ...keyspace.versions.view(), release };
@@ -171,7 +171,7 @@ test('compacted versions are garbage-collected while a later deferred deletion i
 });
 
 test("keys put into a deferred deletion's range are not reported as deleted, and too many of them throttle puts", () => {
-  // When disk space is low, puts do not wait.
+  // When disk space is low, puts are not throttled.
   const disk = { roomFor: () => -1, fileBytes: 0 };
   const keyspace = keyspaceInMemory(defaultThresholds, disk);
   for (const key of ['a', 'y', 'z']) runSync(keyspace.put(putOf(key)));
@@ -193,7 +193,7 @@ test("keys put into a deferred deletion's range are not reported as deleted, and
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
-test("puts into a deferred deletion's range first end its wait for a compaction, then each execute part of it", () => {
+test("many puts into a deferred deletion's range make it start without a compaction, and further puts each advance it", () => {
   const keyspace = keyspaceInMemory();
   for (let at = 100; at < 200; at++) runSync(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;
@@ -210,7 +210,7 @@ test("puts into a deferred deletion's range first end its wait for a compaction,
   assert.deepEqual(after(2), [true, 80]);
 });
 
-test('at each step of a deferred deletion, views match those after an immediate deletion', () => {
+test('at every stage of a deferred deletion, reads return the same results as after an immediate deletion', () => {
   for (let seed = 1; seed <= 100; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);

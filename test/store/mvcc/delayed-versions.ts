@@ -1,4 +1,4 @@
-/** Versions whose every read takes time, as those on a disk may. */
+/** In-memory keyspace storage whose reads are all asynchronous, as disk reads can be. */
 
 import type { Entries, OrderedMap, View } from '../../../src/store/mvcc/ordered-map.ts';
 import type { Versions } from '../../../src/store/mvcc/versions.ts';
@@ -16,7 +16,7 @@ const delayedMap = <Value>(map: OrderedMap<Value>): OrderedMap<Value> => ({
 const delayedView = <Value>(view: View<Value>): View<Value> => ({
   get: (key) => later(view.get(key)),
   read(range, limit, isReverse, maxBytes) {
-    // As if each entry had half of `maxBytes`.
+    // Truncate the read as if each entry's size were half of `maxBytes`.
     const isCut = maxBytes !== undefined && limit > 2;
     const entries = view.read(range, isCut ? 2 : limit, isReverse) as Entries<Value>;
     return later(Object.assign([...entries], { isCut: isCut && entries.length === 2 }));

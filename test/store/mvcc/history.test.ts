@@ -90,7 +90,7 @@ test('a transaction that puts and deletes a key produces both events', () => {
   ]);
 });
 
-test('readHistory returns a large revision whole, and a long history in parts', () => {
+test('readHistory splits a long history into batches, but never splits one revision', () => {
   const keyspace = keyspaceInMemory();
   for (let at = 0; at < 1500; at++) runSync(keyspace.put(putOf(`${at}`, '')));
   runSync(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
@@ -110,7 +110,7 @@ test('readHistory returns a large revision whole, and a long history in parts', 
   assert.ok(sizes.length > 1);
 });
 
-test('ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored', () => {
+test('ending a lease deletes its keys in one revision, and an expiry command from an earlier Raft term is ignored', () => {
   const keyspace = keyspaceInMemory();
   keyspace.leases.grant(7n, 10);
   for (const key of ['b', 'a', 'c']) runSync(keyspace.put({ ...putOf(key, ''), lease: 7n }));

@@ -1,4 +1,4 @@
-/** A keyspace that needs no disk, and never waits. */
+/** An in-memory keyspace for tests, whose reads are all synchronous. */
 
 import type { DiskState } from '../../../src/store/mvcc/deferred-deletions.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
@@ -7,7 +7,7 @@ import type { Bytes } from '../../../src/store/mvcc/requests.ts';
 import type { ChangeRecord, Version, Versions } from '../../../src/store/mvcc/versions.ts';
 import type { Thresholds } from '../../../src/store/tuning/thresholds.ts';
 
-/** Like the engine, this map keeps only the fields of the record. The keyspace passes more, for live watches. */
+/** Like the storage engine, stores only the `ChangeRecord` fields, and drops the extra fields meant for watches. */
 class Changes extends MemoryMap<ChangeRecord> {
   override set(at: string, { key, replaced, isDeletion, hidden }: ChangeRecord): void {
     super.set(at, { key, replaced, isDeletion, ...(hidden && { hidden }) });

@@ -99,7 +99,7 @@ test('a compaction keeps a key that one transaction has deleted and put again', 
   }
 });
 
-test('a compaction subtracts the size of each version once, also on a disk', () => {
+test('a compaction subtracts each version from the database size exactly once, also with disk-backed storage', () => {
   const keyspace = keyspaceInMemory();
   runSync(keyspace.put(putOf('a')));
   const deleteAll = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
@@ -119,7 +119,7 @@ test('a compaction subtracts the size of each version once, also on a disk', () 
   assert.equal(countIn(keyspace, 'old'), 0);
 });
 
-test('a compaction during a long deletion subtracts the size of each version once', async () => {
+test('a compaction during a long deletion subtracts each version from the database size exactly once', async () => {
   const run = async (collect: (keyspace: Keyspace) => void): Promise<number> => {
     const keyspace = keyspaceInMemory();
     for (let number = 0; number < 5000; number++) runSync(keyspace.put(putOf(`k${number % 2500}`)));
@@ -139,7 +139,7 @@ test('a compaction during a long deletion subtracts the size of each version onc
   assert.equal(await run(collectMuch), expected);
 });
 
-test('a keyspace view stays consistent while it is read in steps during writes', async () => {
+test('a keyspace view stays consistent when writes are applied in the middle of a long read', async () => {
   const keyspace = keyspaceInMemory();
   for (let number = 0; number < 10_000; number++)
     runSync(keyspace.put(putOf(`k${number % 5000}`, `${number}`)));
@@ -213,7 +213,7 @@ test('a txn is rejected if a branch writes a key twice, or if it has too many op
   assert.throws(() => checkTxn(txnOf({ compare }), 1), refused('tooManyOperations'));
 });
 
-test('a txn comparison on many large values reads them in steps', () => {
+test('a txn comparison on many large values loads them in batches', () => {
   const keyspace = keyspaceInMemory();
   keyspace.usesNewForms = true;
   const value = 'v'.repeat(100_000);

@@ -1,4 +1,4 @@
-/** The sorted maps, compared with a plain one. */
+/** Compares `MemoryMap` with a built-in `Map` as the reference model. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

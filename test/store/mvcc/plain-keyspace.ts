@@ -21,7 +21,7 @@ export class PlainKeyspace {
     if (changes.length > 0) this.states.push(this.after(changes));
   }
 
-  /** The newest state with these changes. */
+  /** Returns the state that would result from applying these changes to the latest revision. */
   after(changes: readonly PlainChange[]): PlainState {
     const state = new Map(this.states.at(-1));
     const modRevision = this.states.length;
@@ -43,7 +43,7 @@ export class PlainKeyspace {
     return state;
   }
 
-  /** All pairs in a range, in order. A null end means no upper bound. */
+  /** Returns the key-value pairs in a range, in key order. A null end means no upper bound. */
   range(revision: number, from: string, to: string | null): KeyValue[] {
     return pairsIn(this.states[revision] ?? new Map(), from, to);
   }

@@ -6,7 +6,7 @@ import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import { keyspaceInMemory } from './in-memory.ts';
 import { putOf, rangeOf } from './requests.ts';
 
-test('a range read at a revision before a deletion skips the tombstones once, not at every step', (t) => {
+test('a historical read of a deleted range scans the tombstones once, rather than once per batch', (t) => {
   const keyspace = keyspaceInMemory({ ...defaultThresholds, firstPairs: 4, stepPairs: 4 });
   const keys = ['a', ...Array.from({ length: 50 }, (_, at) => `k${100 + at}`), 'z'];
   for (const key of keys) runSync(keyspace.put(putOf(key)));

@@ -20,7 +20,7 @@ function setUp() {
   return { add, take };
 }
 
-test('RecentChanges keeps the changes of an unfinished revision, and frees those that were taken', () => {
+test('RecentChanges.take frees the changes that it returns, and keeps those of an unfinished revision', () => {
   const { add, take } = setUp();
   add(2, 2, 3);
   assert.equal(take(2, 2), '2 of 2');

@@ -74,11 +74,11 @@ export const txnOf = (more: Partial<TxnRequest>): TxnRequest => ({
   ...more,
 });
 
-/** Reads a keyspace that never waits for a disk. */
+/** Executes a range request synchronously. The keyspace must be in memory. */
 export const rangeIn = (keyspace: Keyspace, request: RangeRequest): RangeResult =>
   runSync(readRange(keyspace.view(), request));
 
-/** The number of entries in one of a keyspace's maps, as they are stored. */
+/** Returns the number of entries that are physically stored in one of a keyspace's maps. */
 export const countIn = (
   { versions }: Keyspace,
   map: keyof Views,

@@ -1,4 +1,4 @@
-/** The size that the quota counts. */
+/** Tests the database size, to which the storage quota applies. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -16,7 +16,7 @@ function compact(keyspace: Keyspace): void {
   assert.ok(keyspace.isSizeExact);
 }
 
-test('a key-value pair uses less quota than in etcd, where 16,000 such pairs take 2 MB', () => {
+test('key-value pairs count for less towards the storage quota than they do in etcd', () => {
   const keyspace = keyspaceInMemory();
   runSync(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);
@@ -31,7 +31,7 @@ test('a deletion does not increase the database size, and compacting it frees th
   assert.equal(keyspace.databaseBytes, 0);
 });
 
-test('a value deleted by its own transaction counts once towards the database size until it is compacted', () => {
+test('a value put and deleted in one transaction counts once towards the database size until it is compacted', () => {
   const keyspace = keyspaceInMemory();
   const put = operationOf({ requestPut: putOf('z', 'v'.repeat(1000)) });
   const request = txnOf({ success: [put, operationOf({ requestDeleteRange: all })] });

@@ -1,4 +1,4 @@
-/** Sorting in steps. */
+/** Tests the incremental sort, which periodically yields to other work. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ test('sortSteps matches Array.sort, and is stable', () => {
   }
 });
 
-test('sorting a large range yields between steps', () => {
+test('sorting a large key range periodically yields to other work', () => {
   const keyspace = keyspaceInMemory();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
   for (const key of keys) runSync(keyspace.put(putOf(key, 'v')));

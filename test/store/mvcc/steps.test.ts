@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { awaited, runSteps, type Steps, until } from '../../../src/store/mvcc/steps.ts';
 
-/** Waits for each value, and lists what it gets back. */
+/** Awaits each of the values in turn, and returns the outcomes. */
 function* collect(values: readonly unknown[]): Steps<unknown[]> {
   const seen: unknown[] = [];
   for (const value of values) {
@@ -22,12 +22,12 @@ test('runSteps returns synchronously if no step yields a promise', () => {
   );
 });
 
-test('runSteps resumes a generator with the awaited value, and throws a rejection at its yield', async () => {
+test('runSteps resumes a generator with the awaited value, and throws a rejection into the generator', async () => {
   const steps = collect([Promise.reject('a fault'), Promise.resolve(1), null]);
   assert.deepEqual(await runSteps(steps, () => null), ['caught a fault', 1, null]);
 });
 
-test('runSteps calls the pause callback after each step, and throws its error at the yield', async () => {
+test("runSteps calls the pause callback after each step, and throws the callback's error into the generator", async () => {
   const pauses = [null, Promise.resolve(), Promise.resolve(), 'at once', Promise.reject('later')];
   const pause = (): Promise<void> | null => {
     const next = pauses.shift() ?? null;

@@ -1,4 +1,4 @@
-/** Real handshakes with each chain of chains.ts, at the store and at etcd. */
+/** Performs real TLS handshakes with each certificate chain in chains.ts, against both the store and etcd. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -55,7 +55,7 @@ const presenting = ({ shown }: Case) =>
     rejectUnauthorized: false,
   }) satisfies TlsOptions;
 
-/** The verdicts, as lists of names, so that a failure shows all differences. */
+/** Compares actual and expected results as lists of test case names, so that a failure shows all differences. */
 async function compare(
   all: readonly Case[],
   purpose: 'clientAuth' | 'serverAuth',

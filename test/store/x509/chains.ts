@@ -1,4 +1,6 @@
-/** Chains of certificates, each with etcd's verdict. chains.integration.test.ts asks etcd whether that is right. */
+/**
+ * Test certificate chains, and whether etcd accepts each. chains.integration.test.ts confirms that with a real etcd.
+ */
 
 import { generateKeyPairSync } from 'node:crypto';
 import type { Purpose } from '../../../src/store/x509/index.ts';
@@ -33,7 +35,7 @@ export interface Certificates {
 
 export interface Case extends Certificates {
   readonly name: string;
-  /** The cause that the store names, or null if the chain is accepted. */
+  /** Matches the store's reason for rejecting the chain. Null if the chain is accepted. */
   readonly faultOf: (purpose: Purpose) => RegExp | null;
 }
 
@@ -58,7 +60,7 @@ function through(make: (root: Issued) => Issued): Certificates {
   return { shown: [leaf(between), between], trusted: [root] };
 }
 
-/** Chooses from a root, two chained intermediate CAs, and a leaf. */
+/** Issues a root, two chained intermediate CAs and a leaf, and lets the caller choose which to send and trust. */
 function arranged(
   choose: (all: {
     root: Issued;
@@ -331,7 +333,7 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   ],
 };
 
-/** Chains that are accepted for one purpose only. */
+/** Chains that are valid either for server authentication or for client authentication, but not for both. */
 const onlyFor: readonly (readonly [string, Purpose, Certificates])[] = [
   ['only for servers', 'serverAuth', ofLeaf(has.purposes('server'))],
   ['only for clients', 'clientAuth', ofLeaf(has.purposes('client'))],
@@ -368,7 +370,10 @@ const revocations: readonly (readonly [string, RegExp | null, Certificates])[] =
   ],
 ];
 
-/** The cases for inbound connections. etcd applies CRLs only there, and a version 1 leaf cannot name a dialled host. */
+/**
+ * The test cases for inbound connections. They add CRL cases, because etcd checks CRLs only on inbound connections, and
+ * a version 1 leaf, which has no host names and so cannot be a server certificate.
+ */
 export const inboundCases: readonly Case[] = [
   ...cases,
   ...revocations.map(([name, fault, it]) => ({ name, ...it, faultOf: () => fault })),

@@ -45,7 +45,7 @@ test('byte order marks and CRLF line endings do not hide a PEM certificate', () 
   assert.deepEqual(found(saved.join('')), [old.cert, current.cert]);
 });
 
-test('a file without a certificate is refused with its cause', () => {
+test('the error for a PEM file without a certificate explains the likely cause', () => {
   const causes = [
     ['', /no certificate$/],
     [commented(old.cert), /no certificate$/],
@@ -66,7 +66,7 @@ test('a partly written PEM file is recognized as truncated', () => {
   assert.equal(isCutOff(whole), false);
 });
 
-test('a # disables a PEM revocation list, and no other edit makes it be skipped silently', () => {
+test('a PEM revocation list can be commented out with #, but is never silently skipped after any other edit', () => {
   const [first = '', second = ''] = [old, current].map((it) =>
     pemOf('X509 CRL', revoke(it, [leaf(it)])),
   );

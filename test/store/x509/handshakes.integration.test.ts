@@ -1,4 +1,6 @@
-/** Whole handshakes, starting from PEM files. In each role, members and the client must agree with etcd's code. */
+/**
+ * End-to-end TLS handshakes with random PEM files. As client and as server, raftwright must agree with etcd's Go code.
+ */
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -26,7 +28,7 @@ after(() => rmSync(directory, { recursive: true }));
 
 const paths = { go: join(directory, 'go'), member: join(directory, 'member') };
 
-/** Writes the files of a side, and returns their paths. */
+/** Writes the PEM files for one end of the connection, and returns their paths. */
 function written(side: string, files: Files): { readonly [file: string]: string } {
   const pathOf = (file: string): string => join(directory, `${side}.${file}`);
   for (const [file, contents] of Object.entries(files)) writeFileSync(pathOf(file), contents);
@@ -39,7 +41,7 @@ function settingsOf(side: Side, { cert = '', key = '', ca, crl = '' }: ReturnTyp
   return readCertificates(filesOf(side, [...flags, ...checks]));
 }
 
-/** `ok`, or what has failed. */
+/** Waits for the outcome of a connection. Resolves to `ok`, or to a description of the failure. */
 function greeting(socket: Socket): Promise<string> {
   return new Promise((resolve) => {
     socket.once('data', () => resolve('ok')).once('close', () => resolve('closed'));
@@ -60,7 +62,7 @@ function startGo(): (order: object) => Promise<string> {
   };
 }
 
-/** The outcome of each pair of a client and a server. */
+/** Returns the handshake outcome for each combination of client and server implementation. */
 async function outcomesOf(go: ReturnType<typeof startGo>, { host, ...files }: Handshake) {
   const [server, client] = [written('server', files.server), written('client', files.client)];
   let port: SecureServer | undefined;

@@ -70,7 +70,7 @@ export const has = {
     id: '2.5.29.37',
     value: sequence(...names.map((name) => identifier(purposes[name]))),
   }),
-  /** 0x80 is for clients, 0x40 for servers, and 0x20 for email. */
+  /** The Netscape certificate type extension. Bit 0x80 allows clients, 0x40 servers, and 0x20 email. */
   nsCertType: (byte: number): Extension => ({ id: '2.16.840.1.113730.1.1', value: bits(byte) }),
   names: (...names: readonly Buffer[]): Extension => ({
     id: '2.5.29.17',
@@ -116,9 +116,9 @@ export function rsa(modulusLength: number): Keys {
 type Hash = 'sha1' | 'sha224' | 'sha256' | 'sha512';
 
 export interface CertificateSpec {
-  /** Default: a unique name. */
+  /** The subject name. Default: a unique name. */
   readonly subject?: Buffer;
-  /** Default: the subject of its issuer. */
+  /** The issuer name to write into the certificate. Default: the issuing CA's subject. */
   readonly issuerName?: Buffer;
   /** Default: a new P-256 key pair. */
   readonly keys?: Keys;
@@ -126,12 +126,12 @@ export interface CertificateSpec {
   readonly serial?: Buffer;
   /** The validity period, in days from now. */
   readonly days?: readonly [number, number];
-  /** The time zone of both dates. Default: Z. */
+  /** The time zone of the notBefore and notAfter dates. Default: Z. */
   readonly zone?: string;
   readonly hash?: Hash;
   /** Signs with RSA-PSS and SHA-256. */
   readonly saltBytes?: number;
-  /** Of several extensions with the same identifier, the last one counts. */
+  /** The certificate's extensions. If several have the same OID, only the last is used. */
   readonly extensions?: readonly Extension[];
   /** Changes the bytes before they are signed. */
   readonly edit?: (signed: Buffer) => Buffer;

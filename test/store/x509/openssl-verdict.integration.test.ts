@@ -1,4 +1,4 @@
-/** Real handshakes with a copy of the product whose own verifier accepts every chain. */
+/** Tests that OpenSSL is a second line of defence, using a copy of the code whose own verifier accepts every chain. */
 
 import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -48,7 +48,7 @@ function written(name: string, contents: string): string {
 
 cpSync(repositoryFile('dist/src'), directory, { recursive: true });
 written('package.json', '{ "type": "module" }');
-// The path ends at a trusted CA of the right name if there is one, so that it looks valid.
+// The stub verifier ends its chain at a trusted CA with the issuer's name, if any, so that the chain looks valid.
 appendFileSync(
   join(directory, 'store/x509/verify.js'),
   `
@@ -79,7 +79,9 @@ type Shape = (issuer: Issued | null, order?: CertificateSpec) => Chain;
 
 const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
 
-/** All but the first cause an error of OpenSSL for which there is an exception. */
+/**
+ * The kinds of chains to test. All but the first cause an OpenSSL error that is tolerated for compatibility with etcd.
+ */
 const shapes: { readonly [name: string]: Shape } = {
   plain: (issuer, order) => [leaf(issuer, order)],
   nsCertType: (issuer, order) => [leaf(issuer, { ...order, extensions: [has.nsCertType(0x20)] })],
@@ -117,7 +119,7 @@ const constrained = issueCa(root, { extensions: [has.constraints([host('example.
 const otherHost = has.names(address(127, 0, 0, 1), host('example.com'));
 invalid.set('forbidden host', below(constrained, { extensions: [otherHost] }));
 invalid.set('critical extension', [leaf(root, { extensions: [critical(has.unknown())] })]);
-// Only the replaced verifier rejects this one, which proves that it is replaced.
+// Only the real verifier rejects this chain, so accepting it proves that the stub is in use.
 valid.set('SHA-224', [leaf(root, { hash: 'sha224' })]);
 
 const peerOptions = (chain: Chain, maxVersion: SecureVersion) => ({
@@ -155,12 +157,12 @@ async function listen(t: TestContext, server: Server) {
   return parseAddress(addressOf(await listening(server)));
 }
 
-test('the client port rejects untrusted chains if the verifier accepts all', async (t) => {
+test('the client port rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
   const address = await listen(t, new SecureServer(settings('client'), undefined, greet));
   await assertVerdicts((peer) => isGreeted(connect({ ...address, ...peer })));
 });
 
-test('the peer port rejects untrusted chains if the verifier accepts all', async (t) => {
+test('the peer port rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const introduction = async (): Promise<string> => 'welcome';
   const { links } = await openTestNode('b', addresses, {
@@ -174,7 +176,7 @@ test('the peer port rejects untrusted chains if the verifier accepts all', async
   await assertVerdicts(async (tls) => (await askNode({ ...question, tls })).kind === 'answer');
 });
 
-test('a dialing member rejects untrusted chains if the verifier accepts all', async (t) => {
+test('a member dialing a peer rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
   const server = createServer(greet);
   const address = await listen(t, server);
   const tls = settings('peer');
@@ -184,7 +186,7 @@ test('a dialing member rejects untrusted chains if the verifier accepts all', as
   });
 });
 
-test('the client rejects untrusted chains if the verifier accepts all', async (t) => {
+test('the client rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
   const server = createServer(greet);
   const address = await listen(t, server);
   const tls = readTls({ ca });

@@ -17,7 +17,7 @@ const verifyOptions = { authorities: certificatesIn(root.cert), purpose: 'client
 const check = (chain: Chain): VerifyFailure | null =>
   verify(chain, { ...verifyOptions, nowMs: Date.now() }).fault;
 
-/** Sockets of a Node.js that leaks intermediate certificates, or of one that does not. */
+/** Creates fake TLS sockets. With `isLeaking`, they mimic a Node.js version that leaks intermediate certificates. */
 function fakeSockets(isLeaking: boolean) {
   const chains = new PeerChains(100_000);
   const counts = { lost: 0 };

@@ -17,7 +17,7 @@ import {
   sequence,
 } from './issuing.ts';
 
-/** The contents of one side's files. */
+/** The contents of the TLS files for one end of a connection. */
 export interface Files {
   readonly cert: string;
   readonly key: string;
@@ -59,7 +59,7 @@ const patterns = [
   '10.0.0.1',
 ];
 
-/** Each host, with alternative names that match it or seem to. */
+/** Hosts to connect to, each with subject alternative names that match it or nearly match it. */
 const targets: readonly (readonly [host: string, ...names: Buffer[]])[] = [
   ...hosts.map(
     (name) =>
@@ -145,7 +145,9 @@ function randomCa(rng: Rng, issuer: Issued | null): Issued {
   return issueCa(issuer, { ...order, hash: rng.chance(0.03) ? 'sha1' : 'sha256' });
 }
 
-/** @param drawn the side with a random chain and files. The other side verifies it, and has a plain certificate */
+/**
+ * Generates the files for a handshake. The `drawn` end gets a random chain, and the other end an ordinary certificate.
+ */
 export function randomHandshake(rng: Rng, drawn: 'server' | 'client'): Handshake {
   const fileOf = (blocks: readonly string[]): string =>
     blocks.map((block) => (rng.chance(0.12) ? rng.pick(edits)(block) : block)).join('');

@@ -83,7 +83,7 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
   const isSecret = method.key === 'secret';
   if (isSecret && (privateKeyFile === null || publicKeyFile !== null)) {
     throw new PhrasedError(
-      phrase`${setting('auth-token')} needs priv-key and no pub-key for ${name}, which has one secret`,
+      phrase`${setting('auth-token')} needs priv-key and no pub-key for ${name}, which uses a shared secret`,
     );
   }
   const parsePrivate = isSecret ? createSecretKey : createPrivateKey;

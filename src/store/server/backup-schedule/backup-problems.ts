@@ -28,7 +28,7 @@ function remedyOf(error: unknown, directory: string): Text {
   const code = systemCodeOf(error);
   if (error instanceof ScratchFault) return 'free up space on the disk of the data directory';
   if (isDiskFull(error))
-    return phrase`free up space on the disk of ${directory}, or lower ${setting('backup-keep')}: it must hold one backup more than that`;
+    return phrase`free up space on the disk of ${directory}, or lower ${setting('backup-keep')}: the disk needs room for that many backups plus one`;
   if (error instanceof Hanging || error instanceof Unverified)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;
   if (damageOf(error) !== null) return 'replace this member, whose own files are damaged';

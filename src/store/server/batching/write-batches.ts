@@ -23,7 +23,7 @@ export interface WriteBatchesOptions {
     bytes: number,
     limitMs: number,
   ) => Promise<Outcome<Uint8Array>>;
-  /** Provides the replica's `slowUntilMs` to the overload control: see `Replica`. */
+  /** Returns the time until which writes may exceed their timeout, because large messages are crossing a slow link. */
   readonly slowUntilMs: () => number;
   /** Returns the load on the state machine: see `Replica.machineLoad`. */
   readonly machineLoad: () => MachineLoad;

@@ -104,7 +104,8 @@ export class UsageScanner {
       if (clock.now() - reportedMs < progressMs) return rest();
       reportedMs = clock.now();
       const calls = this.#callsFor(id);
-      if (calls.length === 0) throw new Error('no call waits for the measurement');
+      if (calls.length === 0)
+        throw new Error('all clients of the space usage scan have disconnected');
       const progress = [header(state.revision), spaceResponse.encode({ readBytes: tally.bytes })];
       for (const call of calls) if (call.waitingBytes === 0) call.send(...progress);
       return rest();

@@ -41,7 +41,7 @@ async function startWithUsers(flags: readonly string[] = []): Promise<{
   return { members, login };
 }
 
-/** For all tests that do not stop members. */
+/** A cluster that is shared by all tests that do not stop members. */
 const shared = startWithUsers();
 
 const put = (key: string) => ({ key: base64(key), value: base64('x') });
@@ -70,7 +70,8 @@ test('every API method requires permissions for all keys that it touches', async
   await post(port, 'lease/grant', { ID: 7, TTL: 1000 }, root);
   await post(port, 'kv/put', { ...put('other'), lease: 7 }, root);
   const { key } = get('other');
-  // Each method ignores unknown fields. Member 7 does not exist, which only root may find out.
+  // One request body works for all methods, because they ignore unknown fields. Only root may learn that member 7 does
+  // not exist.
   const request = {
     ...put('other'),
     name: key,
@@ -147,7 +148,7 @@ test("a password change invalidates only that user's tokens", async () => {
   assert.equal((await post(port, 'kv/range', get('ann/1'), root)).status, 200);
   const old = { name: 'ann', password: passwords.ann };
   assert.equal((await post(port, 'auth/authenticate', old)).status, 400);
-  // Operators may send a bcrypt hash instead: this is that of "abc".
+  // A client may send a bcrypt hash instead of a password. This is the hash of "abc".
   const hash = '$2a$06$If6bvum7DFjUnE9p2uDeDu0YHzrHM6tf.iqN8.yx.jNN1ILEf7h0i';
   const hashed = { name: 'ann', hashedPassword: base64(hash) };
   assert.equal((await post(port, 'auth/user/changepw', hashed, root)).status, 200);
@@ -177,7 +178,7 @@ test('login fails with an empty password, and for a user who was added without o
 test('users survive kill -9, and no file contains a plaintext password or token', async () => {
   const { members, login } = await startWithUsers();
   const token = await login('root');
-  // Enough for a snapshot.
+  // Write enough entries to trigger a snapshot.
   for (let at = 0; at < 50; at++) await post(members.ports[0], 'kv/put', put(`k${at}`), token);
   const late = await login('root');
   for (const at of [0, 1, 2]) await members.kill(at);
@@ -188,7 +189,7 @@ test('users survive kill -9, and no file contains a plaintext password or token'
     const again = await login('ann', at);
     assert.equal((await post(members.ports[at], 'kv/range', get('k1'), again)).status, 403);
   }
-  // Running members replace files.
+  // Stop the members before scanning their files, because a running member may replace a file.
   for (const at of [0, 1, 2]) await members.kill(at);
   const secrets = [...Object.values(passwords), token.replace(/\..*/, '')];
   const files = readdirSync(members.directory, { recursive: true, withFileTypes: true });
@@ -200,7 +201,7 @@ test('users survive kill -9, and no file contains a plaintext password or token'
   }
 });
 
-test('all members accept a JWT immediately and after a restart, until its user changes', async (t) => {
+test('all members accept a JWT immediately and after a restart, until a change to the user account invalidates it', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-key-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const key = join(directory, 'key');

@@ -28,7 +28,7 @@ test('a call is not started if its client disconnects before it is authenticated
     '/Watch',
   );
   assert.equal(method?.kind, 'stream');
-  // This member has not yet applied the entry of this token.
+  // This member has not yet applied the log entry that registers this token.
   const start = (name: string) => {
     const headers: { readonly [name: string]: string } = { token: 'secret.2', name };
     const call = { isOver: false, metadata: (header: string) => headers[header] };
@@ -85,7 +85,7 @@ test('after a restart, streams wait until log replay shows whether authenticatio
   assert.equal(waiting.length, 1);
 });
 
-test('a malformed message buffered during authentication releases the resources of its stream', () => {
+test("a stream's resources are released if a message buffered during authentication turns out to be malformed", () => {
   const waiting: (() => void)[] = [];
   const member = {
     machine: { access: { isEnabled: true }, roster: { corrupt: new Set() } },

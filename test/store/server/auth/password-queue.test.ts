@@ -31,7 +31,7 @@ function setUp() {
   });
   const account = accountOf(clients);
   const callOf = (timeoutMs = never) => ({ isOver: false, timeoutMs, account });
-  /** Resolves to the result, or the text of the error. Each user's password is the name. */
+  /** Logs in, and resolves to the result or the error message. Each user's password equals the user name. */
   const logIn = (user: string, call = callOf(), password = user): Promise<boolean | string> =>
     queue
       .check(queue.callerOf(call), user, password, `hash of ${user}`)

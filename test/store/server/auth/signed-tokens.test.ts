@@ -86,7 +86,7 @@ test('a JWT is rejected if it was tampered with, or specifies a different algori
   const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
   const [header, body, signature] = tokens.create(ann).split('.');
   const root = encode({ ...claims, username: 'root' });
-  // A verifier that took the method from the token would use the public key as a secret.
+  // Algorithm confusion: a verifier that trusted the token's header would use the public key as an HMAC secret.
   const forged = `${encode({ alg: 'HS256', typ: 'JWT' })}.${root}`;
   const hash = createHmac('sha256', readFileSync(shared));
   const wrong = [

@@ -1,4 +1,4 @@
-/** The rules of the schedule: when it takes a backup, and what it deletes. */
+/** Tests when the backup schedule takes a backup, and which old backups it deletes. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ test('the format of backup file names is stable', () => {
     assert.equal(parseBackupName(other), null);
 });
 
-test('the schedule writes an owner-only backup at startup and at each interval, and retains the newest', async (t) => {
+test('scheduled backups are taken at startup and at each interval, are private to their owner, and the newest are kept', async (t) => {
   const all = new Schedules(t);
   const { schedule, problems } = all.start();
   await all.pass(45 * minute);
@@ -37,7 +37,7 @@ test('the schedule writes an owner-only backup at startup and at each interval, 
   assert.deepEqual([...problems], []);
 });
 
-test('restarts neither repeat nor delay a scheduled backup, and its age is known immediately', async (t) => {
+test("a restart neither repeats nor delays a scheduled backup, and the last backup's age is known immediately", async (t) => {
   const all = new Schedules(t);
   for (let start = 0; start < 8; start++) {
     const { schedule } = all.start();
@@ -93,7 +93,7 @@ test('a backup dated in the future neither stops the schedule nor is kept for ev
   assert.deepEqual(all.numbers, [4, 3, 2]);
 });
 
-test("the schedule prunes only its own cluster's backups, so a new empty cluster evicts no others", async (t) => {
+test("the backup schedule never deletes another cluster's backups, so a new empty cluster cannot displace them", async (t) => {
   const all = new Schedules(t);
   const old = all.start();
   await all.pass(25 * minute);

@@ -1,4 +1,4 @@
-/** Schedules on virtual time, with real files, for fake members. */
+/** Runs backup schedules for fake members, with real files and virtual time. */
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -30,7 +30,7 @@ export interface Traits {
   cluster: string;
   keep: number;
   revision: number;
-  /** How far its clock is ahead. */
+  /** How far the member's wall clock is ahead of the true time. */
   aheadMs: number;
   /** How long a backup takes. */
   takesMs: number;
@@ -48,11 +48,11 @@ export interface Scheduled {
   readonly problems: ReadonlyMap<string, Problem>;
 }
 
-/** Each schedule has an interval of ten minutes. */
+/** A test fixture that runs backup schedules, each with an interval of ten minutes. */
 export class Schedules {
   readonly root: string = mkdtempSync(join(tmpdir(), 'raftwright-schedule-'));
   readonly directory: string = join(this.root, 'some', 'backups');
-  /** The node of each backup that was begun. */
+  /** For each backup that was started, the node that started it. */
   readonly authors: string[] = [];
   /** Advances time even while file system calls are pending. */
   isHanging = false;
@@ -138,7 +138,7 @@ export class Schedules {
     return existsSync(directory) ? readdirSync(directory).sort() : [];
   }
 
-  /** The newest first. */
+  /** The backups in the directory, newest first. */
   backups(directory: string = this.directory): NamedBackup[] {
     return this.names(directory)
       .flatMap((name) => parseBackupName(name) ?? [])

@@ -1,4 +1,4 @@
-/** Many clients that ask for a backup, and clients that stop reading theirs. */
+/** Tests concurrent backup requests, and clients that stop reading their backup stream. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -103,7 +103,7 @@ async function started() {
   return { clock, noted, ask, until };
 }
 
-test('a backup client that stops reading is throttled, and loses its slot to a waiting client', async () => {
+test('a backup pauses if its client stops reading, and is aborted in favour of a queued backup request', async () => {
   const { clock, noted, ask, until } = await started();
   const stalled = await ask(false);
   await until(() => clock.now() > 60_000);
@@ -123,7 +123,7 @@ test('a backup is aborted after its client reads nothing for five minutes', asyn
   assert.match(`${stalled.outcome}`, /has read nothing for 300 seconds/);
 });
 
-test('a slow backup client keeps its slot', async () => {
+test('a backup is not aborted while its client keeps reading slowly', async () => {
   const { clock, ask, until } = await started();
   const slow = await ask(false);
   const waiting = await ask(true);
@@ -134,7 +134,7 @@ test('a slow backup client keeps its slot', async () => {
   assert.deepEqual([slow.outcome, waiting.outcome], ['complete', 'complete']);
 });
 
-test('eight backup requests queue, further ones are rejected, and cancelled ones free their place', async () => {
+test('up to eight backup requests are queued, further requests are rejected, and cancelled requests leave the queue', async () => {
   const { ask, until } = await started();
   const clients = [await ask(false)];
   for (let at = 0; at < 9; at++) clients.push(await ask(true));

@@ -1,4 +1,4 @@
-/** Backups are planned by the sizes of pairs, which must be exact. */
+/** A backup's page layout is computed from the predicted sizes of its key-value pairs, so these must be exact. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -94,7 +94,7 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
   });
 }
 
-/** Puts, deletions and transactions that may change a key twice. */
+/** Builds a keyspace from random puts, deletions, and transactions that may change a key twice. */
 function randomStore(random: Random): Keyspace {
   const keyspace = keyspaceInMemory();
   keyspace.usesNewForms = true;
@@ -149,7 +149,7 @@ test('a backup contains every uncompacted revision and event of the store', asyn
   }
 });
 
-test('a key that one revision has deleted and put again can be replaced after a restore', async () => {
+test('a key that was deleted and recreated in one transaction can be overwritten after a restore', async () => {
   const keyspace = keyspaceInMemory();
   runSync(keyspace.put(putOf('a', 'first')));
   const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });

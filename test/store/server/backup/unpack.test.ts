@@ -1,4 +1,4 @@
-/** Backups that are packed, or come through a pipe. */
+/** Tests reading backups that are compressed, or piped to standard input. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const hashOf = (file: Buffer): Promise<string> =>
   readBackup(join(directoryWith({ file }), 'file'), {}, ({ sha256 }) => sha256);
 
 test('backups compressed with gzip or zip can be read', async () => {
-  // As Go writes it: the sizes follow the data.
+  // A zip archive as Go writes it, with the file sizes after the data instead of in the header.
   const head = Buffer.from(`504b0304140008000800${'00'.repeat(16)}02000000`, 'hex');
   const zip = Buffer.concat([
     head,

@@ -52,7 +52,7 @@ interface Submitted {
   readonly writes: number;
   readonly timeoutMs: number;
   readonly bytes: number;
-  /** Applies the command, and answers. */
+  /** Applies the submitted command to the state machine, and completes it with the result. */
   commit(): void;
   lose(): void;
 }
@@ -83,7 +83,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const clock = { now: () => time.ms, after: () => () => {} };
   const loop = { ...realLoop, afterRequests: queueMicrotask };
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, clock, loop });
-  /** Resolves to the revision, or to the text of the error. */
+  /** Sends a write. Resolves to its revision, or to the error message. */
   const write = (kind: CommandKind, request: Uint8Array, from: Partial<RequestContext> = {}) =>
     new Promise<unknown>((resolve) => {
       const call: RequestContext = {
@@ -97,7 +97,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
     });
   const put = (fields: Partial<PutRequest>, from?: Partial<RequestContext>) =>
     write(commandKinds.put, putRequest.encode(fields), from);
-  /** The number of writes in each command so far. */
+  /** The number of writes in each batch that has been submitted so far. */
   const sizes = async (): Promise<number[]> => {
     await setImmediate();
     return log.map(({ writes }) => writes);
@@ -171,7 +171,7 @@ test('a full write batch is sent immediately, and does not block other writes', 
   assert.deepEqual(await sizes(), [1, 1, 1, 1]);
 });
 
-test('a write that is cancelled, or whose deadline passed before it was read, does not enter the log', async () => {
+test('a write is not proposed if it was cancelled, or its deadline passed before the server read the request', async () => {
   const { put, sizes } = setUp();
   void put({ key: 'cancelled' }, { isOver: true });
   const expired = put({ key: 'expired' }, { timeoutMs: 100, elapsedMs: 100 });
@@ -179,7 +179,7 @@ test('a write that is cancelled, or whose deadline passed before it was read, do
   assert.deepEqual([await expired, await sizes()], [timedOut, [1]]);
 });
 
-test('with an apply backlog, writes are queued before the log, and the excess is rejected', async () => {
+test('while applying the log falls behind, new writes are queued instead of proposed, and excess writes are rejected', async () => {
   const { log, time, put, sizes } = setUp({ applyDelayMs: 400 });
   const from = { timeoutMs: 2000, account: accountOf(clientsOf()) };
   for (let count = 0; count < 1000; count++) void put({ key: 'a' }, from);
@@ -201,7 +201,7 @@ test('a small write does not overtake a medium one that was sent just before it'
   assert.deepEqual(await answers, [2, 3]);
 });
 
-test('the cleanup of a failed Lock call bypasses the queued writes of its connection', async (t) => {
+test('the key deletion after a failed Lock call does not wait behind queued writes from the same connection', async (t) => {
   const { member, machine, log, put, sizes } = setUp();
   machine.apply(commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })));
   t.mock.method(member, 'query', (_: unknown, call: RequestContext) =>
@@ -255,13 +255,13 @@ integrationTest(
   },
 );
 
-test('while a member is too old for batching, each write is sent immediately as its own command', async () => {
+test("while any member's version lacks batching, each write is proposed immediately as a separate command", async () => {
   const { put, sizes } = setUp({ isNew: false });
   for (const key of 'ab') void put({ key });
   assert.deepEqual(await sizes(), [1, 1]);
 });
 
-test('if the outcome of a batch is unknown, so is that of all its writes', async () => {
+test('if the outcome of a write batch is unknown, every write in it reports an unknown outcome', async () => {
   const { log, put, sizes } = setUp();
   const answers = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
   assert.deepEqual(await sizes(), [2]);
@@ -300,7 +300,7 @@ test('a malformed batch result leaves the outcome of its writes unknown', async 
   assert.deepEqual(await answers, [timedOut, timedOut]);
 });
 
-/** A machine that defers deletions of more than four keys. */
+/** Opens a state machine that defers range deletions of more than four keys. */
 async function openMachine(loop = realLoop) {
   const state = new MemberState(new MemoryDisk(), { loop, shortKeys: 4 });
   const { machine } = state;
@@ -323,7 +323,7 @@ const putCommand = (fields: Partial<PutRequest>): Uint8Array =>
 const deletionOf = (key: string): Uint8Array =>
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}9` }));
 
-test('small range deletions in a batch share one key limit, beyond which they are deferred', async () => {
+test('small range deletions in one write batch are deferred once their total key count exceeds the limit', async () => {
   const { state, machine, apply } = await openMachine();
   const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
   await apply(keys.map((key) => putCommand({ key })));

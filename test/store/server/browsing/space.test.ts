@@ -18,7 +18,9 @@ import { UsageScanner } from '../../../../src/store/server/browsing/usage-scanne
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-/** A usage scanner whose reads of the newest keys each take `readMs`, and fail while `fault` is set. */
+/**
+ * A space usage scanner with injectable faults: each read of current keys takes `readMs`, and fails if `fault` is set.
+ */
 class ScannerFixture {
   readonly keyspace = keyspaceInMemory();
   readonly clock = new VirtualClock();
@@ -74,7 +76,7 @@ function withSlowReads(): ScannerFixture {
   return surveyed;
 }
 
-test('the space usage of a prefix sums all its versions, and the total equals the database size', async () => {
+test("a prefix's space usage includes all versions of its keys, and the total usage equals the database size", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
     const surveyed = new ScannerFixture();
@@ -149,7 +151,7 @@ test('concurrent calls share a long space usage scan and receive its progress, a
   await surveyed.clock.advance(10 * reads * surveyed.readMs);
   await surveyed.ask();
   assert.equal(surveyed.reads, 3 * reads);
-  // Another user never gets that result.
+  // The cached result is not served to a user with different permissions.
   assert.equal((await surveyed.ask([{ from: 'k0', to: 'k1' }])).at(-1)?.total?.keys, 1);
 });
 

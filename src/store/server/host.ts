@@ -22,7 +22,10 @@ export type PeerNetwork = Network &
   Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode' | 'renewTls'>;
 
 export interface Host {
-  /** Its `defer` batches work: a busy member first handles all pending client requests, then writes and sends once. */
+  /**
+   * The clock. Its `defer` batches work: a busy member first handles all pending client requests, then writes and sends
+   * once.
+   */
   readonly clock: Clock;
   readonly loop: EventLoop;
   readonly sideWork: BackgroundIo;
@@ -37,15 +40,15 @@ export interface Host {
   /** The size of a file system, in blocks. Paths on one file system have the same `device`. */
   statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number; device?: number }>;
   /**
-   * For each directory, the member's disk usage when a write failed although the file system reported free space.
-   * Shared between incarnations.
+   * The observed disk quota of each directory: the member's usage when a write failed although the file system reported
+   * free space. Kept across in-process restarts.
    */
   readonly diskLimits: Map<string, { readonly bytes: number; readonly untilMs: number }>;
   network(options: TcpNetworkOptions): PeerNetwork;
   readonly ask: typeof askNode;
 }
 
-/** A directory that does not exist yet will be on the file system of its parent. */
+/** Returns the file system statistics for a path, or for its nearest existing ancestor. */
 async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
   try {
     const found = await statfs(path);

@@ -25,7 +25,7 @@ export interface RunningMember extends Pick<Running, 'problems' | 'leads' | 'sto
   readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the failure if there was one. */
   readonly ended: Promise<Failure | null>;
-  /** The addresses at which it listens for clients, with the ports that the system has chosen. */
+  /** The member's client listen URLs, with port 0 replaced by the actual port. */
   readonly clientUrls: readonly string[];
 }
 
@@ -53,7 +53,7 @@ export async function serve(
   const ports = new ClientPorts(flags.listenClientUrls);
   let stopMeasuring = (): void => {};
   const start: IncarnationsOptions['start'] = async (callers, log) => {
-    // The directory comes first, because a refused start must leave no certificates or logs behind.
+    // Check the data directory first, so that a rejected start leaves no certificates or log files behind.
     await prepareDirectory(flags, log);
     const keyMaterial = await readKeyMaterial(flags);
     await awaitOwnNames(flags, host.clock, log);

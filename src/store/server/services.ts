@@ -82,7 +82,7 @@ export interface ServicesOptions {
   readonly clock: Clock;
   /** Sends bytes to `receive` of another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
-  /** Called when the roster may have changed. */
+  /** Called when the member list may have changed. */
   readonly onMembers: () => void;
   readonly log: Log;
   readonly problems: Problems;
@@ -160,7 +160,8 @@ function createParts(options: ServicesOptions, unscopedClock: Clock) {
 }
 
 function createHub({ member, state, clock, log, problems }: ServicesOptions): WatchHub {
-  // Watch events are sent together with the answer to the write. A promise costs less than `queueMicrotask`.
+  // Defer by a microtask, so that watch events go out with the write's response. A promise is cheaper than
+  // `queueMicrotask`.
   const soon: Pick<Clock, 'after' | 'defer'> = {
     after: (ms, action) => clock.after(ms, action),
     defer: (action) => void Promise.resolve().then(action),
@@ -269,7 +270,7 @@ function createOperations(
     isReady: () =>
       health.obstacles.length === 0 && space.volumes.every((it) => it.roomFor('merges') >= 0),
   });
-  // The last lines are written when all other timers have ended.
+  // The audit log flushes after the services' timers have stopped, so its `after` timers use the unscoped clock.
   const auditClock = {
     now: () => clock.now(),
     every: clock.every.bind(clock),
@@ -388,7 +389,7 @@ function follow({ member, onMembers }: ServicesOptions, parts: Parts, event: Mac
     case 'leaseEnded':
       return parts.leaseClock.ended(event.lease);
     case 'token':
-      // Tokens in the log from before the start may have expired long ago.
+      // Ignore auth tokens during log replay, because they may have expired long ago.
       if (member.hasCaughtUp) parts.tokens.add(event.note, member.machine.access.revision);
   }
 }

@@ -1,4 +1,4 @@
-/** Keeps the network and members.json up to date with the members of the store. */
+/** Updates the peer transport's addresses and members.json when the cluster's member list changes. */
 
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
@@ -25,14 +25,20 @@ const isIn = ({ membership }: RaftStatus, node: string): boolean => {
   return ([...voters, ...outgoing, ...learners] as string[]).includes(node);
 };
 
-/** The reason for refusing a removed member. It names the cluster, because another may have removed the same name. */
+/**
+ * The rejection message for a removed member. It includes the cluster ID, because a different cluster may have removed
+ * a member with the same name.
+ */
 const removed = (node: string, identity: string | null): string =>
   `${node} was removed from the cluster${identity === null ? '' : ` ${identity}`}`;
 
 /** From this feature level on, the scheme of each member's URL decides whether TLS is used. */
 const mixedTlsLevel = 3;
 
-/** Below `mixedTlsLevel`, this member's flags decide whether TLS is used with all other members. */
+/**
+ * Returns the URL to use for a peer. Below feature level `mixedTlsLevel`, this member's flags, not the peer's URL,
+ * decide whether TLS is used.
+ */
 function effectiveUrl(
   url: string,
   { listenPeerUrls, initialCluster }: MemberFlags,
@@ -85,7 +91,9 @@ export class AddressBook {
   #isSaved = true;
   /** The last log index when this member first saw itself outside Raft's membership; null while it is inside. */
   #outAt: number | null = null;
-  /** Removed members that have left Raft's membership, with the last log index when that was first seen. */
+  /**
+   * Maps each removed member to the last log index at the time when it was first seen outside the Raft configuration.
+   */
   #leaving: ReadonlyMap<string, number> = new Map();
 
   constructor(options: AddressBookOptions) {
@@ -134,7 +142,9 @@ export class AddressBook {
     this.changed();
   }
 
-  /** Must not throw, because the state machine calls it while applying a command. `tidy` retries a failed save. */
+  /**
+   * Saves members.json. Must not throw, because it runs while a command is being applied. `tidy` retries a failed save.
+   */
   #save(): void {
     const { problems } = this.#options;
     try {
@@ -166,7 +176,7 @@ export class AddressBook {
     );
   }
 
-  /** Called when the roster may have changed. */
+  /** Updates the addresses and the feature level from the roster (the replicated member list). */
   changed(): void {
     const { bootstrap, machine, log, hasCaughtUp } = this.#options;
     const { roster } = machine;
@@ -174,7 +184,8 @@ export class AddressBook {
     for (const { node, peerURLs } of roster.members) {
       if (this.#updateAddress(node, peerURLs)) isNew = true;
     }
-    // A restart replays old changes from the log. The file has their result already.
+    // A restart replays old address changes from the log. members.json already has the final addresses, so it is not
+    // rewritten until the replay is complete.
     if (isNew && hasCaughtUp()) this.#save();
     else if (isNew) this.#isSaved = false;
     if (roster.level > this.#level) {
@@ -230,8 +241,8 @@ export class AddressBook {
   }
 
   /**
-   * Whether a refusal says that this member was removed. A new member that does not know this one yet gives a different
-   * reason.
+   * Whether a peer rejected the connection because this member was removed. A newly added peer that does not know this
+   * member yet gives a different reason.
    */
   isRemoval(reason: string): boolean {
     const { bootstrap, identity } = this.#options;

@@ -53,7 +53,7 @@ export interface Bootstrap {
   readonly isSecure?: { readonly [node: string]: boolean };
   /** The initial members and their URLs, if they were imported from etcd's data. They override `--initial-cluster`. */
   readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
-  /** The end of the etcd log that this member has taken over. */
+  /** The position at which etcd's log ended, if this member was migrated from etcd. */
   readonly etcdLog?: EtcdLogEnd | undefined;
   /**
    * Set if this member has dropped its data from etcd, and gets its state from the others: see outvoted-takeover.ts.
@@ -71,11 +71,11 @@ export interface Published {
   readonly peerURLs: readonly string[];
   /** How often the member has rejoined with a new data directory. */
   readonly generation: number;
-  /** Set if the details were published from an earlier data directory, and none yet from this one. */
+  /** Set if the member published these details before its data directory was replaced, and has not published since. */
   readonly isInherited?: true;
 }
 
-/** The time between two attempts, in milliseconds. */
+/** The delay between attempts to find the cluster, in milliseconds. */
 const retryMs = 250;
 
 export function saveBootstrap(
@@ -127,7 +127,7 @@ async function searchCluster(
     const found = findOwnCluster(answers, flags);
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : findSelf(found, flags);
-    // An answer without a quorum is enough, unless this member is joining.
+    // Only a joining member needs a response that a quorum has confirmed.
     const isSure = found?.isNewest === true || !isJoining;
     if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
       const cause = `${flags.name} has been a member of this cluster, and its data directory is empty`;
@@ -144,7 +144,8 @@ async function searchCluster(
       (found.isNewest || (isSure && self.node === name))
     ) {
       const bootstrap = bootstrapOf(found, self, flags);
-      // Save it first, because the log store will belong to this node id, not to the member's name.
+      // Save members.json before the log store is created, because the log store is tied to this node ID, which may
+      // differ from the member's name.
       await host.files.createDirectory(dataDir);
       saveBootstrap(dataDir, bootstrap, host.files);
       return bootstrap;
@@ -178,7 +179,8 @@ async function storedBootstrap(
   const { cluster: record } = await readState(disk);
   const damage = damageAmong(dataDir, { stored, identity, record });
   if (damage !== null) {
-    // If the flags omit a member, this member could wrongly act as the whole cluster.
+    // The flags can replace a lost members.json only if they list every member. Otherwise this member could wrongly act
+    // as the whole cluster.
     const areFlagsEnough =
       identity.node === flags.founder &&
       record?.bindings.every(({ node }) => initialCluster.has(node));
@@ -205,7 +207,7 @@ export function damageAmong(
   if (stored.node !== identity.node || stored.cluster !== identity.cluster) {
     return damage(membersFile, `it names another node or cluster than ${identityFile}`);
   }
-  // A member publishes its details only when its cluster has admitted it.
+  // A member publishes its name and URLs only after its cluster has admitted it, so cluster.json must have existed.
   const isLost = record === null && stored.published !== undefined && !stored.published.isInherited;
   return isLost ? damage(stateFile, missingText) : null;
 }
@@ -246,7 +248,7 @@ function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): B
  */
 function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
-  // A matching name is sufficient, because two members may have swapped addresses.
+  // If the name matches, skip the address check, because two members may have swapped addresses.
   if (name === (published?.name ?? node)) return;
   const hosts = [...listenPeerUrls, ...(initialCluster.get(name) ?? [])].map(hostOf);
   const owner = addresses[node];
@@ -264,7 +266,7 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
 }
 
 /**
- * Null if the directory has no members.json.
+ * Reads members.json. Returns null if the file does not exist.
  *
  * @throws StoreRefusal when the file is damaged
  */

@@ -23,8 +23,8 @@ export async function catchUp(member: Member, clock: Clock): Promise<void> {
 }
 
 /**
- * Resolves when the member has applied its log, has stopped, finds no leader, or has no space to catch up. Until then
- * its reads would wait, while other members could answer them at once.
+ * Resolves when a starting member should accept clients: it has applied its log, has stopped, finds no leader, or lacks
+ * the disk space to catch up. Clients accepted earlier would wait for reads that other members could serve at once.
  */
 export function caughtUp(member: Member, clock: Clock): Promise<void> {
   const { replica } = member;

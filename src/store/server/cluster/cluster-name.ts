@@ -8,13 +8,15 @@ import { createHash } from 'node:crypto';
 const mark = ' restored as ';
 
 /**
- * The prefix for a cluster taken over from etcd. It matches every token, because etcd does not store its token and its
- * members may have different ones.
+ * The name prefix of a cluster migrated from etcd. Such a name matches every `--initial-cluster-token`, because etcd
+ * does not store the token and its members may have different tokens.
  */
 const continued = 'etcd continued as ';
 
 /**
- * @param token null for a cluster taken over from etcd
+ * Derives the name of a restored or migrated cluster.
+ *
+ * @param token the cluster token, or null for a cluster migrated from etcd
  * @param origin all inputs that determine the restored state; must be identical on all members
  */
 export function restoredCluster(token: string | null, origin: readonly unknown[]): string {
@@ -25,6 +27,6 @@ export function restoredCluster(token: string | null, origin: readonly unknown[]
 /** Whether the cluster was created by a restore or by `--force-new-cluster`. */
 export const isRestored = (cluster: string): boolean => cluster.includes(mark);
 
-/** Whether a cluster has this token, restored or not. */
+/** Whether a cluster name matches this `--initial-cluster-token`, ignoring the suffix that a restore adds. */
 export const hasToken = (cluster: string, token: string): boolean =>
   cluster === token || cluster.startsWith(token + mark) || cluster.startsWith(continued);

@@ -23,7 +23,7 @@ import { type Methods, unary } from '../net/unary.ts';
 import type { Levels } from './levels.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 
-/** How often to check whether a change is complete, in milliseconds. */
+/** How often to check whether a membership change is complete, in milliseconds. */
 const pollMs = 20;
 
 /**
@@ -101,7 +101,11 @@ export function clusterService(
       connectedMs: node === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(node),
     }));
   };
-  /** @throws GrpcError unless these are addresses such as http://10.0.0.1:2380, which all members can read */
+  /**
+   * Validates and normalizes peer URLs.
+   *
+   * @throws GrpcError unless each is a URL such as http://10.0.0.1:2380 that every member's version can parse
+   */
   const checkedURLs = (requested: readonly string[]): string[] => {
     const urls = requested.map(normalizeUrl);
     if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
@@ -119,7 +123,7 @@ export function clusterService(
     done: (revision: number) => void,
   ): void => {
     const command = Buffer.from(JSON.stringify(wanted));
-    // The change is committed by then, so no error may say that it was refused.
+    // If the follow-up read fails, the membership change is already committed, so report a timeout, not a rejection.
     const later: RequestContext = {
       timeoutMs: call.timeoutMs,
       fail: () => call.fail(apiError('timedOut')),
@@ -189,7 +193,7 @@ export function clusterService(
           );
         });
       if (!isLearner || maxLearners === Number.POSITIVE_INFINITY) return add();
-      // Read linearizably, because the count must include all earlier changes.
+      // Read linearizably, because the learner count must reflect all earlier membership changes.
       member.query(() => {
         reserveLearner(node, call);
         add();
@@ -201,14 +205,15 @@ export function clusterService(
         const node = nodeOf(ID);
         const reply = (): void =>
           replyWhen(call, (membership) => !isIn(raftMembersOf(membership), node));
-        // An earlier call may have changed the roster and then timed out.
+        // An earlier MemberRemove call may have recorded the removal and then timed out.
         if (member.machine.roster.removed.has(node)) return reply();
-        // The last voter cannot leave now, and would leave unexpectedly when another member joins.
+        // Reject removing the last voter. The removal would stay pending, and take effect unexpectedly when another
+        // member joins.
         if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
         if (isChecked) checkRemoval(voters(), node);
         change(call, { kind: 'remove', node }, reply);
       };
-      // Read linearizably, because the check must see all earlier changes.
+      // Read linearizably, because the quorum check must see all earlier membership changes.
       member.query(remove, call);
     }),
     '/etcdserverpb.Cluster/MemberUpdate': unary((bytes, call) => {

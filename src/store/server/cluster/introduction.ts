@@ -14,12 +14,12 @@ export interface Introduction {
   readonly identity?: string | null;
   /** The member that has answered. */
   readonly node?: string;
-  /** Whether a quorum has confirmed that this includes all earlier changes. */
+  /** Whether a linearizable read has confirmed that the member list is up to date. */
   readonly isNewest: boolean;
   readonly first: readonly string[];
   readonly level?: number;
   readonly members: readonly IntroducedMember[];
-  /** See `Bootstrap`. */
+  /** The position at which etcd's log ended, if the responding member was migrated from etcd. */
   readonly etcdLog?: EtcdLogEnd | undefined;
 }
 
@@ -34,14 +34,14 @@ export interface EtcdLogEnd {
 
 export interface IntroducedMember {
   readonly node: string;
-  /** The name that the operator gave it. */
+  /** The member's `--name`. */
   readonly name?: string | undefined;
   readonly peerURLs: readonly string[];
   /** Whether the member has ever served clients. If so, it has voted, and cannot restart without its data. */
   readonly hasStarted: boolean;
 }
 
-/** An introduction, and the address that it came from. */
+/** A peer's description of its cluster, with the URL at which the peer was queried. */
 export type Answer = Introduction & { readonly url: string };
 
 /** How long to wait for one answer, in milliseconds. Twice `--election-timeout` is added. */
@@ -75,9 +75,9 @@ export async function ask(
 }
 
 /**
- * Finds the member that these flags describe. A rejoining member may have a new address, so it is also matched by name,
- * unless its token belongs to a different cluster: a stale address may point to another cluster with the same member
- * names.
+ * Finds this member in a peer's member list, by address. A rejoining member may have a new address, so it is also
+ * matched by name, but only if its cluster token is the default or matches. Otherwise a stale peer address could lead
+ * it into another cluster with the same member names.
  */
 export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
   const own = [...(flags.initialCluster.get(flags.founder) ?? []), ...flags.advertisePeerUrls].map(

@@ -34,7 +34,7 @@ export interface OtherMember {
   readonly advertisedUrl?: string | null;
 }
 
-/** The values substituted into a remedy message. */
+/** The values substituted into the advice for the operator. */
 interface RemedyContext {
   readonly other: string;
   /** The member whose certificate is not accepted, and the one that checks it. */
@@ -46,7 +46,7 @@ interface RemedyContext {
 
 type Remedies = { readonly [Code in FaultCode]?: (context: RemedyContext) => Text };
 
-/** These failures also occur while a member starts, stops, joins or leaves. */
+/** Advice for connection failures that also occur normally, while a member starts, stops, joins or leaves. */
 const transientRemedies: Remedies = {
   portClosed: ({ other, readdress }) =>
     phrase`start ${other}. If it runs, compare the address with its ${bareSetting('listen-peer-urls')}. If the address is wrong, ${readdress}`,
@@ -77,7 +77,7 @@ const sameScheme = (): Text =>
 const sameTls = (): Text =>
   phrase`compare ${either({ operator: 'the --peer- flags', programmer: 'the option tls' })}, ${setting('cipher-suites')}, ${setting('tls-min-version')} and ${setting('tls-max-version')} of both sides`;
 
-/** These failures last until an operator acts. */
+/** Advice for connection failures that persist until an operator fixes them. */
 const persistentRemedies: Remedies = {
   revoked: ({ holder, checker }) =>
     phrase`if ${holder} is still trusted, give it a new certificate, which ${setting('peer-crl-file')} of ${checker} does not list`,
@@ -127,7 +127,7 @@ const remedyIn = (remedies: Remedies, fault: Fault): Remedies[FaultCode] => {
   return code === null ? undefined : remedies[code];
 };
 
-/** Whether the fault should be reported at once. */
+/** Whether the connection failure needs an operator, and should therefore be reported promptly. */
 export const isPersistent = (fault: Fault): boolean =>
   remedyIn(persistentRemedies, fault) !== undefined;
 

@@ -51,7 +51,7 @@ class Link {
   /** The key of the open problem for this link, if any. */
   key: string | null = null;
 
-  /** Null if both directions work. */
+  /** Returns why the link to the peer is down, or null if both directions work. */
   failure(nowMs: number): Failure | null {
     const { outgoing, inbound, refusal } = this;
     if (outgoing !== null || inbound !== null) return outgoing;
@@ -130,10 +130,10 @@ export class LinkWatch {
     const link = node === undefined ? null : this.#linkOf(node);
     if (link?.inbound === null) {
       link.refusal = { failure: { kind: 'turnedAway', ...fault }, atMs };
-      // The problem of that member already reports this fault, or the same one in the other direction.
+      // Avoid a duplicate warning: the peer's link problem already reports this failure or its outbound counterpart.
       if (link.outgoing === null || isPersistent(link.outgoing)) return;
     }
-    // A member may be just starting, and one of its attempts may end after a later one has succeeded.
+    // Delay the warning. The peer may be starting, and an old connection attempt may fail after a newer one succeeded.
     const waitMs = isTransient(fault) ? graceMs : link === null ? 0 : shortGraceMs;
     if (waitMs > 0) {
       const { firstMs, lastMs } = this.#transientRejections;
@@ -146,7 +146,7 @@ export class LinkWatch {
     problems.note(`caller:${host}`, unknownPeerProblem(fault));
   }
 
-  /** Called several times a second. */
+  /** Reports failing links, and forgets removed peers. Called several times a second. */
   poll(): void {
     const peers = this.#options.peers();
     for (const [node, url] of peers) this.#report(node, url);

@@ -33,7 +33,8 @@ export function nextMembers(
         peer === node && ticksSinceContact < 2 * electionTicks && matchIndex > 0,
     );
   const current: readonly string[] = [...membership.voters, ...membership.learners];
-  // A rejoining member stays out until its name is released: see identity/admission.ts.
+  // Do not add a rejoining member back while its node ID is still bound to its old data directory: see
+  // identity/admission.ts.
   const all = roster
     .nodesWith(membership)
     .filter((node) => current.includes(node) || !bindingOf(cluster, node)?.isAdmitted);
@@ -71,7 +72,8 @@ export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, cl
   clock.every(pollMs, () => {
     if (isBusy || wanted() === null) return;
     isBusy = true;
-    // A new leader may not have applied a removal that Raft has completed. It would add that member again.
+    // Do a linearizable read first. A new leader's roster may still list a member that Raft has already removed, and
+    // the leader would add that member back.
     member.query(() => clock.defer(change), { timeoutMs: Number.POSITIVE_INFINITY, fail: done });
   });
 }

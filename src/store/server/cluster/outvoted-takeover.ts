@@ -8,7 +8,7 @@ import { type Bootstrap, configuredAddresses } from './bootstrap.ts';
 import type { Answer } from './introduction.ts';
 
 /**
- * Checks whether a member that belongs to no cluster yet has been outvoted.
+ * Checks whether a majority has migrated from etcd with a different log than this member, which has no cluster yet.
  *
  * @returns the bootstrap with which it joins the cluster of the others, or null if it must keep its state
  */
@@ -20,7 +20,8 @@ export function bootstrapIfOutvoted(own: Bootstrap, answers: readonly Answer[]):
       it.isNewest &&
       it.cluster !== own.cluster &&
       it.etcdLog?.cluster === etcdLog.cluster &&
-      // If the others' log ends before this member's committed changes, they have taken over old copies.
+      // If the peers' etcd log lacks entries that this member knows to be committed, they migrated from outdated
+      // copies.
       it.etcdLog.lastChange >= etcdLog.committedChange &&
       it.members.some((member) => member.node === node && !member.hasStarted),
   );

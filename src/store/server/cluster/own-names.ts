@@ -13,7 +13,7 @@ import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
 import { wait } from '../pauses.ts';
 
-/** The time between two attempts, in milliseconds. */
+/** The delay between attempts to resolve a host name, in milliseconds. */
 const retryMs = 1000;
 
 /** The error codes for a name that does not resolve, or resolves to another machine. */

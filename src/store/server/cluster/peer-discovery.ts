@@ -92,7 +92,10 @@ export class PeerDiscovery {
     if (urls.size > 0) clock.defer(() => this.#ask([...urls]));
   }
 
-  /** Includes the generation, because earlier answers do not count for a member that has rejoined. */
+  /**
+   * Builds a value for `#answered`. It includes the member's rejoin count, so that a rejoin invalidates older
+   * responses.
+   */
   #keyOf(node: string, stored: string): string {
     return `${stored} ${bindingOf(this.#options.guard.cluster, node)?.generation}`;
   }
@@ -130,7 +133,10 @@ export class PeerDiscovery {
     else this.#checkBootstrap(answers);
   }
 
-  /** Called when no member of this member's cluster has answered, or when it has no cluster yet. */
+  /**
+   * Checks whether this member must bootstrap again. Called when it has no cluster yet, or no peer of its cluster
+   * responds.
+   */
   #checkBootstrap(answers: readonly Answer[]): void {
     const { bootstrap, flags, guard, addressBook, isDispensable, startOver } = this.#options;
     const isOwn = ({ cluster, members }: Answer): boolean =>

@@ -75,7 +75,10 @@ export class Peers {
   #standing: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
   #isStopped = false;
-  /** Whether this member's applied state includes this incarnation. Until then, an alarm refers to the previous one. */
+  /**
+   * Whether the applied state reflects this member's current data directory. Until it does, a CORRUPT alarm refers to
+   * the directory that was replaced.
+   */
   #isCurrent = false;
 
   constructor(options: PeersOptions) {
@@ -100,7 +103,7 @@ export class Peers {
       isRestoreNew: true,
       createId: () => host.randomBytes(16).toString('hex'),
       hasRandomPort: flags.listenPeerUrls.every(hasAnyPort),
-      // Membership sync makes it a voter again.
+      // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       checkFiles: options.checkFiles,
       onChange: (standing) => this.#noteStanding(standing),
@@ -164,8 +167,8 @@ export class Peers {
   }
 
   /**
-   * Reports corruption if a hash check found that this member's keys differ, provided that the renewal command sent
-   * after a self-repair would clear that alarm. Otherwise null.
+   * Returns a corruption report if a hash check found that this member's keys differ from the majority's. Returns null
+   * otherwise, and also if self-healing could not yet clear the CORRUPT alarm.
    */
   keyDivergence(): FileDamage | null {
     const member = this.#member;
@@ -184,7 +187,7 @@ export class Peers {
     this.#tls = tls;
   }
 
-  /** Called once the member runs and its data directory exists. */
+  /** Starts the periodic peer tasks. Call it once the member is running and its data directory exists. */
   begin(member: Member): void {
     const { flags, peerTls, clock, problems } = this.#options;
     member.identify(this.guard.cluster, this.guard.standing);
@@ -215,7 +218,7 @@ export class Peers {
     ];
   }
 
-  /** Called when the roster may have changed. */
+  /** Updates the peer addresses after the roster (the replicated member list) may have changed. */
   followRoster(): void {
     this.#addressBook.changed();
   }
@@ -280,7 +283,8 @@ export class Peers {
       onRefused: (peer, reason) => {
         this.#links.noteOutboundRejected(peer, { kind: 'refused', reason });
         if (!this.#addressBook.isRemoval(reason)) return;
-        // A member that started with an empty directory has only guessed its node id.
+        // A member that started with an empty directory only guessed its node ID, so the removal may refer to a
+        // predecessor.
         if (this.#isDispensable()) this.#options.startOver(null);
         else if (this.#member !== null) this.#addressBook.noteRemoval();
       },

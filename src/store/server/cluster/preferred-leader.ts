@@ -35,10 +35,12 @@ const pollMs = 500;
  */
 const steadyMs = { least: 2000, most: 300_000 } as const;
 
-/** After leading for this long, the member returns to the shortest wait. In milliseconds. */
+/** After the member has led for this many milliseconds, the backoff between its leadership requests is reset. */
 const backoffResetMs = 600_000;
 
-/** An unknown name is logged only after this time, because a new member publishes its name late. In milliseconds. */
+/**
+ * The delay before an unknown `--preferred-leader` is logged, in milliseconds. New members publish their names late.
+ */
 const wrongNameMs = 5000;
 
 export class PreferredLeader {
@@ -49,7 +51,7 @@ export class PreferredLeader {
   #steadyMs = 0;
   #ledMs = 0;
   #wrongMs = 0;
-  /** Whether a request may still be granted. */
+  /** Whether this member has sent a leadership request that may still be granted. */
   #hasAsked = false;
   /** The end of the log and the commit index at the last check, as far as this member knew them. */
   #known = { last: 0, commit: 0 };
@@ -74,7 +76,9 @@ export class PreferredLeader {
     this.#intent = 'withdrawn';
   }
 
-  /** An operator has moved leadership away from this member. It does not ask until it has led again. */
+  /**
+   * Records that an operator moved leadership away. This member stops requesting leadership until it is next elected.
+   */
   noteMoved(): void {
     if (!this.#isPreferred || this.#intent !== 'lead') return;
     this.#intent = 'moved';
@@ -103,7 +107,8 @@ export class PreferredLeader {
   #poll(): void {
     const { member, ask, isReady } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
-    // Under load, a follower always lags. So it only needs the entries that it knew of at the last check.
+    // Under load a follower always lags, so it counts as caught up if it has the entries that it knew of at the last
+    // poll.
     const { durableIndex, appliedIndex, lastIndex, leaderCommit } = indices;
     const keepsUp = durableIndex >= this.#known.last && appliedIndex >= this.#known.commit;
     this.#known = { last: Math.max(lastIndex, leaderCommit), commit: leaderCommit };
@@ -120,7 +125,7 @@ export class PreferredLeader {
   }
 
   #lead(): void {
-    // The member was drained between its request and its election.
+    // The member was drained after it requested leadership, so it transfers leadership away again.
     if (this.#intent === 'withdrawn' && this.#hasAsked)
       void this.#options.member.replica.transferLeadership();
     if (this.#intent === 'moved') this.#intent = 'lead';

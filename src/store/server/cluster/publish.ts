@@ -62,8 +62,8 @@ export interface KeepPublishedOptions
 const pollMs = 250;
 
 /**
- * Proposes a renewal command when this member has rejoined with a new data directory, or when its advertised address
- * has changed since its last start. A restart with unchanged flags therefore does not undo `member update`.
+ * Updates this member's entry in the member list after it has rejoined with a new data directory, or its advertised
+ * address has changed since its last start. A restart with unchanged flags does not undo `etcdctl member update`.
  */
 export function keepPublished(options: KeepPublishedOptions): Cancel {
   const { member, flags, clock, log, guard, addressBook } = options;
@@ -81,7 +81,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
-    // A guessed address can change without the operator, so it must not undo `member update` either.
+    // An auto-detected address can change by itself, so it must not override one set with `etcdctl member update`.
     const isCorrected = flags.isPeerUrlGuessed && !isSame(listed, published?.peerURLs);
     const isMoved = isChanged && !isCorrected && !isSame(listed, peerURLs);
     const isReplaced = generation > (published?.generation ?? 0);

@@ -1,6 +1,6 @@
 /**
- * Refuses changes of members that would leave no working majority, before they have any effect. The rules and
- * errors are those of etcd's --strict-reconfig-check.
+ * Rejects membership changes that would leave no working majority. The rules and errors are those of etcd's
+ * --strict-reconfig-check.
  */
 
 import { majority } from '../../../raft/index.ts';
@@ -24,7 +24,7 @@ const healthy = (voters: readonly Voter[]): number =>
 
 /** @throws GrpcError when the current voters would not be a majority after one more is added */
 export function checkAddition(voters: readonly Voter[], isLearner: boolean): void {
-  // Otherwise a single member could never get a second one.
+  // Skip the check for a single-member cluster, which could otherwise never grow.
   if (voters.length === 1) return;
   const needed = majority(voters.length + 1);
   if (!isLearner && started(voters) < needed) throw apiError('notEnoughStarted');
@@ -38,6 +38,6 @@ export function checkRemoval(voters: readonly Voter[], node: string): void {
   const others = voters.filter((voter) => voter !== leaving);
   const needed = majority(others.length);
   if (started(others) < needed) throw apiError('notEnoughStarted');
-  // A voter that is down is not part of the current majority.
+  // Removing a disconnected voter is allowed, because the current majority does not depend on it.
   if (leaving.connectedMs !== null && healthy(others) < needed) throw apiError('unhealthy');
 }

@@ -1,4 +1,7 @@
-/** Builds the identity and peer connections with which a member that is too corrupt to run sends its repair request. */
+/**
+ * A member that is too corrupt to start asks its peers to approve a repair. This module sets up the identity and the
+ * connections for that request.
+ */
 
 import { join } from 'node:path';
 import { version } from '../../../common/version.ts';

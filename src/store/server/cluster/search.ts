@@ -62,7 +62,7 @@ export class Search {
     if (isLate) this.#problems.set('join', { what: 'this member cannot join yet', cause, remedy });
   }
 
-  /** Called when the cluster is found. A member that is still missing is reported again later. */
+  /** Clears the warnings once the cluster is found. Peers that stay unreachable are reported again later. */
   end(): void {
     for (const { key } of this.#problems.open) this.#problems.set(key, null);
   }

@@ -66,7 +66,10 @@ function clientOf(discovery: ServiceDiscovery): StoreClient<string> {
   return connect({ endpoints, timeoutMs, ...(hasTls && { tls }), ...(auth && { auth }) });
 }
 
-/** Returns the members, or why they are not known yet. */
+/**
+ * Registers this member with the discovery service. Returns all members, or a message saying why the list is
+ * incomplete.
+ */
 async function register(
   store: StoreClient<string>,
   token: string,

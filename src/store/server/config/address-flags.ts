@@ -63,7 +63,8 @@ export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
   const clients = given.list('advertise-client-urls').map(normalizeUrl);
   return {
     name,
-    // All of these serve both gRPC and HTTP. etcd separates the two, so that large responses do not delay watches.
+    // Each of these URLs serves both gRPC and HTTP. In etcd, --listen-client-http-urls separates the protocols, so that
+    // large responses do not delay watches.
     listenClientUrls: [...clientUrls, ...urlsOf(given, 'listen-client-http-urls')],
     advertiseClientUrls: unique(clients.length > 0 ? clients : clientUrls.map(reachable)).sort(),
     listenMetricsUrls: urlsOf(given, 'listen-metrics-urls'),
@@ -107,8 +108,8 @@ function checked(flag: ValueName, text: string): string {
 }
 
 /**
- * Other machines cannot connect to 0.0.0.0. With TLS it is kept, because the certificate may not match a guessed
- * address.
+ * Whether a listen URL must be replaced with the host's address when advertised, because other hosts cannot connect to
+ * 0.0.0.0. An https URL is not replaced, because the certificate may not match the detected address.
  */
 const isWildcard = (url: string): boolean => url.startsWith('http://0.0.0.0:');
 

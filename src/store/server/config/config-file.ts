@@ -35,7 +35,7 @@ const discoveryKeys = [
   'secure.insecure-skip-tls-verify',
 ];
 
-/** The keys in sections, and their flags. */
+/** Maps each nested configuration key to its flag name. */
 const nested = new Map<string, string>([
   ...tlsKeys.map((key) => [`client-transport-security.${key}`, key] as const),
   ...tlsKeys.map((key) => [`peer-transport-security.${key}`, `peer-${key}`] as const),
@@ -121,7 +121,7 @@ function isEmpty(node: YamlNode): boolean {
 function readSetting(path: string, node: YamlNode, source: string, reader: FlagReader): void {
   const name = nested.get(path) ?? stableName(path).replace('catch-up', 'catchup');
   const [right] = [...nested].find(([key, flag]) => key !== path && flag === path) ?? [];
-  // Applying the misplaced setting could lock out clients that etcd accepted.
+  // As in etcd, ignore a TLS setting outside its section. Applying it could lock out clients that etcd accepted.
   if (right?.includes('-transport-security.') && path !== 'peer-skip-client-san-verification') {
     reader.remarks.push(withoutEffect(source, `etcd reads it only as ${right}`, 'warn'));
   } else if (isFlag(name) && name !== 'config-file') {

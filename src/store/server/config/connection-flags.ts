@@ -1,4 +1,4 @@
-/** The flags for the connections of clients. */
+/** The flags for client connections. */
 
 import type { ValueName } from './flag-table.ts';
 import type { RawFlags } from './raw-flags.ts';
@@ -10,7 +10,7 @@ export interface Keepalive {
 }
 
 export interface ConnectionFlags {
-  /** Null: clients get no pings. */
+  /** The keepalive settings, or null if the server does not ping clients. */
   readonly keepalive: Keepalive | null;
   /** The minimum interval between a client's pings; 0 for no limit. */
   readonly pingPauseMs: number;

@@ -21,7 +21,8 @@ const loopback = /\/\/(?:127\.|localhost:|\[::1])/;
 export function directoriesOf(given: RawFlags): DirectoryFlags {
   const named = given.has('data-dir') ? given.text('data-dir') : '';
   const etcdDataDir = named || `${given.text('name')}.etcd`;
-  // The members of one machine may share their working directory, as in etcd's own Procfile.
+  // Members on one host may share a working directory, as in etcd's Procfile, so each needs its own default data
+  // directory.
   const local = given.list('initial-cluster').filter((member) => loopback.test(member));
   const isByName =
     isDataDirectory(etcdDataDir) || (local.length > 1 && !isDataDirectory(defaults['data-dir']));
@@ -33,7 +34,10 @@ export function directoriesOf(given: RawFlags): DirectoryFlags {
   };
 }
 
-/** Whether this is a raftwright data directory. During a restore or replacement, only a snapshot file shows that. */
+/**
+ * Whether this is a raftwright data directory. During a restore or replacement, store.json is missing, so a snapshot
+ * file also counts.
+ */
 function isDataDirectory(directory: string): boolean {
   try {
     return readdirSync(directory).some(

@@ -1,4 +1,4 @@
-/** Takes settings one by one, from whatever source, and filters out those that have no effect. */
+/** Collects settings from flags, environment variables and files, and filters out those that have no effect. */
 
 import { existsSync } from 'node:fs';
 import { nearest } from '../../../common/options.ts';
@@ -25,19 +25,19 @@ export const suggestFlag = (name: string): string | null =>
     names.filter((known) => !ignored.has(known)),
   );
 
-/** Each method throws a FlagFault that begins with the source. */
+/** Collects settings. Errors are thrown as a FlagFault that names the flag, variable or file line. */
 export class FlagReader {
   readonly settings: Settings = new Map();
   readonly remarks: StartupNotice[] = [];
   readonly #misspellings: { readonly source: string; readonly meant: string }[] = [];
 
   /**
-   * A later setting replaces an earlier one.
+   * Records a setting, replacing any earlier value.
    *
    * @param source the flag or variable as it was given, or the file and line
    */
   take(name: string, given: string, source: string): void {
-    // Scripts use names such as ETCD_SNAPSHOT for their own values.
+    // Do not validate ignored boolean flags, because scripts use variables such as ETCD_SNAPSHOT for other purposes.
     const isRead = Object.hasOwn(switches, name) || name === 'enable-v2';
     const value = isRead ? switchValue(given, source) : given;
     if (name === 'feature-gates') return this.#takeGates(value, source);
@@ -106,7 +106,7 @@ export class FlagReader {
   }
 }
 
-/** Takes the spellings of true and false that Go accepts. */
+/** Parses a boolean in any spelling that Go accepts. */
 function switchValue(given: string, source: string): string {
   if (/^(?:1|t|T|true|True|TRUE)$/.test(given)) return 'true';
   if (/^(?:0|f|F|false|False|FALSE)$/.test(given)) return 'false';

@@ -24,9 +24,9 @@ export interface MemberFlags
   readonly clusterToken: string;
   /** If this member has lost its data, it rejoins under the same name. */
   readonly isRejoining: boolean;
-  /** Whether to refuse changes of members that would leave no working majority. */
+  /** Whether to reject membership changes that would leave no working majority. */
   readonly isReconfigChecked: boolean;
-  /** Infinite unless the flag is given. */
+  /** The maximum number of learners. Infinite unless `--max-learners` is set. */
   readonly maxLearners: number;
   /** The path of the audit log, or null. */
   readonly auditLog: string | null;
@@ -38,7 +38,7 @@ export interface MemberFlags
   readonly http: HttpFlags;
   /** The permissions of Unix sockets for clients. Default: those that the umask allows. */
   readonly socketMode?: number;
-  /** True if only the embedding program knows the client address. Its client does not check the host. */
+  /** True if only the embedding program connects to the client address. That program does not verify the host name. */
   readonly isForOwnClient?: boolean;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;

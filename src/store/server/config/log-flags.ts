@@ -53,7 +53,8 @@ const streams: ReadonlyMap<string, string> = new Map([
 ]);
 
 function outputsOf(given: RawFlags): string[] {
-  // The flag's name until etcd 3.4. There it takes precedence, unless it has its default value.
+  // --log-output is the flag's name up to etcd 3.4. As in that version, it overrides --log-outputs unless it is
+  // "default".
   const isOld = given.list('log-output').some((output) => output !== 'default');
   const names = given.list(isOld ? 'log-output' : 'log-outputs');
   const outputs = new Set(names.map((name) => streams.get(name) ?? pathOf(name)));
@@ -108,7 +109,7 @@ function rotationOf(given: RawFlags, outputs: readonly string[]): Rotation | nul
   };
 }
 
-/** As in Go, the case of a key does not matter. */
+/** Parses the log rotation JSON. As in Go, keys are case-insensitive. */
 function settingsOf(json: string): ReadonlyMap<string, unknown> {
   try {
     const value: unknown = JSON.parse(json || '{}');

@@ -9,7 +9,7 @@ import type { RawFlags } from './raw-flags.ts';
 
 const mebibyte = 2 ** 20;
 
-/** The smallest allowed budget. Node.js itself needs half of it. */
+/** The smallest allowed memory budget. Node.js itself needs half of it. */
 const minMemoryBytes = 128 * mebibyte;
 
 /** @param wantedBytes the value of `--memory-bytes` */

@@ -93,7 +93,8 @@ function peerTlsOf(
     return { ...files, ca: null, crl: null, rules: none };
   }
   const clientPair = pairOf(given, 'peer-client-cert-file', 'peer-client-key-file');
-  // Members get their certificates before the first of them moves to https.
+  // Load a peer certificate even if all URLs are http: when TLS is rolled out, every member needs its certificate
+  // before the first member switches to https.
   if (pair === null && !peerUrls.some(isSecure)) return null;
   const skips = 'peer-skip-client-san-verification';
   const isStrict = given.has(skips) && !given.isOn(skips);
@@ -180,7 +181,7 @@ function disabledCheck(
   const { auto, cert, key, ca, auth, crl, commonNames, hosts } = namesOf(side);
   const asked = [auth, ca, crl, commonNames, hosts].filter((name) => isSet(given, name));
   const isEncrypted = listenUrls.some(isSecure);
-  // `Peers` reports a member with a certificate at an http address.
+  // Avoid a duplicate warning: `Peers` already reports a member that has a peer certificate but listens on http.
   const isMoving = side === 'peer' && !isEncrypted && files?.pair;
   if (asked.length === 0 || isMoving || (isEncrypted && files?.requiresClientCert)) return null;
   const [reason, remedy] = !isEncrypted
@@ -205,7 +206,7 @@ function disabledCheck(
   };
 }
 
-/** Warns of an https address that protects less than it seems to. */
+/** Warns if an https port trusts every system CA, or if the peer port requires no client certificate. */
 function warnIfOpen(side: Side, given: RawFlags, files: CertificateFiles): void {
   const { requiresClientCert, trustsSystem, rules } = files;
   const { ca } = namesOf(side);

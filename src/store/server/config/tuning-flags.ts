@@ -39,7 +39,7 @@ export interface TuningFlags {
 /** A quota that is effectively unlimited. */
 const maxQuotaBytes = 2 ** 50;
 
-/** The lower bound for periodic tasks, which would otherwise keep a member busy. */
+/** The minimum interval of periodic tasks, in milliseconds. Shorter intervals would keep a member busy. */
 const minIntervalMs = 100;
 
 /** @throws FlagFault */
@@ -72,7 +72,7 @@ export function tuningOf(given: RawFlags): TuningFlags {
     progressIntervalMs: Math.max(minIntervalMs, time('watch-progress-notify-interval')),
     corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(minIntervalMs, Math.min(...checksMs)),
     isComparedFirst: given.isOn('initial-corrupt-check'),
-    // Applying is a part of a request, so the lower of etcd's two limits applies.
+    // A request's duration includes its apply time, so use the lower of etcd's two slow-request thresholds.
     slowMs: Math.min(
       time('warning-unary-request-duration'),
       time('warning-apply-duration') || Number.POSITIVE_INFINITY,

@@ -41,7 +41,7 @@ export const withPort = (url: string, port: number): string =>
 export const hostOf = (url: string): string =>
   isUnix(url) ? url.replace(/^\w+:(?:\/\/)?/, 'unix://') : authorityOf(socketAddressOf(url));
 
-/** @param host as `hostOf` gives it */
+/** Builds a URL from an address returned by `hostOf`. */
 export function urlOf(host: string, hasTls: boolean): string {
   const url = host.startsWith('unix://') ? host : `http://${host}`;
   return hasTls ? url.replace(':', 's:') : url;
@@ -61,14 +61,17 @@ const listeningHosts = new Map([
 
 /** One socket that listens, for one URL or several. */
 export interface Binding {
-  /** The first of its URLs. */
+  /** The first URL that this socket serves. */
   readonly url: string;
   readonly address: SocketAddress;
   readonly hasPlain: boolean;
   readonly hasTls: boolean;
 }
 
-/** URLs with the same address share a socket. A URL that a wildcard address covers shares that socket too. */
+/**
+ * Groups listen URLs by socket. URLs share a socket if they have the same address, or if a wildcard address covers
+ * them.
+ */
 export function bindingsOf(urls: readonly string[]): Binding[] {
   const sockets = new Map<string, Binding>();
   for (const url of urls) {
@@ -85,7 +88,7 @@ export function bindingsOf(urls: readonly string[]): Binding[] {
     address.port === wide.address.port &&
     (wide.hasPlain || !hasPlain) &&
     (wide.hasTls || !hasTls);
-  // Wildcard addresses bind last, because they can leave IPv6 to the others.
+  // Bind wildcard addresses last, because they can fall back to IPv4 if another socket already uses the IPv6 port.
   const all = [...sockets.values()].sort((a, b) => Number(isWildcard(a)) - Number(isWildcard(b)));
   return all.filter((one, at) => !all.slice(at + 1).some((wide) => includes(wide, one)));
 }
@@ -103,7 +106,7 @@ export function listenAddressesOf(urls: readonly string[]): string {
 export function isPeerUrl(url: unknown): url is string {
   if (typeof url !== 'string') return false;
   if (/^https?:\/\/[^/?#]+:\d+$/.test(url)) {
-    // etcd's tools cannot read a URL whose zone lacks the escape.
+    // etcd's tools cannot parse an IPv6 zone ID unless its % is escaped as %25.
     return urlAddress(url) !== null && !/\[.*%(?!25[^\]])/.test(url);
   }
   try {

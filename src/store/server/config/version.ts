@@ -18,7 +18,7 @@ export const ownLevel = 5;
 /** From this feature level on, snapshots may have separately stored values and deferred deletions. */
 export const newFormsLevel = 5;
 
-/** The oldest version that supports a feature level, which is at most `ownLevel`. */
+/** The oldest version that supports the feature level `level`, which must not exceed `ownLevel`. */
 export function firstVersionWith(level: number): string {
   if (level <= 2) return '0.2.0';
   if (level <= 5) return '0.3.0';
@@ -26,8 +26,8 @@ export function firstVersionWith(level: number): string {
 }
 
 /**
- * The version that a member runs, from the version and level that it sends. 0.2.0 and 0.3.0 both send "0.1.0", a
- * version that had no store.
+ * Infers a peer's real version from its handshake. Versions 0.2.0 and 0.3.0 both wrongly report "0.1.0", so their
+ * feature level is used to distinguish them.
  */
 export const trueVersion = (sent: { readonly version: string; readonly level: number }): string =>
   sent.version === '0.1.0' ? firstVersionWith(sent.level) : sent.version;

@@ -14,7 +14,10 @@ const fuse = 0x65735546;
 
 const known = new Map<string, number>();
 
-/** The block size, from the result of `statfs` for a path. For large blocks, the first call runs `stat` and blocks. */
+/**
+ * Returns the block size for a `statfs` result. If `bsize` is unusually large, the first call runs `stat`
+ * synchronously.
+ */
 export function blockBytesOf(
   path: string,
   { type, bsize, frsize }: Pick<StatsFs, 'type' | 'bsize'> & { readonly frsize?: number },

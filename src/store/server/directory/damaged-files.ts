@@ -43,7 +43,7 @@ export function damagedFilesOf(
     const segments = segmentsIn(walDir).map((name) => join(walDir, name));
     const pointers = [join(walDir, dataPointer), join(dataDir, logPointer)];
     const folder = await files.setAside([...paths, ...segments, ...pointers], consent);
-    // The pointers make `wal verify` and `restore` find the quarantined log, and not the new one.
+    // Link the two quarantine folders with pointer files, so that `wal verify` and `restore` find the quarantined log.
     const logFolder = join(walDir, damagedFolder, basename(folder));
     if (segments.length > 0) writePointers(folder, logFolder);
     return folder;

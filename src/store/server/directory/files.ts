@@ -25,14 +25,15 @@ import {
 } from '../../../persistence/windows-files.ts';
 import { stateDirectory } from './state-directory.ts';
 
-/** See cluster/bootstrap.ts. */
+/** The file with this member's node ID and its peers' addresses: see cluster/bootstrap.ts. */
 export const membersFile = 'members.json';
 
-/** See kv/sample-file.ts. */
+/** The file with the revision samples for periodic compaction: see kv/sample-file.ts. */
 export const samplesFile = 'compaction.json';
 
 /**
- * Records that the last start had `--force-new-cluster`. Otherwise each restart would drop the members that were added.
+ * A marker file that records that `--force-new-cluster` has taken effect. Without it, every restart with the flag would
+ * remove the members added since.
  */
 export const forcedMark = 'force-new-cluster-was-set';
 
@@ -97,8 +98,8 @@ function hasContents(path: string, contents: string | Uint8Array): boolean {
 }
 
 /**
- * Replaces a file's contents durably. After a crash, it has either its old or its new contents. A file that has them
- * already is not written, because programs such as nodemon react to each write.
+ * Replaces a file's contents atomically and durably. The write is skipped if the contents are unchanged, because file
+ * watchers such as nodemon react to each write.
  */
 export function replaceFile(path: string, contents: string | Uint8Array): void {
   if (hasContents(path, contents)) {

@@ -54,7 +54,10 @@ function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | Fi
   }
 }
 
-/** Finds damaged pointer files. A corrupted but well-formed path cannot be distinguished from a moved directory. */
+/**
+ * Finds corruption in the two files that link the data and WAL directories. A corrupted path that is still well-formed
+ * goes undetected, because it looks like a moved directory.
+ */
 export function pointerDamage(
   dataDir: string,
   walDir: string | null = pointerIn(dataDir, logPointer),
@@ -222,7 +225,8 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
 /** Writes the pointer files that link the data directory and the log directory. */
 export function writePointers(dataDir: string, walDir: string): void {
   replaceFile(join(walDir, dataPointer), `${resolve(dataDir)}\n`);
-  // A log within the data directory is moved and copied with it.
+  // Store a relative path if the WAL directory is inside the data directory, so that it stays valid after a move or
+  // copy.
   const within = relative(dataDir, walDir);
   replaceFile(join(dataDir, logPointer), `${within.startsWith('..') ? resolve(walDir) : within}\n`);
 }

@@ -21,7 +21,7 @@ export class SmallFiles implements TextFiles {
       try {
         this.#contents.set(path, files.read(path));
       } catch {
-        // The code that needs the file reports the error.
+        // Ignore the read error here. It is reported when the member actually needs the file.
         this.#contents.set(path, null);
       }
     }

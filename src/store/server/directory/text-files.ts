@@ -11,7 +11,7 @@ import { replaceFile } from './files.ts';
 
 export interface TextFiles {
   /**
-   * Null if there is no such file.
+   * Returns the file's contents, or null if it does not exist.
    *
    * @throws see `classifyReadError`
    */

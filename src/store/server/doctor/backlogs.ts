@@ -26,7 +26,7 @@ function rateText(bytesPerSecond: number): string {
   return `${megabits < 100 ? Number(megabits.toPrecision(2)) : Math.round(megabits)} Mbit/s`;
 }
 
-/** The cause and the remedy for a link that was full. */
+/** Describes a saturated link, and what the operator can do about it. */
 export function backlogReasons(
   link: Pick<Link, 'fullMs' | 'bytesPerSecond'>,
 ): Pick<OpenProblem, 'cause' | 'remedy'> {
@@ -78,7 +78,7 @@ export class Backlogs {
     this.#problems = problems;
   }
 
-  /** For how long the link to a member was full lately, in milliseconds. */
+  /** How long the link to a member was saturated during the last 30 s, in milliseconds. */
   fullMs(name: string): number {
     return this.#backlogs.get(name)?.fullMs ?? 0;
   }

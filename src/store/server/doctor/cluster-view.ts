@@ -4,16 +4,16 @@ import { majority } from '../../../raft/index.ts';
 import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
 import { trueVersion } from '../config/version.ts';
 
-/** The feature level of the first version that sends reports. */
+/** The feature level of the first version that sends health reports for the doctor command. */
 const reportingLevel = 4;
 
-/** Whether a member runs a version that makes no reports. */
+/** Whether a member's version is too old to send health reports. */
 export const isEarlier = ({ version, level }: Pick<KnownMember, 'version' | 'level'>): boolean =>
   version !== '' && level < reportingLevel;
 
 /** The merged information about one member. */
 export interface MemberView extends MemberHealth {
-  /** The member's entry in the main report. */
+  /** This member as listed in the report of the leader, or else of the most up-to-date member. */
   readonly known: KnownMember;
   readonly report: Report | undefined;
   readonly isEarlier: boolean;
@@ -21,9 +21,9 @@ export interface MemberView extends MemberHealth {
   readonly damage: string;
   /** Whether any other member has an open connection to this one. */
   readonly isConnected: boolean;
-  /** Whether it lacks entries that were committed some seconds ago. */
+  /** Whether the member lacks entries that were committed some seconds ago. */
   readonly isLagging: boolean;
-  /** Whether the cluster can rely on it for a quorum now. */
+  /** Whether the cluster can rely on this member for a quorum now. */
   readonly works: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface ClusterView {
 export function clusterViewOf(reports: readonly Report[]): ClusterView {
   const leaderNode = leaderIn(reports);
   const full = reports.filter(({ isBrief }) => !isBrief);
-  // The leader's report may be from before its election.
+  // Use the leader's report only if it names itself as leader, because the report may predate the election.
   const leading = full.find(({ node, leader }) => node === leaderNode && leader === node);
   const main =
     leading ??
@@ -56,7 +56,8 @@ export function clusterViewOf(reports: readonly Report[]): ClusterView {
   const voters = members.filter(({ known }) => known.isVoter);
   const outgoing = members.filter(({ known }) => known.isOutgoing);
   const spare = Math.min(spareOf(voters), ...(outgoing.length > 0 ? [spareOf(outgoing)] : []));
-  // A leader steps down without a quorum. If its report is missing, it may reach members that the others cannot.
+  // A leader without a quorum steps down, so assume a quorum if there is a leader whose report is missing. That leader
+  // may reach members that the others cannot.
   const isTrusted = leader !== undefined && leading === undefined;
   return { members, main, leader, voters, spareVoters: Math.max(spare, isTrusted ? 0 : -1) };
 }
@@ -94,8 +95,8 @@ function memberViewOf(
   const [about = known] = views.filter(({ version }) => version !== '');
   const isLeader = node === leaderNode;
   const isConnected = views.some((view) => view.isConnected);
-  // The connection to a paused member stays open for some seconds, so it is used as evidence only if no report can be
-  // expected.
+  // An open connection is weak evidence that a member is up, because it outlives a pause by some seconds. Rely on it
+  // only for versions that cannot send a report.
   const isHeard = leading ? isFollowing : isEarlier(about) && isConnected;
   const isUp = report !== undefined || isLeader || isHeard;
   const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);

@@ -12,10 +12,10 @@ import { counted, groupsOf, reasonsOf, subject, type TakeProblems } from './word
  */
 const fullShare = 0.8;
 
-/** A history that is never compacted gets a note at this length, in revisions. */
+/** The doctor mentions an uncompacted key history once it has this many revisions. */
 const notableRevisions = 1000;
 
-/** A history needs attention at this length, or when the state takes this share of the quota. */
+/** An uncompacted key history becomes a warning at this many revisions, or at this share of the quota. */
 const longHistory = { revisions: 100_000, share: 0.25 };
 
 /** After this time without a compaction, the doctor assumes that clients have stopped compacting. In seconds. */
@@ -85,7 +85,7 @@ export function quotaFindings(cluster: ClusterView, take: TakeProblems): Finding
   return findings;
 }
 
-/** Members with a full disk report the cause. The others report only the names of those members. */
+/** Diagnoses full disks. Prefers the affected members' own reports, because only those include the cause. */
 export function fullDiskFindings(_: ClusterView, take: TakeProblems): Finding[] {
   const all = take(({ kind }) => kind === 'nospace');
   if (all.length === 0) return [];
@@ -103,7 +103,7 @@ export function fullDiskFindings(_: ClusterView, take: TakeProblems): Finding[] 
 }
 
 export function corruptionFindings({ members }: ClusterView, take: TakeProblems): Finding[] {
-  // The finding on the quota already covers the alarm NOSPACE.
+  // Discard the members' alarm warnings as duplicates. `quotaFindings` already reports NOSPACE.
   take(({ kind }) => kind === 'alarm');
   return members.flatMap((one): Finding[] => {
     const { name, ID, known, damage, state } = one;

@@ -101,7 +101,9 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
   };
 }
 
-/** The problems that explain no other finding. A problem that several members have is listed once. */
+/**
+ * Turns the member warnings that no check has used into findings. A warning shared by several members is listed once.
+ */
 function problemFindings(problems: readonly MemberProblem[]): Finding[] {
   return groupsOf(problems, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
     const [{ kind, what, peer }] = group;

@@ -15,7 +15,7 @@ import { isEarlier } from './cluster-view.ts';
 import { diagnose } from './diagnose.ts';
 import type { Reporter } from './reporter.ts';
 
-/** A request for a report or, if `report` is set, the response. */
+/** A request for a member's health report or, if `report` is set, the response. */
 interface ReportMessage {
   readonly round: number;
   readonly report: Report | undefined;
@@ -45,10 +45,10 @@ const waitMs = { least: 1000, most: 3000 };
  */
 const maxAttempts = 4;
 
-/** The maximum number of calls that may wait for one round. */
+/** The maximum number of doctor RPCs that may wait for one collection of reports. */
 const maxCalls = 100;
 
-/** One collection of reports. All calls that arrive meanwhile share it. */
+/** One collection of health reports from all members. Doctor RPCs that arrive during it share its result. */
 interface Round {
   readonly number: number;
   readonly calls: UnaryCall[];
@@ -114,7 +114,7 @@ export class Doctor {
     this.#round = null;
     const { member } = this.#options;
     const all = [...reports.values()];
-    // After a restart without a leader, this member may not know that the store has users.
+    // Check every report, because a member that restarted without a leader may not know that authentication is enabled.
     const hasUsers = all.some((one) => one.hasUsers);
     for (const call of calls) {
       attempt(call, () => {

@@ -66,12 +66,12 @@ export function absenceFindings(
   { members, spareVoters }: ClusterView,
   take: TakeProblems,
 ): Finding[] {
-  // Damage has a finding of its own.
+  // Skip corrupt members, which `corruptionFindings` reports.
   const absent = members.filter(({ state, damage }) => state !== 'up' && damage === '');
   return absent.map((one): Finding => {
     const problems = take((problem) => isAbout(one, problem));
     const removal = `"raftwright ctl member remove ${hex(one)}"`;
-    // A removal needs the quorum.
+    // Suggest removing the member only if there is a quorum to commit the removal.
     const lastResort = spareVoters < 0 ? '' : `. If it is permanently lost, run ${removal}`;
     const isAdded = one.state === 'not started';
     const defaults = isAdded
@@ -111,7 +111,7 @@ function brokenLinks({ members }: ClusterView): Link[] {
   });
 }
 
-/** One finding for all broken links of a member, because they probably have one cause. */
+/** Diagnoses broken links. The links of one member are reported together, because they probably share a cause. */
 export function linkFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
   const findings: Finding[] = [];
   for (let left = brokenLinks(cluster); left.length > 0; ) {
@@ -152,7 +152,9 @@ function linksText(center: MemberView, links: readonly Link[]): string {
   ].join(', and ');
 }
 
-/** Members that run, but do not work fully. Each gets the first finding that matches. */
+/**
+ * Diagnoses running members that send no report, have not joined, lag or have no leader. Reports one issue per member.
+ */
 export function progressFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
   const { members, leader } = cluster;
   const unlinked = new Set(brokenLinks(cluster).flatMap(({ from, to }) => [from, to]));
@@ -160,7 +162,7 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
     const { name, report, lag } = one;
     const problems = take((it) => it.kind === 'leader' && it.name === name);
     const logged = problems.length > 0 && reasonsOf(problems);
-    // The finding on its links has the cause.
+    // If the member has a broken link, `linkFindings` already reports the cause.
     const isExplained = unlinked.has(one);
     if (report === undefined && !one.isEarlier && !isExplained) {
       return {

@@ -29,7 +29,7 @@ export function isHeldUpByLinks({ main, voters }: ClusterView): boolean {
   return working.filter((voter) => !isBehindLink(voter)).length < quorumOf(voters);
 }
 
-/** One finding for the full links from a member, because they probably have one cause. */
+/** Diagnoses saturated links. A member's outbound links are reported together, because they probably share a cause. */
 export function speedFindings({ members }: ClusterView, take: TakeProblems): Finding[] {
   const logged = take(({ kind }) => kind === 'link');
   const running = members.filter(({ state }) => state === 'up');

@@ -42,7 +42,8 @@ export interface ReporterOptions {
 }
 
 /**
- * Bounds on the age of the status sample against which progress is measured. The age grows with the peer timeout.
+ * Progress is measured against an earlier Raft status sample. The sample's age follows the peer timeout, within these
+ * bounds.
  */
 const sampleAgeSeconds = { least: 3, most: 30 };
 
@@ -139,7 +140,8 @@ export class Reporter {
 
   #pollLinks(): void {
     const status = this.#options.member.replica.status();
-    // Bytes also wait for a member that is paused or cut off. Such a backlog does not mean a slow link.
+    // Ignore unresponsive peers. Data also queues up for a paused or partitioned peer, which does not indicate a slow
+    // link.
     const responsive = this.#measured().filter(
       ({ node }) => node === status.leader || this.#isResponsive(node, status),
     );

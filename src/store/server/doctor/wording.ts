@@ -5,7 +5,7 @@ import type { MemberView } from './cluster-view.ts';
 
 type Named = Pick<MemberView, 'name'>;
 
-/** `n1`, `n1 and n2`, or `n1, n2 and n3`. */
+/** Formats member names as `n1`, `n1 and n2`, or `n1, n2 and n3`. */
 export function namesOf(members: readonly Named[]): string {
   const names = [...new Set(members.map(({ name }) => name))];
   const last = names.pop() ?? '';
@@ -16,7 +16,7 @@ export function namesOf(members: readonly Named[]): string {
 export const subject = (members: readonly Named[], one: string, many: string): string =>
   `${namesOf(members)} ${members.length === 1 ? one : many}`;
 
-/** `1 entry`, or `2,000 entries`. */
+/** Formats a count with its noun, such as `1 entry` or `2,000 entries`. */
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
 
@@ -41,7 +41,7 @@ export function groupsOf<Item>(
 /** A problem, with the name of the member that has it. */
 export interface MemberProblem extends ReportedProblem, Named {}
 
-/** Removes and returns the problems that explain a finding, so that they are not listed twice. */
+/** Removes and returns the matching member warnings, so that the diagnosis does not list a warning twice. */
 export type TakeProblems = (isWanted: (problem: MemberProblem) => boolean) => MemberProblem[];
 
 /** The cause and remedy that one member reports for a problem. */

@@ -155,7 +155,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     };
   },
 
-  /** If the majority's disks are equally slow, this is only a warning, and the member stays ready. */
+  /** The WAL disk is slow. The member stays ready unless its disk is much slower than those of the majority. */
   disk({ logDisk }) {
     if (logDisk.slowness === null) return null;
     return {
@@ -186,7 +186,9 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
 
   consent: ({ files }) => files.damaged && awaitingApproval(files.damaged),
 
-  /** The damaged member logs the warning itself. */
+  /**
+   * Another member reports corruption. This raises the alarm but logs nothing, because that member logs the warning.
+   */
   'alarm:peer'({ member, status, peers }) {
     const nodes = member.machine.roster
       .nodesWith(status.membership)
@@ -205,7 +207,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     const nodes = [...member.machine.roster.corrupt];
     if (nodes.length === 0) return null;
     const peer = nodes.map((node) => peers.nameOf(node)).join(', ');
-    // Only the renewal command clears this alarm, and older versions lack it.
+    // A repaired member clears this alarm with the `renewal` log command, which older versions do not support.
     const when = member.supports(commandKinds.renewal)
       ? ''
       : ', as soon as all members and learners have started with 0.3.0 or newer';
@@ -265,7 +267,10 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     return holdsCollector && (isOpen || !isFreeing) ? compactionBlocked(fullestOf(volumes)) : null;
   },
 
-  /** Merges and snapshots use space temporarily, so the warning clears only at twice the threshold. */
+  /**
+   * Free disk space is low. The warning clears only at twice the threshold, because merges and snapshots make usage
+   * vary.
+   */
   'space:low'({ space }, isOpen) {
     const low = space.volumes.find(({ freeBytes, totalBytes, hasHiddenLimit }) => {
       const enoughBytes = Math.min(1024 ** 3, totalBytes / 10);

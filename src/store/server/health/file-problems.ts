@@ -1,5 +1,6 @@
 /**
- * Messages about file problems, also used while the member cannot run. Each remedy lists non-destructive steps first.
+ * Warnings about corrupt or unreadable files, also used when the member cannot start. The advice lists non-destructive
+ * steps first.
  */
 
 import { join } from 'node:path';

@@ -38,7 +38,7 @@ export class Health {
       stalls.poll(status);
       this.examine();
       const { successors } = reports;
-      // If all disks fill at once, the reports of the others may still be on their way.
+      // Wait before transferring leadership: the other disks may be full too, with their space reports still in flight.
       fullMs = successors.length > 0 ? fullMs + pollMs : 0;
       if (fullMs > 1.5 * repeatMs) this.#transferLeadership('the disk is full', successors);
       else if (logDisk.isBehindMajority) this.#transferLeadership('the disk stalls');
@@ -90,7 +90,7 @@ export class Health {
     return [...this.examine()].flatMap(([key, it]) => (it.fails && key !== 'learner' ? it : []));
   }
 
-  /** Resolves when there is no obstacle, or no other voter. Call it when the member has caught up. */
+  /** Resolves when the member is ready, or is the only voter. Call it after the member has caught up with the log. */
   async whenReady(): Promise<void> {
     const { clock, member } = this.#options;
     const isAlone = (): boolean => member.replica.status().membership.voters.join() === member.node;

@@ -19,7 +19,7 @@ export const pollMs = 250;
  */
 const slow = { syncs: 10, ms: 50 };
 
-/** An entry that waits this long for the disk has stalled. In milliseconds. */
+/** A log write counts as stalled after this many milliseconds. */
 const stallMs = 1500;
 
 /**
@@ -118,7 +118,7 @@ export class LogDisk {
       : null;
   }
 
-  /** Summarizes recent syncs. The metrics are cumulative, and so hide a disk that has become slow. */
+  /** Summarizes recent fsync latencies. The cumulative metrics would hide a disk that has only recently become slow. */
   summary(): Pick<Report, 'syncCount' | 'usualSyncMicros' | 'slowSyncMicros'> {
     const sinceMs = this.#clock.now() - recentMs;
     const recent = this.#tookMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();

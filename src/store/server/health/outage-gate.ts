@@ -21,7 +21,9 @@ const minPrunedCalls = 64;
 
 export class OutageGate {
   readonly #member: Pick<Member, 'outage'>;
-  /** Includes calls that have ended. Pruning them in bulk costs less than a callback for each call. */
+  /**
+   * The calls to interrupt in an outage. Finished calls are pruned in bulk, which is cheaper than a callback per call.
+   */
   #calls: UnaryCall[] = [];
   #maxCalls = minPrunedCalls;
 
@@ -30,7 +32,8 @@ export class OutageGate {
     let wasOut = false;
     clock.every(pollMs, () => {
       const isOut = member.outage !== null;
-      // Wait for one poll, because the leader may still answer the last forwarded writes.
+      // Interrupt open calls one poll after the outage begins, because the leader may still respond to forwarded
+      // writes.
       if (isOut && wasOut) this.#interrupt();
       wasOut = isOut;
       this.#prune();
@@ -100,7 +103,10 @@ export class OutageGate {
   }
 }
 
-/** etcd's Go client retries some streams late or never. gRPC itself retries a refused one at once. */
+/**
+ * Rejects a stream with REFUSED_STREAM, which gRPC retries at once. etcd's Go client retries some streams late or
+ * never.
+ */
 function rejectStream(call: StreamCall, outage: Outage): void {
   call.refuseStream?.();
   reject(call, outage);

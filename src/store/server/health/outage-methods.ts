@@ -23,7 +23,7 @@ export const alwaysServed: ReadonlySet<string> = new Set([
   spaceMethod,
 ]);
 
-/** The streams that need no log once they have begun. */
+/** Streaming RPCs that an outage does not interrupt, because they no longer depend on the Raft log once started. */
 export const neverInterrupted: ReadonlySet<string> = new Set([snapshotMethod]);
 
 export type IsServed = (outage: Outage, request: Buffer) => boolean;
@@ -48,7 +48,7 @@ export const servedInOutage: { readonly [path: string]: IsServed } = {
   [snapshotMethod]: isPartitioned,
   '/etcdserverpb.KV/Compact': isFull,
   '/etcdserverpb.Lease/LeaseRevoke': isFull,
-  // The leader does not send large results.
+  // Reject deletions that return the previous values, because the leader does not relay large results.
   '/etcdserverpb.KV/DeleteRange': (outage, request) =>
     isFull(outage) && !deleteRangeRequest.decode(request).prevKv,
 };

@@ -19,7 +19,10 @@ import { type LogDisk, pollMs } from './log-disk.ts';
 /** A member is stalled after this many election timeouts. Streams that require a leader end earlier. */
 const timeouts = 3;
 
-/** A probe is late after this time without progress. It is fixed, because the timeouts of members differ. */
+/**
+ * Peers are notified after a probe read makes no progress for this long. The value is the same on all members, unlike
+ * their election timeouts.
+ */
 const lateMs = 2 * pollMs;
 
 /** A stall within this time after a recovery is a relapse. */
@@ -35,12 +38,12 @@ export interface StallDetectorOptions {
   readonly intake: Pick<Intake, 'lack' | 'snapshotIndex'>;
   readonly logDisk: Pick<LogDisk, 'wasRecentlyBehind' | 'isStallShared'>;
   readonly clock: Clock;
-  /** Calls `receive` at another member. The message may be lost. */
+  /** Notifies another member that this member's probe read is late. The message may be lost. */
   readonly notify: (node: string) => void;
 }
 
 export class StallDetector {
-  /** Stays true until the member has caught up, or the others stall too. */
+  /** Whether this member alone is stalled. Stays true until it has caught up, or the other members stall too. */
   isStalled = false;
   readonly #options: StallDetectorOptions;
   /** The age of each member's last stall notice. Times are counted in polls, so process pauses are excluded. */
@@ -65,7 +68,7 @@ export class StallDetector {
     return this.#noticeAgesMs.has(node);
   }
 
-  /** Must be called every `pollMs`. */
+  /** Updates the stall state, and starts a probe read if needed. Must be called every `pollMs`. */
   poll(status: RaftStatus): void {
     const { member } = this.#options;
     this.#expireNotices();
@@ -85,7 +88,7 @@ export class StallDetector {
     }
   }
 
-  /** An idle, healthy member sends no probes. */
+  /** Whether to start a probe read. An idle, healthy member does not probe. */
   #needsProbe(status: RaftStatus): boolean {
     if (this.#isBehind(status)) return true;
     return this.#options.member.replica.openRequests > 0 || this.#noticeAgesMs.size > 0;
@@ -114,7 +117,7 @@ export class StallDetector {
     const { member, clock } = this.#options;
     const startMs = clock.now();
     const { kind } = await member.replica.submit(probe, Number.POSITIVE_INFINITY);
-    // After a slow probe, the member may still lack all that was committed meanwhile.
+    // Only a fast probe read ends a stall. After a slow one, the member may lack the entries committed in the meantime.
     if (this.isStalled) return kind === 'done' && clock.now() - startMs <= quorumWaitMs(member);
     // A probe that is shed under overload is no evidence of a stall.
     return kind === 'done' || !this.#isBehind(member.replica.status());
@@ -153,7 +156,7 @@ export class StallDetector {
     const mayServe = (node: string): boolean =>
       node !== id && !this.hasNoticeFrom(node) && !peers.isStopped(node);
     if (leader === null) return hasQuorum(membership, mayServe);
-    // On equally slow disks, members stall in turn, so their notices need not overlap.
+    // If all disks are equally slow, the stall is cluster-wide, even if the members report it at different times.
     if (logDisk.isStallShared && !this.isStalled) return false;
     const isRunning = (node: string): boolean =>
       node === leader || peers.guard.connectedMs(node) !== null;

@@ -46,7 +46,10 @@ export function checkOrigin(
   return textResponse(403, 'the origin of this page is not in --cors\n');
 }
 
-/** Sec-Fetch-Site takes precedence, because a proxy may have changed the host. */
+/**
+ * Whether the request is same-origin. Sec-Fetch-Site takes precedence, because a proxy may have rewritten the Host
+ * header.
+ */
 function isSameOrigin(origin: string, exchange: HttpExchange): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined) return site === 'same-origin';
@@ -54,8 +57,8 @@ function isSameOrigin(origin: string, exchange: HttpExchange): boolean {
 }
 
 /**
- * Refuses a request for an unknown host, or returns null. A site can let its own name resolve to the store, and so
- * become its origin (DNS rebinding). With TLS, the certificate prevents that.
+ * Returns a rejection if the Host header is not in `--host-whitelist`, or null. This prevents DNS rebinding, in which a
+ * site points its own name at the store to become same-origin. With TLS, the certificate already prevents that.
  */
 export function checkHost(
   { hosts }: HttpFlags,

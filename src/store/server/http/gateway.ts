@@ -19,7 +19,7 @@ import { type Route, routes } from './gateway-routes.ts';
 import { errorAnswer, JsonCall } from './json-call.ts';
 import { JsonValues } from './json-values.ts';
 
-/** Methods whose clients may send any number of requests, or none. */
+/** The client-streaming RPCs, which accept any number of requests. */
 const withManyRequests: ReadonlySet<Route | undefined> = new Set([
   routes['watch'],
   routes['lease/keepalive'],
@@ -30,7 +30,7 @@ const prefix = /^\/v3(?:beta)?\//;
 /** Whether a path belongs to the gateway. */
 export const isGatewayPath = (path: string): boolean => prefix.test(path);
 
-/** The route of a path of the gateway. */
+/** Looks up the gateway route for a URL path. */
 export function routeAt(path: string): Route | undefined {
   const name = path.replace(prefix, '');
   return Object.hasOwn(routes, name) ? routes[name] : undefined;
@@ -90,14 +90,17 @@ export async function answerJson(
   await readRequests(exchange.body, route, call, maxMessageBytes, begin);
 }
 
-/** Unlike gRPC, the gateway takes a sign and any number of digits, and 0 means no limit. */
+/** Parses the grpc-timeout header. Unlike gRPC, the gateway accepts a sign and long numbers, and 0 means no limit. */
 function timeoutMsOf(text: string): number | null {
   const [, count, unit] = /^([+-]?\d{1,19})(.)$/.exec(text) ?? [];
   const unitMs = parseTimeout(`1${unit}`);
   return unitMs === null ? null : Number(count) * unitMs || Number.POSITIVE_INFINITY;
 }
 
-/** Passes the requests of a body to a method. As in etcd, one that takes a single request ignores what follows it. */
+/**
+ * Decodes the JSON requests in an HTTP body and passes them to the RPC handler. As in etcd, a single-request RPC
+ * ignores any further input.
+ */
 async function readRequests(
   body: HttpExchange['body'],
   route: Route,

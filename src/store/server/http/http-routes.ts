@@ -24,7 +24,7 @@ import { answerJson, type GatewayOptions, isGatewayPath, routeAt } from './gatew
 import type { RecentMetrics } from './recent-metrics.ts';
 
 export interface HttpOptions extends GatewayOptions {
-  /** Undefined for a metrics listener. As in etcd, these flags do not apply there. */
+  /** The CORS, host and gateway flags. Undefined for a metrics listener, where they do not apply, as in etcd. */
   readonly flags?: HttpFlags | undefined;
   readonly problems: Pick<Problems, 'note'>;
   readonly member: Member;
@@ -43,13 +43,13 @@ const empty: HttpResponse = { status: 200, fields: {}, body: '' };
 const notFound = text(404, '404 page not found\n');
 const notAllowed = text(405, 'Method Not Allowed\n');
 
-/** The store's page, cached at the first request. */
+/** The HTML of the store's web page, cached at the first request. */
 let page: string | null = null;
 
 /** A health check waits this long for a quorum, or two election timeouts. In milliseconds. */
 const healthTimeoutMs = 5000;
 
-/** If a route fails, this answers with status 500, and rejects. */
+/** Serves an HTTP request. If the handler throws, responds with status 500 and rejects the returned promise. */
 export async function answerHttp(options: HttpOptions, exchange: HttpExchange): Promise<void> {
   const { flags, problems } = options;
   const { verb, target } = exchange;
@@ -63,7 +63,7 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
   const parsed = parseTarget(target);
   if (parsed === null) return reply(text(400, 'malformed address\n'));
   const { path, url } = parsed;
-  // A client has joined a path to an address that ends with a slash.
+  // Redirect paths with a double slash, which occur when a client appends a path to a base URL that ends in a slash.
   if (url.pathname.includes('//')) {
     const clean = url.pathname.replace(/\/+/g, '/') + url.search;
     return reply({ status: 307, fields: { Location: clean }, body: '' });
@@ -89,7 +89,7 @@ export function isProbeTarget(target: string): boolean {
   return !isGatewayPath(path) || probeMethods.has(routeAt(path)?.method ?? '');
 }
 
-/** The address of a request, and its path without escapes. Null if it is malformed. */
+/** Parses a request target into its URL and decoded path. Returns null if it is malformed. */
 function parseTarget(target: string): { readonly url: URL; readonly path: string } | null {
   try {
     // If the path were resolved against a base URL, two leading slashes would begin a host.
@@ -176,10 +176,13 @@ async function unhealthyReason(
   return health.obstacles.find(({ alarm }) => alarm === undefined)?.what ?? '';
 }
 
-/** No condition fails /livez, because a restart would not remove its cause. */
+/** The checks that /livez lists. They never fail, because a restart would not fix any of the health conditions. */
 const liveChecks: readonly Check[] = ['serializable_read'];
 
-/** The reason for each check that fails. The read comes first, so that the conditions are those of the newest state. */
+/**
+ * Returns the reason for each failing readiness check. Does a linearizable read first, so that it sees the latest
+ * state.
+ */
 async function failedChecks(member: Member, health: Health, asked: readonly Check[]) {
   const failed = new Map<Check, string>();
   if (asked.includes('linearizable_read') && (await isReadLate(member, health)))
@@ -201,7 +204,9 @@ function probe(
   return text(isOk ? 200 : 503, `${lines.join('')}${isOk ? 'ok' : 'not ok'}\n`);
 }
 
-/** Tries a linearizable read, unless a condition already fails that check. */
+/**
+ * Whether a linearizable read fails or times out. Returns false without reading if that check is already known to fail.
+ */
 async function isReadLate(member: Member, health: Health): Promise<boolean> {
   if (health.obstacles.some(({ fails }) => fails === 'linearizable_read')) return false;
   return new Promise((resolve) => {

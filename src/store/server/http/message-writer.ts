@@ -42,7 +42,7 @@ export class MessageWriter {
     return this.#heldBytes + this.#exchange.waitingBytes;
   }
 
-  /** @param text may be called twice */
+  /** Queues a message. `text` generates its JSON, and may be called twice. */
   addMessage(text: () => Iterable<string>, bytes: number): void {
     this.#add({ text, isLong: !isShort(bytes), bytes });
   }

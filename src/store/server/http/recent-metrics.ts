@@ -104,7 +104,7 @@ export class RecentMetrics {
   }
 }
 
-/** Null for a gauge without a value. A counter without samples has counted nothing yet. */
+/** Sums a metric's matching samples. Without samples, a gauge yields null and a counter yields 0. */
 function sumOf(
   family: CollectedFamily | undefined,
   matches: Source[1] = () => true,

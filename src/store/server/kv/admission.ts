@@ -1,6 +1,6 @@
 /**
- * Admission control for client writes. A write passes at once, unless the quota is exceeded or the disks are under
- * pressure. Then its disk usage is estimated, and it is queued as long as space may become free.
+ * Admission control for client writes. A write is admitted at once, unless the quota is exceeded or disk space is low.
+ * In those cases its disk usage is estimated, and it waits as long as space may still be freed.
  */
 
 import { sizeText } from '../../../common/size-text.ts';
@@ -32,7 +32,10 @@ export interface AdmissionOptions {
 
 export class Admission {
   readonly #options: AdmissionOptions;
-  /** Reads that estimate disk usage have their own slots, so that no write waits for a client's long read. */
+  /**
+   * Runs the reads that estimate a write's disk usage. They have their own concurrency limit, so that writes never wait
+   * for a client's long read.
+   */
   readonly #reads: Reads;
   /** One callback for each waiting call, oldest first. Each checks whether its wait is over. */
   readonly #queue = new Set<() => void>();
@@ -43,7 +46,7 @@ export class Admission {
     this.#reads = new Reads(member.thresholds, clock, member.loop);
   }
 
-  /** Calls `next` with the request, now or later, or ends the call. */
+  /** Calls `next` once there is space for the write, or fails the call. */
   admit(request: Buffer, call: UnaryCall, write: Write, next: (request: Buffer) => void): void {
     const { quota, reports } = this.#options;
     if (reports.hasPlenty && !(write.hasPut && quota.isExceeded)) {
@@ -55,7 +58,7 @@ export class Admission {
     hold(call, kept.length, admitting, () => next(kept));
   }
 
-  /** Calls `next` when the size of the database is exact, or the wait is over. */
+  /** Calls `next` when the size of the database is exact, or after a timeout. */
   whenExact(call: UnaryCall, next: () => void): void {
     const { member, quota } = this.#options;
     if (quota.isSettled) return next();
@@ -64,7 +67,7 @@ export class Admission {
     hold(call, 0, waiting, next);
   }
 
-  /** Rechecks the waiting calls. Must be called when the size or a report has changed. */
+  /** Rechecks the waiting calls. Call it when the database size or a member's reported free space has changed. */
   readonly advance = (): void => {
     for (const check of this.#queue) check();
   };
@@ -81,7 +84,7 @@ export class Admission {
       if (verdict === verdicts.wait) member.thresholds.onMode?.('a write waits for space');
       return verdict !== verdicts.wait;
     });
-    // Space may still become free, and clients retry after this error.
+    // The wait timed out, but space may still be freed, so return an error that clients retry.
     if (verdict === verdicts.wait && !(hasPut && quota.isFull)) throw apiError('tooManyRequests');
     if (hasPut) quota.alarm = verdict === verdicts.pass ? null : 'raised';
     if (verdict === verdicts.pass) return;
@@ -113,7 +116,7 @@ export class Admission {
     return estimate;
   }
 
-  /** Returns whether the size is settled, and otherwise starts a compaction if the quota is exceeded. */
+  /** Returns whether the database size is final. If not, and the quota is exceeded, starts a compaction. */
   #settle(): boolean {
     const { member, quota } = this.#options;
     if (quota.isSettled) return true;

@@ -13,7 +13,7 @@ export interface AutoCompactionOptions {
   readonly clock: Clock;
   readonly keyspace: () => { readonly revision: number; readonly compactRevision: number };
   readonly isLeader: () => boolean;
-  /** Resolves when the command has ended. */
+  /** Proposes a compaction, and resolves when it has succeeded or failed. */
   readonly compact: (revision: number) => Promise<unknown>;
   readonly file: Pick<SampleFile, 'load' | 'save'>;
 }
@@ -21,7 +21,7 @@ export interface AutoCompactionOptions {
 /** The interval between compactions is a tenth of the retention, but at most this, in milliseconds. */
 const longestIntervalMs = 5 * 60_000;
 
-/** A long retention has about this many samples. */
+/** The approximate maximum number of revision samples per retention period. */
 const maxSamples = 500;
 
 export function compactRegularly(options: AutoCompactionOptions): void {
@@ -55,7 +55,7 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     ) {
       samples = [...samples, { ageMs: 0, revision }];
     }
-    // The newest of the old samples stays, because its compaction may fail, or be left to a later leader.
+    // Keep the newest sample outside the retention period, so that this or a later leader can retry its compaction.
     const old = samples.findLastIndex(({ ageMs }) => ageMs >= retention.ms);
     compact(samples[old]?.revision ?? 0);
     samples = samples.slice(Math.max(0, old));

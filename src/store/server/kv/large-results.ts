@@ -1,5 +1,5 @@
 /**
- * A small write can have a large result: the previous pairs of a deletion, or a range in a transaction. Each member
+ * A small write can have a large result: the values that a deletion returns, or a range in a transaction. Each member
  * builds that result in memory when it applies the write, and again after a restart. A write whose result would be too
  * large is therefore rejected before it reaches the log.
  */
@@ -12,7 +12,7 @@ import type { Member } from '../member/member.ts';
 import { maxHeldBytes, viewFor } from './read-responses.ts';
 import type { Reads } from './reads.ts';
 
-/** The ranges whose pairs an operation returns, in any branch. */
+/** The key ranges that an operation may return, in either branch of a transaction. */
 export function returnedRanges(
   operation: Partial<Operation>,
   found: RangeRequest[] = [],
@@ -30,7 +30,11 @@ export function returnedRanges(
   return found;
 }
 
-/** @param pairBytes the largest possible pair */
+/**
+ * Whether the result of reading these ranges could exceed the memory limit.
+ *
+ * @param pairBytes the size of the largest possible key-value pair
+ */
 export function mayBeTooLarge(
   ranges: readonly RangeRequest[],
   { machine }: Member,
@@ -41,7 +45,7 @@ export function mayBeTooLarge(
   let maxBytes = 0;
   for (const { rangeEnd } of ranges)
     maxBytes += rangeEnd === '' ? Math.min(pairBytes, bytes) : bytes;
-  // A single pair can always be returned.
+  // A single key-value pair can always be returned.
   return maxBytes > Math.max(pairBytes, maxHeldBytes(call));
 }
 

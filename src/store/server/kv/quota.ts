@@ -33,7 +33,8 @@ export class Quota {
 
   get isExceeded(): boolean {
     const { databaseBytes, isDeletionPostponed } = this.#member.machine.size;
-    // A postponed deletion waits for a compaction, which needs a new revision.
+    // Allow puts while a deferred range deletion is pending: its space is freed only by a compaction at a later
+    // revision.
     return databaseBytes > this.bytes && !isDeletionPostponed;
   }
 

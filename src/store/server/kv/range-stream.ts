@@ -18,7 +18,7 @@ import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods, streaming } from '../net/unary.ts';
 import type { ReadSlot, Reads } from './reads.ts';
 
-/** The number of pairs in the first part. Each part has twice as many as the one before. */
+/** The number of key-value pairs in the stream's first message. The number doubles with each message. */
 const firstPairs = 10;
 
 export function rangeStream(member: Member, reads: Reads): Methods {
@@ -40,8 +40,8 @@ export function rangeStream(member: Member, reads: Reads): Methods {
 }
 
 /**
- * Sends pairs while reading them, no faster than the client receives them. A small response is buffered until it is
- * complete, so it needs no streaming slot.
+ * Streams key-value pairs no faster than the client receives them. A small response is buffered until it is complete,
+ * so it does not count towards the limit on concurrent streaming reads.
  */
 function* send(
   member: Member,
@@ -59,7 +59,7 @@ function* send(
     slot.release();
     for (const message of unsent.splice(0)) call.send(message);
   };
-  /** Returns whether the message is sent at once. */
+  /** Sends or buffers one response message. Returns true if it was sent. */
   const respond = (rangeResponse: Partial<RangeResponse>): boolean => {
     const message = rangeStreamResponse.encode({ rangeResponse } as RangeStreamResponse);
     unsent.push(message);

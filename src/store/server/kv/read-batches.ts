@@ -20,7 +20,7 @@ interface Read {
   readonly bytes: number;
 }
 
-/** Reads with about the same timeout share a query. */
+/** Rounds a timeout up, so that reads with similar timeouts can share one read index request. */
 function roundedMs(timeoutMs: number): number {
   if (timeoutMs >= slowRequestMs) return Number.POSITIVE_INFINITY;
   const stepMs = timeoutMs > requestTimeoutMs ? 1000 : defaultTickMs;
@@ -29,14 +29,14 @@ function roundedMs(timeoutMs: number): number {
 
 export class ReadBatches {
   readonly #member: Pick<Member, 'query' | 'loop'>;
-  /** The reads of this turn, by their rounded timeout. */
+  /** The reads of this event loop turn, by their rounded timeout. */
   #next = new Map<number, Read[]>();
 
   constructor(member: Pick<Member, 'query' | 'loop'>) {
     this.#member = member;
   }
 
-  /** Like `Member.query`. Refuses the read if its connection has too many open. */
+  /** Queues a linearizable read. Rejects it if the client's connection has too many open requests. */
   add(read: () => void, call: RequestContext, requestBytes: number): void {
     const { account = unlimited } = call;
     const bytes = callBytes + requestBytes;

@@ -60,7 +60,7 @@ function* sendRange(
 ): Steps<void> {
   const state = viewFor(member, call, slot);
   const header = member.header(state.revision);
-  // Streaming saves nothing for a sorted or filtered range, which has all its pairs in memory anyway.
+  // Streaming saves nothing for a sorted or filtered range, which has all its results in memory anyway.
   const mayStream = isInOrder(request);
   /** The encoded parts. Null once they no longer fit in memory. */
   let parts = [] as Uint8Array[] | null;
@@ -130,7 +130,9 @@ function partsOf({ compare, success, failure }: TxnRequest): number {
 export const maxHeldBytes = ({ account }: UnaryCall): number =>
   Math.floor(account.answers.pool.limitBytes / 2);
 
-/** The current state, for a read that must keep its pairs in memory: to sort them, or in a transaction. */
+/**
+ * A view of the keyspace that enforces the memory limit, for reads that buffer their results (sorting, transactions).
+ */
 export function viewFor(member: Member, call: UnaryCall, slot: ReadSlot): RangeState {
   let heldBytes = 0;
   const hold = (bytes: number): void => {

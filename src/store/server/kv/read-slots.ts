@@ -1,4 +1,4 @@
-/** A limited number of slots for reads. Reads that find none free wait in a queue that is bounded by time. */
+/** Limits concurrent reads. Each running read holds a slot; other reads wait in a queue until their deadline. */
 
 import type { Clock } from '../../../replica/index.ts';
 import { DeadlineQueue, type Queued } from '../../../replica/overload/deadline-queue.ts';
@@ -25,7 +25,7 @@ export class ReadSlots {
   readonly #clock: Pick<Clock, 'after' | 'now'>;
   readonly #isAdaptive: boolean;
   #slots: number;
-  /** How long the last read would have taken alone. */
+  /** The estimated duration of the last read, had no other reads run concurrently. */
   #aloneMs = 0;
   #running = 0;
   readonly #runningOf = new Map<Account, number>();
@@ -98,7 +98,7 @@ export class ReadSlots {
     this.#slots = slots < running ? slots : Math.max(this.#slots, slots);
   }
 
-  /** How many reads like the last one may share the CPU, with this timeout. */
+  /** How many reads as expensive as the last one can run concurrently and still finish well within `timeoutMs`. */
   #slotsWithin(timeoutMs: number): number {
     const fitting = Math.floor((runningFraction * timeoutMs) / Math.max(1, this.#aloneMs));
     return Math.max(1, Math.min(this.#maxSlots, fitting));

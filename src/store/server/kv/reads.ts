@@ -26,14 +26,14 @@ import { progressBytes } from '../net/client.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 import { ReadSlots, type Release } from './read-slots.ts';
 
-/** About how much memory a read takes in its slot, besides its response. */
+/** The estimated working memory of a running read, excluding its response. */
 const oneKeyBytes = 2 * 1024 * 1024;
 const rangeBytes = 5 * 1024 * 1024;
 
 /** A read is aborted after this time without progress, because it pins obsolete SSTables on disk. */
 const abandonedMs = 5 * 60_000;
 
-/** The kinds of slots. */
+/** The separate concurrency limit of each class of read. */
 type Slots = { readonly [kind in 'oneKey' | 'quick' | 'long' | 'streaming']: ReadSlots };
 
 interface ReadContext {
@@ -43,7 +43,7 @@ interface ReadContext {
   readonly pause: Pause;
 }
 
-/** The steps of a read. The read may be restarted, unless it has had a streaming slot. */
+/** A read, as a generator of steps. It may be restarted until it begins streaming to its client. */
 type Read = (slot: ReadSlot) => Steps<void>;
 
 export class Reads {
@@ -63,9 +63,9 @@ export class Reads {
   }
 
   /**
-   * Returns a promise only if the read has to wait. Otherwise it has ended, or throws.
+   * Runs a read within the concurrency limits. Returns a promise only if the read cannot finish synchronously.
    *
-   * @param parts how many ranges and comparisons it has, or `oneKey`
+   * @param parts the number of ranges and comparisons in the read, or `oneKey`
    */
   run(call: UnaryCall, parts: number | 'oneKey', read: Read): void | Promise<void> {
     return runSteps(this.#attempts(call, parts, read), noPause);
@@ -96,14 +96,15 @@ const noPause = (): null => null;
 /** The resources that a read may use in its slot. */
 export class ReadSlot {
   /**
-   * The kind of slot that the read needs and could not get. The read ends with its step, and restarts in such a slot.
+   * The class of concurrency slot that the read needed but could not get. The read stops after its current step, and
+   * restarts when such a slot is free.
    */
   lacking: 'long' | 'streaming' | null = null;
   readonly #context: ReadContext;
   readonly #call: UnaryCall;
   #slots: ReadSlots;
   #releaseSlot: Release;
-  /** How many more steps the read may take before it needs a long slot. */
+  /** How many more steps the read may take before it counts towards the limit on concurrent long reads. */
   #quickSteps: number;
   #heldBytes = 0;
   #view: KeyspaceView | null = null;
@@ -122,13 +123,13 @@ export class ReadSlot {
     this.#quickSteps = quickSteps;
   }
 
-  /** The current state. It is released when the read ends. */
+  /** Pins a view of the current keyspace until the read ends. */
   view(keys: KeyReader): RangeState {
     this.#view ??= keys.view();
     return this.#view;
   }
 
-  /** See `VersionsView`. The next pause moves the read to a long slot, while little is lost by a restart. */
+  /** Marks the read as long now, so that little work is lost if it must restart: see `VersionsView`. */
   readonly onLong = (): void => {
     this.#quickSteps = 0;
   };
@@ -158,7 +159,10 @@ export class ReadSlot {
     this.hold(-this.#heldBytes);
   }
 
-  /** Takes a streaming slot. Returns false if none is free. The read must then end its step, and send nothing. */
+  /**
+   * Acquires a slot for streaming to the client. If none is free, returns false, and the read must yield without
+   * sending.
+   */
   beginStreaming(): boolean {
     return this.#moveTo('streaming');
   }
@@ -176,8 +180,8 @@ export class ReadSlot {
   }
 
   /**
-   * Resolves when the client has read most of what was sent. Only for a streaming slot. A stalled client loses its slot
-   * to a waiting one.
+   * Applies backpressure to a streaming read: resolves when the client has read most of what was sent. Rejects if the
+   * client stalls, and does so sooner if other reads are waiting to stream.
    */
   async untilRead(): Promise<void> {
     const { slots, thresholds, clock } = this.#context;

@@ -50,7 +50,7 @@ export class SampleFile {
     }
   }
 
-  /** Does nothing while an earlier call is under way. Rejects when the file cannot be written. */
+  /** Saves the samples, unless a save is already in progress. Rejects if the file cannot be written. */
   async save(samples: readonly Sample[]): Promise<void> {
     if (this.#isSaving) return;
     this.#isSaving = true;
@@ -60,7 +60,7 @@ export class SampleFile {
         stringifyWithChecksum({ cluster: this.#cluster(), samples }),
       );
     } catch (error) {
-      // The next sample tries again, and the member reports its full disk anyway.
+      // Ignore a full disk, which the member reports elsewhere. The save is retried with the next sample.
       if (!isDiskFull(error)) throw error;
     } finally {
       this.#isSaving = false;

@@ -18,23 +18,23 @@ export interface SpaceCompactionOptions {
   readonly quotaBytes: number;
   readonly disks: Pick<SpaceReports, 'ofQuorum'>;
   readonly clock: Pick<Clock, 'every'>;
-  /** Resolves to whether the command was applied. */
+  /** Proposes a compaction, and resolves to whether it was applied. */
   readonly compact: (revision: number) => Promise<boolean>;
   readonly log: Log;
 }
 
 const pollMs = 1000;
 
-/** The share of the quota at which steps begin. The rest is headroom for writes that arrive meanwhile. */
+/** The share of the quota at which compaction begins. The rest is headroom for writes that arrive meanwhile. */
 export const compactedShare = 0.95;
 
-/** The fraction of the history's revisions that a step drops: proactively, and when a write is waiting for space. */
+/** The fraction of the history's revisions that one compaction drops: proactively, and when a write is waiting for space. */
 const stepShares = { early: 1 / 4, urgent: 1 / 2 } as const;
 
 export class SpaceCompaction {
   readonly #options: SpaceCompactionOptions;
   #step: Promise<void> | null = null;
-  /** The size of the state when the last step began. */
+  /** The database size when the last compaction began. */
   #steppedAtBytes = 0;
 
   constructor(options: SpaceCompactionOptions) {
@@ -44,12 +44,12 @@ export class SpaceCompaction {
     });
   }
 
-  /** Whether a step is under way, or there is history for another one. */
+  /** Whether a compaction is in progress, or there is history left to compact. */
   get mayHelp(): boolean {
     return this.#step !== null || this.#historyRevisions > 0;
   }
 
-  /** Compacts for a write that does not fit. Resolves after a step. Null if no compaction can help. */
+  /** Runs one compaction to make room for a write. Returns null if there is no history left to compact. */
   reclaimSpace(): Promise<void> | null {
     return this.#begin(stepShares.urgent);
   }
@@ -66,7 +66,7 @@ export class SpaceCompaction {
     const { databaseBytes } = member.machine.size;
     if (databaseBytes > compactedShare * quotaBytes) return true;
     const spareBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
-      // The space that the last step has freed takes a while to show on the disk.
+      // The space that the last compaction has freed takes a while to show on the disk.
       const isLastStepEnough = isFreeing && databaseBytes < this.#steppedAtBytes;
       return isLastStepEnough ? 0 : putBytes - reserveBytes / 2;
     });
@@ -85,7 +85,7 @@ export class SpaceCompaction {
     const { member, garbage, compact, log } = this.#options;
     const { isSizeExact, isDeletionPostponed, databaseBytes } = member.machine.size;
     const newest = member.machine.keys.revision;
-    // While the size is not exact, an earlier compaction, perhaps of another member, may still free enough.
+    // Do not compact again until the space freed by the previous compaction is known, because that may be enough.
     if (isSizeExact || isDeletionPostponed) {
       member.thresholds.onMode?.('little space causes a compaction');
       this.#steppedAtBytes = databaseBytes;

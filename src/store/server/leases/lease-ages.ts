@@ -17,7 +17,7 @@ import type { Lease, LeaseReader } from '../../mvcc/leases.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 
-/** The ages of one set of leases. A snapshot from the leader replaces the set. */
+/** Tracks the time since each lease was last renewed. A new instance is needed after a snapshot is installed. */
 export class LeaseAges {
   readonly leases: LeaseReader;
   readonly #thresholds: Thresholds;
@@ -36,22 +36,22 @@ export class LeaseAges {
     this.#thresholds = thresholds;
   }
 
-  /** Short leases get their full TTL from a new leader anyway. */
+  /** Whether a lease is long enough for its age to be tracked. A new leader resets shorter leases to their full TTL. */
   readonly isLong = (lease: Lease): boolean => 1000 * lease.ttl > this.#thresholds.longLeaseMs;
 
-  /** Advances all ages. Call it only for time during which there was a leader. */
+  /** Advances all lease ages. Call it only for time during which there was a leader. */
   advance(ms: number): void {
     this.#countedMs += ms;
   }
 
-  /** The time that a new leader must give a lease, in milliseconds. */
+  /** The remaining TTL that a new leader must assign to a lease, in milliseconds. */
   leftMs(lease: Lease): number {
     const ageMs = this.#countedMs - (this.#renewedMs.get(lease) ?? this.#defaultRenewedMs);
     const ttlMs = 1000 * lease.ttl;
     return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs);
   }
 
-  /** Called when the log grants or renews a lease. */
+  /** Resets a lease's age when a log entry grants or renews it. */
   restart(lease: Lease): void {
     if (!this.isLong(lease)) return;
     this.#renewedMs.set(lease, this.#countedMs);
@@ -63,7 +63,7 @@ export class LeaseAges {
     this.#unsure?.delete(lease);
   }
 
-  /** Called before the machine applies a leader's command. */
+  /** Updates the lease ages before the state machine applies a lease expiry command. */
   follow({ term, renewed, logsRenewals }: LeaseExpiry): void {
     if (term > this.leases.term && this.#loggedTerm !== this.leases.term) {
       this.#renewedMs.clear();
@@ -77,7 +77,7 @@ export class LeaseAges {
     }
   }
 
-  /** The leases to ask the leader about. Read it only when this member has caught up with the log. */
+  /** The leases whose age must be fetched from the leader. Use it only after this member has caught up with the log. */
   get unsure(): ReadonlySet<Lease> {
     this.#unsure ??= new Set([...this.leases.all()].filter(this.isLong));
     return this.#unsure;

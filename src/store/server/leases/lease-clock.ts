@@ -47,7 +47,7 @@ interface Timing {
   readonly lease: Lease;
   /** The deadline, on the time scale of `#passedMs`. */
   endMs: number;
-  /** The lease's place in `#periods`. */
+  /** The lease's bucket in the timer wheel `#periods`. */
   period: number;
   /** The clock time at which this leader proposed the last logged renewal. */
   loggedMs: number | null;
@@ -63,7 +63,7 @@ export class LeaseClock {
   #leading: number | null = null;
   /** Whether this leader's term announcement has been applied, which allows it to renew and expire leases. */
   #isCounting = false;
-  /** The time that has passed without stalls. */
+  /** The elapsed time, excluding periods in which this process was stalled. */
   #passedMs = 0;
   #polledMs: number;
   readonly #timings = new Map<Lease, Timing>();
@@ -88,12 +88,12 @@ export class LeaseClock {
     return this.#isCounting;
   }
 
-  /** The term in which this member times the leases; 0 if it does not. */
+  /** The term in which this member, as leader, tracks lease deadlines; 0 if it does not. */
   get term(): number {
     return this.#isCounting ? (this.#leading ?? 0) : 0;
   }
 
-  /** The ages of the machine's current leases. */
+  /** The ages of the state machine's current leases. */
   get ages(): LeaseAges {
     const leases = this.#options.leases();
     if (this.#ages?.leases !== leases) this.#ages = new LeaseAges(leases, this.#options.thresholds);
@@ -144,8 +144,8 @@ export class LeaseClock {
   }
 
   /**
-   * Writes the renewals of long leases to the log, where that is due and not under way. Resolves to whether the write
-   * has succeeded. Null if no renewal is due.
+   * Writes a renewal to the Raft log for each long lease that lacks a recent or pending one. Resolves to whether the
+   * write succeeded. Returns null if no lease needs one.
    */
   logRenewals(ids: readonly bigint[]): Promise<boolean> | null {
     const nowMs = this.#options.clock.now();

@@ -9,7 +9,7 @@ export interface LeaseMessage {
   readonly isAnswer: boolean;
   readonly isRenewal: boolean;
   readonly ids: readonly bigint[];
-  /** In seconds, one for each id. */
+  /** The remaining TTL of each lease in `ids`, in seconds. */
   readonly times: readonly number[];
   /** The sender's term. Earlier versions send none, or only in answers: see `LeaseAges.learn`. */
   readonly term: number;

@@ -18,7 +18,7 @@ export interface LeaseResponderOptions {
   readonly clock: Clock;
 }
 
-/** How long a renewal waits for its log entry, in milliseconds; raised to two round trips on slow networks. */
+/** How long a lease renewal waits for its log entry, in milliseconds; raised to two round trips on slow networks. */
 const loggingMs = 1000;
 
 export class LeaseResponder {
@@ -63,16 +63,16 @@ export class LeaseResponder {
           fail: () => resolve(null),
         });
       });
-      // Many clients count the TTL from the response, so confirm again after a stall, during which the lease may have
-      // expired.
+      // If confirming leadership took too long, the lease may have expired meanwhile. Confirm again, because many
+      // clients count the TTL from the time of the response.
       if (answer === null || clock.now() - startMs <= limitMs) return answer;
     }
     return null;
   }
 
   /**
-   * Resolves to whether the command was applied in time. The command may wait behind large entries, and the client then
-   * gets a shorter TTL: see `LeaseClock.renew`.
+   * Resolves to whether the lease renewal's log entry was applied in time. If it is delayed, for example behind large
+   * entries, the client gets a shorter TTL: see `LeaseClock.renew`.
    */
   #awaitLog(logging: Promise<boolean>): Promise<boolean> {
     const { member, clock } = this.#options;

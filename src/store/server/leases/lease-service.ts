@@ -23,7 +23,7 @@ import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 /** The minimum and maximum TTL in seconds, as in etcd. */
 const ttls = { least: 2, most: 9_000_000_000 };
 
-/** The maximum number of unanswered renewals on a stream. */
+/** The maximum number of unanswered lease renewals on a keep-alive stream. */
 const maxOpenRenewals = 100_000;
 
 /**
@@ -83,7 +83,7 @@ export function leaseService(
         replyWithinLimit(member, call, revision, leaseTimeToLiveResponse.encode(response));
       };
       const read = ({ seconds, ttl, revision }: LeaseTime): void => {
-        // This member may be far behind, so it uses its own copy only if the leader's answer is not enough.
+        // Avoid a local read if the leader's response has all requested fields, because this member may be far behind.
         if (ttl !== undefined && (!keys || seconds < 0)) {
           return attempt(call, () => reply(seconds, { ttl, keys: new Set() }, revision));
         }

@@ -16,7 +16,7 @@ export interface LeaseTimesOptions extends LeaseResponderOptions {
 
 /** The leader's answer for one lease. */
 export interface LeaseTime {
-  /** See `LeaseClock.renew` and `LeaseClock.remaining`. */
+  /** The lease's remaining TTL: see `LeaseClock.renew` and `LeaseClock.remaining`. */
   readonly seconds: number;
   readonly term: number;
   /** The granted TTL, if the leader has sent it. */
@@ -32,7 +32,7 @@ interface PendingRequest {
   readonly fail: (error: { readonly code: number; readonly message: string }) => void;
 }
 
-/** A positive number that no other lease has. */
+/** Generates a random positive 63-bit lease ID. */
 export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
   return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
 }
@@ -111,7 +111,7 @@ export class LeaseTimes {
     for (const request of waiting) {
       const lease = leases.get(request.id);
       if (!request.isRenewal) others.push(request);
-      // Short leases must not wait while the renewals of long ones are written.
+      // Batch short and long leases separately, because only renewals of long leases may have to wait for a log write.
       else (lease !== undefined && leaseClock.ages.isLong(lease) ? long : short).push(request);
     }
     for (const requests of [short, long, others]) {

@@ -46,7 +46,7 @@ export function concurrencyServices(member: Member, all: Locks, admission: Admis
       const { name, lease, value } = campaignRequest.decode(bytes);
       const won = await locks.acquire(name, lease, value, signal);
       const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
-      // As in etcd, the header has the revision of the write, however long the call has waited.
+      // As in etcd, the header has the revision at which the candidate's key was written, not the one at which it won.
       return [member.header(won.enteredAt), campaignResponse.encode({ leader })];
     }),
     '/v3electionpb.Election/Proclaim': putting(async (bytes, locks) => {

@@ -45,7 +45,7 @@ export interface LocksOptions {
   readonly identity?: Identity | undefined;
   /** The client call on whose behalf the reads and writes are made. */
   readonly client?: object;
-  /** See `RequestContext`. */
+  /** Identifies the client connection, for fair queueing and load shedding: see `RequestContext`. */
   readonly sender?: object | undefined;
 }
 
@@ -105,7 +105,8 @@ export class Locks {
       candidacy = await this.#enqueue(name, granted, value);
       return { wonAt: await this.#waitUntilFirst(name, candidacy, signal), ...candidacy };
     } catch (error) {
-      // Without a sender, the cleanup is not shed under overload. A key that stays would block all other clients.
+      // Omit `sender`, so that load shedding cannot drop the cleanup. A leftover lock key would block all other
+      // clients.
       const cleanup = new Locks({ ...this.#options, sender: undefined });
       if (lease === 0n) cleanup.#revoke(granted).catch(() => {});
       // Another call with the same lease may have recreated the key, so delete it only at this revision.
@@ -147,7 +148,7 @@ export class Locks {
         this.#read(key, { rangeEnd: '' }),
       ]);
       if (own.kvs[0]?.createRevision !== revision) throw unknownError('mutex: session is expired');
-      // This client's key must still exist after the earlier ones are gone.
+      // Retry if this client's key was read before the earlier waiters' keys, because it may have expired in between.
       if (own.revision < before.revision) continue;
       const [last] = before.kvs;
       if (last === undefined) {
@@ -158,7 +159,7 @@ export class Locks {
     }
   }
 
-  /** The key of the owner, or undefined, and the revision that was read. */
+  /** Returns the key of the lock holder or election leader, if any, and the revision of the read. */
   async first(name: string): Promise<{ readonly kv: KeyValue | undefined; revision: number }> {
     const { kvs, revision } = await this.#read(name, {
       sortOrder: sortOrders.ascend,
@@ -167,7 +168,7 @@ export class Locks {
     return { kv: kvs[0], revision };
   }
 
-  /** Changes the value of the leader. Returns the revision of that write. */
+  /** Changes the election leader's value. Returns the revision of that write. */
   async proclaim({ key, lease, revision }: Candidacy, value: string): Promise<number> {
     const requestPut = putRequest.create({ key, value, lease });
     const result = await this.#ifCreatedAt(key, revision, { requestPut });
@@ -175,7 +176,7 @@ export class Locks {
     return result.revision;
   }
 
-  /** Has no effect if the key was deleted or recreated. Returns the revision afterwards. */
+  /** Deletes a candidate's key, unless it was already deleted or recreated. Returns the resulting revision. */
   async resign({ key, revision }: Candidacy): Promise<number> {
     const requestDeleteRange = deleteRangeRequest.create({ key });
     return (await this.#ifCreatedAt(key, revision, { requestDeleteRange })).revision;
@@ -186,7 +187,7 @@ export class Locks {
     return (await this.#command(commandKinds.delete, deleteRangeRequest.encode({ key }))).revision;
   }
 
-  /** Resolves at the first change of the name's keys from a revision on. */
+  /** Resolves when any key under `name/` changes at or after revision `from`. */
   changed(name: string, from: number, signal: AbortSignal): Promise<void> {
     const prefix = `${name}/`;
     return this.#until([{ from: prefix, to: afterPrefix(prefix) }], from, signal, () => true);
@@ -261,7 +262,7 @@ export class Locks {
     });
   }
 
-  /** Reads keys below a name; with an empty `rangeEnd` the key itself. */
+  /** Reads the keys under `name/`, or the key `name` itself if `rangeEnd` is empty. */
   #read(
     name: string,
     request: Partial<RangeRequest>,

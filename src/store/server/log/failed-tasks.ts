@@ -14,8 +14,8 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from './problems.ts';
 
 /**
- * A clock whose actions may throw, or return a promise that rejects. The error becomes a problem, and a periodic
- * action runs again at its next time.
+ * Wraps a clock so that errors thrown or rejected by timer callbacks are logged as warnings. Periodic timers keep
+ * running.
  */
 export function catchingClock(clock: Clock, problems: Pick<Problems, 'note'>): Clock {
   const note = (error: unknown): void => noteFailedTask(problems, error);
@@ -54,7 +54,7 @@ export function surviveSystemErrors(
 
 /** Reports a task's error. Repeated errors with the same code are merged into one problem. */
 export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
-  // The log store or the engine has already reported this error, with a different remedy.
+  // Skip storage errors, which the log store or storage engine has already reported with specific advice.
   if (damageOf(error) !== null || readFailureOf(error) !== null) return;
   const code = systemCodeOf(error);
   const stack = code === null && error instanceof Error ? error.stack : undefined;

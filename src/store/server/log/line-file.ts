@@ -15,7 +15,7 @@ import type { Clock } from '../../../replica/index.ts';
 /** An open file and its identity (device and inode). */
 export interface OpenFile {
   readonly volume: AuxiliaryVolume;
-  /** The permissions with which it is created. */
+  /** The permissions with which the file is created. */
   readonly mode: number;
   readonly makesDirectory?: boolean;
   readonly handle: Pick<FileHandle, 'fd' | 'datasync' | 'close'> & {
@@ -25,8 +25,7 @@ export interface OpenFile {
   /** Whether the file ends with a partial line, as it may after a crash. */
   readonly isCutOff: boolean;
   /**
-   * Whether to write from this thread while the thread pool is exhausted. The data disk hangs then, and the log must
-   * report that.
+   * Whether to write synchronously when the thread pool is exhausted, so that a hanging data disk can still be logged.
    */
   readonly isLastResort?: boolean;
 }
@@ -88,7 +87,7 @@ export async function openFile(
   }
 }
 
-/** Never waits and never throws. */
+/** Closes the file in the background, ignoring errors. */
 export function closeLater({ volume, handle }: OpenFile): void {
   volume.run(() => handle.close()).catch(() => {});
 }
@@ -157,7 +156,7 @@ export class LineFile {
     return this.#lines.length + rest.split('\n').length - 1;
   }
 
-  /** @param line without its newline */
+  /** Buffers a line, given without its newline, and starts writing it. */
   add(line: string): void {
     this.#lines.push(line);
     this.#linesBytes += Buffer.byteLength(line) + 1;
@@ -170,7 +169,7 @@ export class LineFile {
     try {
       for (const line of this.#lines.splice(0)) writeSync(this.#file.handle.fd, `${line}\n`);
     } catch {
-      // There is no later attempt.
+      // Drop the lines, because this is the last chance to write them.
     }
   }
 
@@ -195,7 +194,7 @@ export class LineFile {
     if (this.#isSyncDue || this.#failure !== null) void this.#write();
   }
 
-  /** Whether a trivial task has waited for a pool thread during two checks. */
+  /** Whether the libuv thread pool is exhausted, detected by a trivial task that has not run for two polls. */
   #isPoolFull(): boolean {
     if (this.#pollsWithoutThread === 0) randomBytes(1, () => (this.#pollsWithoutThread = 0));
     return this.#pollsWithoutThread++ >= 2;
@@ -255,7 +254,7 @@ export class LineFile {
     if (isSame) return;
     this.#file = await openNow(this.#file);
     if (handle === unopened.handle && this.#file.isCutOff) this.#lines.unshift('');
-    // `close` does not wait for a stalled disk.
+    // `close` may have given up on a stalled disk while the file was being reopened, so close the new handle here.
     if (this.#isClosed) await this.#file.handle.close();
     await handle.datasync().catch(() => {});
     await handle.close().catch(() => {});

@@ -20,7 +20,7 @@ export interface LogOutputOptions {
 }
 
 export interface LogOutput {
-  /** Never waits and never throws. */
+  /** Writes a log line. Never blocks and never throws. */
   write(line: string, level: LogLevel): void;
   /** Why lines are being buffered or dropped; null if all have been written. */
   readonly fault: string | null;
@@ -77,7 +77,10 @@ export async function openLogOutputs(
 /** The priorities of syslog, which the journal reads from the start of a line: see sd-daemon(3). */
 const priorities = { debug: 7, info: 6, warn: 4, error: 3, panic: 2, fatal: 2 } as const;
 
-/** Node.js cannot send to the journal's own socket, but systemd connects stderr to the journal. */
+/**
+ * Logs to stdout or stderr. `systemd/journal` uses stderr, which systemd connects to the journal, because Node.js
+ * cannot use the journal's socket.
+ */
 function toStream(name: 'stdout' | 'stderr' | 'systemd/journal', lossLine: LossLine): LogOutput {
   const output = standardOutput(name === 'stdout' ? name : 'stderr', lossLine);
   const hasPriorities = name === 'systemd/journal' && isJournal(2);
@@ -91,17 +94,17 @@ function toStream(name: 'stdout' | 'stderr' | 'systemd/journal', lossLine: LossL
   };
 }
 
-/** See `$JOURNAL_STREAM` in systemd.exec(5). */
+/** Whether the descriptor is connected to the journal: see `$JOURNAL_STREAM` in systemd.exec(5). */
 function isJournal(fd: number): boolean {
   const { dev, ino } = fstatSync(fd, { bigint: true });
   return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`;
 }
 
-/** The regular file behind a standard output, if any. A write to it cannot be made non-blocking. */
+/** Returns the regular file to which stdout or stderr is redirected, if any. Such a file has no non-blocking mode. */
 function redirected(fd: number): OpenFile | null {
   const [stats, path] = [fstatSync(fd), `/proc/self/fd/${fd}`];
   if (!stats.isFile() || !existsSync(path)) return null;
-  // Node.js writes its own warnings to stderr, and the file may be full.
+  // Ignore stderr errors, which occur if Node.js prints a warning while the disk is full.
   process.stderr.on('error', () => {});
   const handle: OpenFile['handle'] = {
     ...unopened.handle,

@@ -9,7 +9,7 @@ export type LogFormat = 'json' | 'console';
 
 type Fields = { readonly [name: string]: unknown };
 
-/** Never waits and never throws. */
+/** Logs a message. Never blocks and never throws. */
 export type Log = (level: LogLevel, msg: string, fields?: Fields) => void;
 
 /** @param minLevel the lowest level that is written */
@@ -24,7 +24,7 @@ export function logAbove(
   };
 }
 
-/** A line without its newline. Control characters in the message and the fields are escaped. */
+/** Formats a log line without its newline. Control characters in the message and the fields are escaped. */
 export function lineOf(format: LogFormat, level: LogLevel, msg: string, fields: Fields): string {
   const head = { level, ts: new Date().toISOString(), caller: 'raftwright', msg };
   if (format === 'json') return escapeControls(JSON.stringify({ ...head, ...fields }, withBigints));

@@ -94,7 +94,8 @@ export function standardOutput(
   name: 'stdout' | 'stderr',
   lossLine: OutputOptions['lossLine'],
 ): Output {
-  // Creating the stream makes a socket non-blocking. Node.js writes its own warnings to stderr.
+  // Accessing the stream puts a socket in non-blocking mode. The handler ignores failed writes of Node.js's own
+  // warnings.
   const { fd } = process[name].on('error', () => {});
   const own = withoutBlocking(fd);
   return new Output({

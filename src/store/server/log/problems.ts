@@ -15,7 +15,7 @@ export interface Problem {
   readonly remedy: Text;
   /** etcd's message for the same situation, included so that existing log alerts still match. */
   readonly inEtcd?: string;
-  /** The name of the other member that it concerns. */
+  /** The name of the other member that the problem concerns. */
   readonly peer?: string;
   /** More fields of the log line. */
   readonly details?: { readonly [name: string]: unknown };
@@ -26,7 +26,7 @@ export interface OpenProblem extends Problem {
   readonly cause: string;
   readonly remedy: string;
   readonly key: string;
-  /** For how long it has lasted, in milliseconds. */
+  /** How long the problem has lasted, in milliseconds. */
   readonly ageMs: number;
 }
 
@@ -54,7 +54,7 @@ const quietMs = 60_000;
 /** The maximum number of open `note` problems per kind, so that untrusted clients cannot crowd out other kinds. */
 const maxSeries = 20;
 
-/** A key is `kind` or `kind:subject`. */
+/** Extracts the kind from a problem key, which is `kind` or `kind:subject`. */
 export const kindOf = (key: string): string => key.split(':', 1).join();
 
 export class Problems {

@@ -105,7 +105,7 @@ async function compress(volume: AuxiliaryVolume, path: string): Promise<void> {
   await volume.run(() => chmod(`${path}.gz`, mode).then(() => rm(path)));
 }
 
-/** Each read is queued separately, so that new lines do not wait for the whole file. */
+/** Reads a file in chunks. Each read is queued separately, so that log writes can run in between. */
 async function* partsOf(volume: AuxiliaryVolume, path: string): AsyncIterable<Buffer> {
   const file = await volume.run(() => open(path));
   const read = () => volume.run(() => file.read(Buffer.allocUnsafe(partBytes), 0, partBytes));

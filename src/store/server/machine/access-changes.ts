@@ -16,7 +16,7 @@ import { emptyMessage } from '../../api/maintenance.ts';
 import type { AccessControl, Permission } from '../../mvcc/access.ts';
 
 interface Change {
-  /** Stored in logs, so it must not change. */
+  /** The numeric code of this kind of auth change. It is stored in the Raft log, so it must not change. */
   readonly kind: number;
   /** @throws Error when the request is malformed */
   readonly check: (request: Uint8Array) => void;
@@ -48,7 +48,7 @@ export const toMessage = ({ permType, key, rangeEnd }: Permission): PermissionMe
   range_end: rangeEnd,
 });
 
-/** Keyed by method name. Passwords arrive as hashes. */
+/** The supported auth changes, keyed by RPC name. Passwords are already hashed. */
 export const accessChanges: { readonly [method: string]: Change } = {
   AuthEnable: change(1, emptyMessage, (access) => access.enable()),
   AuthDisable: change(2, emptyMessage, (access) => access.disable()),

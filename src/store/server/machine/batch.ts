@@ -41,8 +41,8 @@ export function commandsIn(command: Uint8Array): readonly Uint8Array[] {
 }
 
 /**
- * Collects the results of the writes in a command of the log. Small commands can have huge results. Beyond
- * `resultBytes`, later ones are left out. Those writes are still applied, and their clients get a timeout.
+ * Collects the results of the writes in one log entry. Small commands can have huge results, so results beyond
+ * `resultBytes` are omitted. The affected writes are still applied, but their clients get a timeout.
  */
 export class BatchResult {
   readonly #isBatch: boolean;
@@ -62,12 +62,12 @@ export class BatchResult {
     this.#bytes += result.length;
   }
 
-  /** The result of a command that is not a batch. The earlier command `puts` has the result of its last put. */
+  /** The result of a command that is not a batch. For the legacy `puts` command, this is the result of its last put. */
   get #last(): Uint8Array {
     return this.#results.at(-1) ?? leftOut;
   }
 
-  /** Copies one result in each step. */
+  /** Encodes the batch result, yielding after each write's result. */
   *encode(): Steps<Uint8Array> {
     const results = this.#results;
     if (!this.#isBatch) return this.#last;

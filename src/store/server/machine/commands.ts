@@ -23,7 +23,7 @@ export const commandKinds = {
   corrupt: 14,
   /** Raises the cluster's feature level: see cluster/levels.ts. */
   level: 15,
-  /** Only earlier versions write it: see legacy-commands.ts. */
+  /** A batch of puts, written only by older versions: see legacy-commands.ts. */
   puts: 16,
   /** The first start of a restored cluster: see restored-revision.ts. */
   finishRestore: 17,

@@ -1,4 +1,4 @@
-/** The events that the machine emits while it applies commands. Listeners return nothing. */
+/** The events that the state machine emits while it applies commands. Listeners return nothing. */
 
 import type { Lease } from '../../mvcc/leases.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
@@ -11,7 +11,7 @@ export type MachineEvent =
   | { readonly kind: 'compacting' }
   /** A compaction or a deferred deletion has left work for garbage collection. */
   | { readonly kind: 'garbage' }
-  /** The roster may have changed. */
+  /** The member list may have changed. */
   | { readonly kind: 'members' }
   | { readonly kind: 'spaceDisarmed' }
   | { readonly kind: 'token'; readonly note: TokenNote }

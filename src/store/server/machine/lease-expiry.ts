@@ -4,17 +4,18 @@ import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
 /**
- * Proposed by the leader of `term` to expire leases. With no IDs, it announces that this leader now times the leases.
+ * Proposed by the leader of `term` to expire leases. With no IDs, it announces that this leader now tracks lease
+ * deadlines.
  *
- * The last two fields are for leases/lease-ages.ts. They do not change the machine's state, so they need no level:
- * earlier versions skip them.
+ * The last two fields are for leases/lease-ages.ts. They do not affect the replicated state, so older versions can
+ * safely ignore them, and they need no feature level.
  */
 export interface LeaseExpiry {
   readonly term: number;
   readonly ids: readonly bigint[];
   /** Long leases that clients are renewing. */
   readonly renewed: readonly bigint[];
-  /** Whether this leader writes such renewals to the log. */
+  /** Whether this leader writes renewals of long leases to the log. */
   readonly logsRenewals: boolean;
 }
 

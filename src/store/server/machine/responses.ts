@@ -71,10 +71,10 @@ export function encodeRange({ kvs, count }: RangeResult): Uint8Array {
   return rangeResponse.encode({ kvs, count }, allocate(kvs[0] ? maxEncodedBytes(kvs[0]) + 8 : 0));
 }
 
-/** An upper bound on a pair's bytes besides its key and value: five numbers, and seven tags and lengths. */
+/** An upper bound on the encoding overhead of a key-value pair: five numbers, and seven tags and lengths. */
 const pairOverheadBytes = 64;
 
-/** An upper bound on the encoded size of a pair. */
+/** An upper bound on the encoded size of a key-value pair. */
 export const maxEncodedBytes = ({ key, value }: KeyValue): number =>
   key.length + value.length + pairOverheadBytes;
 
@@ -154,7 +154,7 @@ function* encodeOp(answer: OperationResult, stepPairs: number): Steps<Parts> {
   }
 }
 
-/** Encodes up to `stepPairs` pairs in each step. */
+/** Encodes up to `stepPairs` key-value pairs in each step. */
 function* encodePairs(
   kvs: readonly KeyValue[],
   stepPairs: number,

@@ -17,7 +17,7 @@ export interface PendingRestore {
 
 /** The request of the command that finishes a restore. */
 export interface RestoreEnd {
-  /** See `revisionAt`. */
+  /** The proposed first revision, derived from the time of day: see `revisionAt`. */
   readonly revision: number;
 }
 
@@ -26,12 +26,12 @@ export const restoreEnd: MessageType<RestoreEnd> = new MessageType({ revision: i
 const epochMs = Date.UTC(2025, 0, 1);
 
 /**
- * Higher than any cluster's average write rate, yet low enough to keep revisions below 1e14 until 2056. Lua clients
- * print larger numbers in exponent notation.
+ * The rate at which the clock-based revision grows. It exceeds any cluster's average write rate, yet keeps revisions
+ * below 1e14 until 2056. Lua clients print larger numbers in exponent notation.
  */
 const revisionsPerMs = 100;
 
-/** Leaves room below 2^53, even if the clock is wrong. */
+/** Caps the clock-based revision, so that revisions stay below 2^53 even if the clock is wrong. */
 const highest = 2 ** 52;
 
 /** The revision for a time of day, in milliseconds since 1970. */

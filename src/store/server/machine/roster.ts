@@ -11,7 +11,7 @@ import { checkLevel } from '../config/version.ts';
 export interface MemberRecord {
   /** The member's Raft node id. The id is never reused after the member is removed. */
   readonly node: string;
-  /** The name that the operator gave it. Empty until the member has started. */
+  /** The member's `--name`. Empty until the member has started. */
   readonly name: string;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
@@ -27,14 +27,21 @@ export type MemberChange =
 export type Publication = Pick<MemberRecord, 'name' | 'clientURLs'> &
   Partial<Pick<MemberRecord, 'node' | 'peerURLs'>>;
 
-/** The details that a member publishes when they have changed: see cluster/publish.ts. */
+/**
+ * The command that updates a member's record after an address change, a rejoin or a disarmed alarm: see
+ * cluster/publish.ts.
+ */
 export interface Renewal {
   readonly node: string;
-  /** Null if they are unchanged. */
+  /** The new peer URLs, or null if they are unchanged. */
   readonly peerURLs: readonly string[] | null;
-  /** Whether its keys are trusted again: it has rejoined with a new data directory, or CORRUPT is disarmed. */
+  /**
+   * Whether to clear the member's CORRUPT alarm, because it rejoined with a new data directory or a client disarmed it.
+   */
   readonly isReplaced: boolean;
-  /** The alarm that a client disarms. It changes no state, so earlier versions may skip it. */
+  /**
+   * The alarm that a client disarms. This field does not affect the replicated state, so older versions may ignore it.
+   */
   readonly disarmed?: 'NOSPACE' | 'CORRUPT';
 }
 
@@ -109,7 +116,7 @@ export class Roster {
 
   /** @throws Error when this version is too old */
   raise({ level, members }: LevelRise): void {
-    // A member that was added in the meantime may run an older version.
+    // Ignore the command if a member was added after it was proposed, because that member may run an older version.
     if ([...this.#members.keys()].some((node) => !members.includes(node))) return;
     checkLevel(level);
     this.#level = Math.max(this.#level, level);
@@ -135,7 +142,7 @@ export class Roster {
   renew({ node, peerURLs, isReplaced }: Renewal): void {
     const known = this.#members.get(node);
     if (known !== undefined && peerURLs !== null) this.#members.set(node, { ...known, peerURLs });
-    // If its keys still differ, the next corruption check reports it again.
+    // Clear the CORRUPT alarm. If the member's keys still differ, the next corruption check raises it again.
     if (isReplaced) this.#corrupt.delete(node);
   }
 
@@ -172,7 +179,10 @@ export class Roster {
     }
   }
 
-  /** Two members may remove each other while Raft still has both. A cluster without voters could never change again. */
+  /**
+   * Rejects removing the last voter, which could happen if two members remove each other concurrently. A cluster
+   * without voters could never recover.
+   */
   #checkNotLast(leaving: MemberRecord): void {
     const canVote = ({ isLearner, clientURLs }: MemberRecord): boolean =>
       !isLearner && clientURLs.length > 0;

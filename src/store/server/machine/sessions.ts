@@ -13,7 +13,7 @@ export const storedFormat: ReturnType<typeof sessionFormat<Uint8Array, Uint8Arra
   { command: identityCodec, result: identityCodec },
 );
 
-/** The machine as it is replicated: a retried command takes effect only once. */
+/** Wraps the state machine in client sessions, so that a retried command takes effect only once. */
 export function withSessions(
   machine: StoreMachine,
 ): SessionMachine<Uint8Array, StoreQuery, Uint8Array> {

@@ -35,7 +35,7 @@ export function snapshotParts(keyspace: Keyspace): Iterable<Uint8Array> {
   const { leases, deferred, bytes, thresholds } = keyspace;
   const size = new Writer();
   size.varint(tags.kept);
-  // Versions up to 0.3.0 could subtract too much, and the reader cannot decode a negative number.
+  // Clamp the size at 0: an accounting bug up to 0.3.0 could make it negative, which the snapshot reader cannot decode.
   size.varint(Math.max(0, bytes));
   return [
     headerOf(keyspace),
@@ -45,7 +45,7 @@ export function snapshotParts(keyspace: Keyspace): Iterable<Uint8Array> {
   ];
 }
 
-/** The entries of leases. They may also follow all other parts of a snapshot. */
+/** Encodes the leases as snapshot entries. These entries may also be appended at the end of a snapshot. */
 export function leaseParts(
   leases: Iterable<Pick<Lease, 'id' | 'ttl'>>,
   thresholds: Thresholds = defaultThresholds,
@@ -110,7 +110,7 @@ export class SnapshotReader {
   readonly #keyspace: Keyspace;
   #rest: Uint8Array = new Uint8Array(0);
   #hasBegun = false;
-  /** The size of the versions, from the snapshot's header. */
+  /** The size of all key versions, from the snapshot's header. */
   databaseBytes: number | undefined;
 
   constructor(keyspace: Keyspace) {

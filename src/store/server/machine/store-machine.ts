@@ -45,7 +45,7 @@ export interface KeyStorage {
   readonly files?: MachineFiles;
   /** Called before commands are applied. Returns a promise if they must wait. */
   prepare(): Promise<void> | null;
-  /** Called between two steps of work that writes. Returns a promise if the next one must wait. */
+  /** Called between the steps of a long write. Returns a promise if the next step must wait for the storage engine. */
   pause(): Promise<void> | null;
 }
 
@@ -77,7 +77,7 @@ export class StoreMachine
     if (disk?.files !== undefined) this.files = disk.files;
   }
 
-  /** Only for the member's storage and for restores. Services get a `MachineReader`. */
+  /** The mutable keyspace, only for the storage layer and restores. Services use the read-only `MachineReader`. */
   get keyspace(): Keyspace {
     return this.#keyspace;
   }
@@ -127,7 +127,7 @@ export class StoreMachine
     return this.#disk?.prepare() ?? null;
   }
 
-  /** Only for a keyspace that never waits for a disk. A member calls `applyInSteps`. */
+  /** Applies a command synchronously, which requires an in-memory keyspace. A real member uses `applyInSteps`. */
   apply(command: Uint8Array): Uint8Array {
     return runSync(this.#applyBatch(command));
   }
@@ -268,7 +268,7 @@ export class StoreMachine
     }
   }
 
-  /** Runs the steps that end leases, and announces each lease before and after them. */
+  /** Revokes or expires leases by running `end`, and emits an event for each lease before and after. */
   *#endLeases(ids: readonly bigint[], term: number | null, end: Steps<number>): Steps<Uint8Array> {
     const leases = ids.flatMap((id) => this.#keyspace.leases.get(id) ?? []);
     let { revision } = this.#keyspace;

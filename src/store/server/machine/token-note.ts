@@ -5,7 +5,9 @@ import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
 export interface TokenNote {
   readonly user: string;
-  /** See `Identity`. The token becomes invalid when the user's password changes. */
+  /**
+   * Identifies the password with which the user logged in, so that changing it invalidates the token: see `Identity`.
+   */
   readonly since: number;
   readonly digest: string;
 }

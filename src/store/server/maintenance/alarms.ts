@@ -1,6 +1,6 @@
 /**
- * Presents the conditions as etcd's alarms. An alarm ends with its cause, or when a client disarms it. If the cause is
- * still there, the alarm returns as in etcd: NOSPACE with the next refused write, CORRUPT with the next comparison.
+ * Exposes health conditions as etcd alarms. An alarm clears when its cause is gone, or when a client disarms it. If the
+ * cause remains, it is raised again as in etcd: NOSPACE by the next rejected write, CORRUPT by the next hash check.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -50,7 +50,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       }));
       call.reply(member.header(revision), alarmResponse.encode({ alarms }));
     };
-    // Scripts free space, then disarm, and expect the alarm in the response, so it stays listed briefly.
+    // Keep NOSPACE listed briefly after space is freed, because scripts then disarm it and expect it in the response.
     const listed = (): readonly Alarm[] => {
       const { alarms } = health;
       const lingers = quota.alarm === 'raised' && !quota.isFull;
@@ -74,7 +74,8 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
     const disarm = (): void => {
       const nodes = machine.roster.nodesWith(replica.status().membership);
       const node = nodes.find((other) => member.idOfMember(other) === memberID);
-      // Each member lists NOSPACE under its own id, and a client may have asked another one.
+      // Accept any member's ID for NOSPACE: each member lists it under its own ID, and the client may have listed it
+      // elsewhere.
       const isElsewhere = type === alarmTypes.NOSPACE && node !== member.node;
       const name = isElsewhere
         ? quota.isFull && 'NOSPACE'
@@ -84,7 +85,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       // An alarm caused by a damaged file cannot be disarmed; it clears when the damage is repaired.
       if (isReplaced && !machine.roster.corrupt.has(node)) return reply([]);
       const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
-      // The renewal is not a command of a client, so it must not have a user.
+      // Drop the client's identity, because `renewal` is an internal command, which must not carry a user.
       const own = { timeoutMs, fail: call.fail.bind(call) };
       member.command(
         commandKinds.renewal,

@@ -33,7 +33,7 @@ export interface CorruptionCheckOptions {
   readonly member: Member;
   readonly clock: Clock;
   readonly intervalMs: number;
-  /** Whether to compare once when this member starts. */
+  /** Whether to run a corruption check when this member starts. */
   readonly isFirst: boolean;
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly log: Log;
@@ -42,7 +42,7 @@ export interface CorruptionCheckOptions {
 /** How often a member checks whether it has reached the revision, or has a leader, in milliseconds. */
 const pollMs = 200;
 
-/** How long to wait for the revision if there is no periodic check, in milliseconds. */
+/** How long a lagging member waits to reach the revision to hash, if periodic checks are off. In milliseconds. */
 const behindMs = 600_000;
 
 /**
@@ -50,7 +50,7 @@ const behindMs = 600_000;
  */
 const afterStartMs = 600_000;
 
-/** How often a leader checks whether a comparison is due, in milliseconds. */
+/** How often a leader checks whether a hash comparison is due, in milliseconds. */
 const duePollMs = 1000;
 
 /** Hashing a large state takes minutes and is not urgent, so it gets a small share of the event loop. */
@@ -61,7 +61,7 @@ export class CorruptionCheck {
   /** The revision that the leader last asked for, and each member's hash at it. */
   #revision = 0;
   #hashes = new Map<string, number>();
-  /** The members that have not answered, and until when the next comparison waits for them. */
+  /** The members whose hashes are outstanding, and the time until which they delay the next check. */
   #awaited = { nodes: new Set<string>(), untilMs: 0 };
   #dueMs: number;
   #runningHashes = 0;
@@ -85,7 +85,10 @@ export class CorruptionCheck {
     this.#options.clock.defer(() => this.#askLeader());
   }
 
-  /** Asks the leader to compare, as soon as there is one. Revision 0 marks this request, because no keyspace has it. */
+  /**
+   * Waits for a leader, and asks it to run a corruption check. The request is a hash message with the invalid revision
+   * 0.
+   */
   async #askLeader(): Promise<void> {
     const { member, clock, tell } = this.#options;
     do await wait(clock, pollMs);

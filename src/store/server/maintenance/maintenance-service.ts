@@ -27,21 +27,21 @@ import { hashOf } from './hash.ts';
 export interface MaintenanceOptions extends AlarmOptions {
   /** Resolves when the last compaction has freed what it can. */
   readonly freeSpace: () => Promise<void>;
-  /** Resolves when the member may be stopped. */
+  /** Stops serving clients, and resolves when the member can safely be shut down. */
   readonly drain: () => Promise<void>;
   /** Called when a client has moved leadership away from this member. */
   readonly onMoved: () => void;
 }
 
-/** The action of a `DowngradeRequest`. */
+/** The `DowngradeRequest` action that cancels a downgrade. */
 const cancelDowngrade = 2;
 
-/** How often to look for the next leader, in milliseconds. */
+/** How often to check for the new leader after a leadership transfer, in milliseconds. */
 const pollMs = 10;
 
 export function maintenanceServices(member: Member, options: MaintenanceOptions): Methods {
   const { machine, replica } = member;
-  /** Never 0, because JSON omits it and clients would see no hash. */
+  /** Hashes the keyspace at a revision. Never returns 0, which the JSON gateway would omit. */
   const hashAt = async (revision: number, call: UnaryCall): Promise<number> => {
     const pause = sharedPauses(member.loop);
     const pauseOrEnd = (): Promise<void> | null => {
@@ -95,7 +95,8 @@ export function maintenanceServices(member: Member, options: MaintenanceOptions)
         reply();
       });
     }),
-    // The store has the API of one version only. Cancelling always succeeds, as in etcd.
+    // Downgrades are rejected, because the store implements only one API version. Cancelling always succeeds, as in
+    // etcd.
     '/etcdserverpb.Maintenance/Downgrade': unary((bytes, call) => {
       const { action, version } = downgradeRequest.decode(bytes);
       if (action !== cancelDowngrade) {

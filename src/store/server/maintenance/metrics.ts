@@ -55,9 +55,9 @@ export interface StoreMetrics {
   readonly observer: Observer;
   readonly wal: WalObserver;
   readonly calls: CallObserver;
-  /** For the disk of the state's tables. */
+  /** Records the write latency of the storage engine's SSTables. */
   readonly tables: DiskObserver;
-  /** Called when the member has started. */
+  /** Registers the metrics that read the member's state. Call it once the member has started. */
   attach(parts: MeasuredParts): void;
   /** Counts the bytes that members exchange. */
   measured(network: Network): Network;
@@ -102,7 +102,7 @@ export function registerStoreMetrics(
       },
     };
   };
-  /** Keyed by method path, because a lookup by labels would cost more for each call. */
+  /** The metrics of each RPC, cached by method path to avoid a label lookup per call. */
   const known = new Map<string, Calls>();
   const traffic = (name: string, help: string): Counter =>
     registry.counter({ name: `etcd_network_${name}_bytes_total`, help, unit: 'bytes' });
@@ -202,7 +202,7 @@ export function registerStoreMetrics(
   };
 }
 
-/** Etcd's names for families that exist under another name. */
+/** etcd's names for metrics that the store also exports under another name. */
 const aliases: readonly [name: string, original: string, labels?: readonly string[]][] = [
   ['etcd_disk_wal_fsync_duration_seconds', 'raft_wal_fsync_duration_seconds'],
   ['etcd_network_peer_round_trip_time_seconds', 'raft_peer_round_trip_time_seconds', ['To']],
@@ -307,7 +307,7 @@ function registerEtcdFamilies(
   counter('etcd_mvcc_txn_total', 'Transactions.', () => counts.transactions);
 }
 
-/** The connections to the other members, labelled with their ids. */
+/** Registers the peer connection metrics, labelled with member IDs. */
 function registerLinks(registry: Registry, member: Member, peers: MeasuredParts['peers']): void {
   const idOf = (node: string): string => member.idOfMember(node).toString(16);
   registry.collectCounter(
@@ -409,7 +409,7 @@ function registerBackups(registry: Registry, backups: BackupSchedule): void {
   );
 }
 
-/** Watches and leases, as etcd's dashboards name them. */
+/** Registers the watch and lease metrics. */
 function registerCoordination(
   registry: Registry,
   { machine }: Member,

@@ -11,27 +11,28 @@ import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
 import { whyClockIsBehind } from './late-clock.ts';
 import type { Member, RequestContext } from './member.ts';
 
-/** How long a member whose clock is behind waits for another member to propose the command, in milliseconds. */
+/** How long a member whose clock is behind waits for another member to finish the restore, in milliseconds. */
 const deferredMs = 3000;
 
 const pollMs = 100;
 
 /** Like `Member.query`, but finishes a pending restore before it calls `read`. */
 export function queryAfterRestore(member: Member, read: () => void, call: RequestContext): void {
-  // After a restart, the command may be in the log already.
+  // Do a linearizable read first, because the command that finishes the restore may be in the log but not yet applied.
   member.query(() => {
     if (!member.machine.isRestorePending) return read();
     if (member.defersRestore)
       return void member.loop.after(pollMs, () => queryAfterRestore(member, read, call));
     const request = restoreEnd.encode({ revision: revisionAt(timeOfDayMs()) });
-    // The command belongs to this member, and not to the client's user.
+    // Drop the client's identity, because this is an internal command.
     const own: RequestContext = { timeoutMs: call.timeoutMs, fail: (error) => call.fail(error) };
     member.command(commandKinds.finishRestore, request, own, () => member.query(read, call));
   }, call);
 }
 
 /**
- * If this member's clock is behind, defers the choice of revision to the others, and warns if none of them makes it.
+ * If this member's clock is behind, lets another member choose the restored cluster's first revision. Warns if none
+ * does.
  */
 export function watchRestoreClock(
   member: Member,

@@ -21,7 +21,7 @@ export class Isolation {
       const limitMs = Math.max(leaderlessMs, timeouts * member.replica.patienceMs());
       const isIsolated = health.durationMs('leader') >= limitMs || member.outage !== null;
       this.isIsolated = isIsolated;
-      // An action may register its call again.
+      // Iterate over a copy, because a callback may register its call again.
       for (const [call, action] of [...this.#waiting]) {
         if (isIsolated || call.isOver) this.#waiting.delete(call);
         if (isIsolated && !call.isOver) action();

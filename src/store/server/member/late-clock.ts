@@ -1,5 +1,5 @@
 /**
- * Detects a clock that is behind. The first revision of a restored cluster comes from the clock, and would be too low.
+ * Detects a system clock that is behind. Such a clock would give a restored cluster too low a first revision.
  */
 
 import { statSync } from 'node:fs';

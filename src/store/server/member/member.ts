@@ -58,29 +58,29 @@ export interface MemberOptions {
   readonly loop?: EventLoop;
   readonly damageOf?: Member['damageOf'];
   readonly onCommand?: OnCommand | undefined;
-  /** Only tests set it. */
+  /** Overrides the feature level that each command kind requires. Only for tests. */
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
 
 /** The context of a request: its timeout, its client, and a callback for failures. */
 export interface RequestContext {
   readonly timeoutMs: number;
-  /** How much of that time has passed. Default: none. */
+  /** How much of `timeoutMs` has passed. Default: none. */
   readonly elapsedMs?: number;
   /** Whether the request has finished or was cancelled. A command that has not been sent yet is then dropped. */
   readonly isOver?: boolean;
   /** The client's user, if it is known. */
   readonly identity?: Identity | undefined;
   /**
-   * Charged for the request while it is open. The member's own requests have no account, so memory limits never refuse
-   * them.
+   * The client's memory account, which is charged while the request is open. Internal requests have no account, so
+   * memory limits never reject them.
    */
   readonly account?: Account;
   /** The client call on whose behalf the operation runs, if that is not this object itself. */
   readonly client?: object | undefined;
   /**
-   * The connection under which a command without an account is queued. A command with neither is exempt from load
-   * shedding.
+   * The client connection, for queueing a command that has no `account`. A command with neither field is exempt from
+   * load shedding.
    */
   readonly sender?: object | undefined;
   metadata?(name: string): string | undefined;
@@ -114,11 +114,14 @@ export class Member {
   raftTerm: number;
   /** Whether this member has applied every write that was acknowledged before it started. */
   hasCaughtUp = false;
-  /** False until the cluster admits this member, and after it has lost data. Its local state is then not valid. */
+  /**
+   * Whether this member participates in its cluster. False before it has joined and after it has lost data, when its
+   * local state is not valid.
+   */
   takesPart = true;
-  /** Why this member is out of service, or null. The health table decides that. */
+  /** Why this member is out of service, or null. Set from the conditions in health/conditions.ts. */
   outage: Outage | null = null;
-  /** The damage that this member or another one has found, or null. */
+  /** Returns the corruption that a member has reported, or null. */
   readonly damageOf: (node: string) => string | null;
   /** While true, this member leaves it to the others to finish a restore: see after-restore.ts. */
   defersRestore = false;
@@ -227,7 +230,7 @@ export class Member {
     return encodeHeader(this.#ids, revision, this.raftTerm);
   }
 
-  /** Whether all members understand such commands: see cluster/levels.ts. */
+  /** Whether all members support this kind of command: see cluster/levels.ts. */
   supports(kind: CommandKind): boolean {
     return (this.#neededLevels.get(kind) ?? 0) <= this.machine.roster.level;
   }
@@ -262,7 +265,8 @@ export class Member {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
-      // Sessions retain a result, even in snapshots, until the next command acknowledges it. Release large ones now.
+      // Client sessions keep a result, even in snapshots, until the next command acknowledges it. Propose an empty
+      // command to release a large result now.
       if (outcome.kind === 'done' && outcome.result.length > 4 * this.thresholds.leastFileBytes)
         this.#addEmptyEntry();
       attempt(call, () => {
@@ -290,10 +294,10 @@ export class Member {
   }
 
   /**
-   * Proposes an entry that changes no key. Like each command, it confirms the results that this member has received.
+   * Proposes a no-op command. Like any command, it lets the client session discard the results already received.
    */
   #addEmptyEntry(): void {
-    // Members of all levels understand an expiry without leases.
+    // If the cluster does not support batches yet, use an empty lease expiry, which all versions understand.
     const kind = this.supports(commandKinds.batch) ? commandKinds.batch : commandKinds.leaseExpire;
     const command = Uint8Array.of(kind);
     void this.replica.submit({ kind: 'command', command }, this.timeoutMs);

@@ -17,7 +17,7 @@ export const interrupted: GrpcError = new GrpcError(
 );
 
 /**
- * etcd's Go client balances calls round-robin across members, and retries a write only after a message like this one.
+ * The error that makes etcd's Go client retry a write on its next member. The client recognizes it by the message.
  */
 export const retriedByGo: GrpcError = new GrpcError(
   codes.unavailable,
@@ -27,7 +27,7 @@ export const retriedByGo: GrpcError = new GrpcError(
 export const isFromGoClient = (call: UnaryCall): boolean =>
   call.metadata('client-api-version') !== undefined;
 
-/** The error for a call that has had no effect. Clients retry even a write after it. */
+/** The error for a call that was rejected before it had any effect, so that clients can safely retry even a write. */
 export function rejectionOf(call: UnaryCall, outage: Outage): GrpcError {
   if (isFromGoClient(call)) return retriedByGo;
   return apiError(outage === 'partitioned' ? 'noLeader' : 'unhealthy');

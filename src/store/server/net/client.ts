@@ -42,7 +42,7 @@ export interface ClientEvents {
 }
 
 /**
- * Fewer bytes than this are not progress, because pings and renewals of leases continue beside a stream that has
+ * The minimum transfer that counts as progress. Pings and lease renewals cause some traffic even if a stream has
  * stalled.
  */
 export const progressBytes: number = 16 * 1024;
@@ -54,7 +54,9 @@ export const progressBytes: number = 16 * 1024;
 const stallMs = { first: 2000, slow: 20_000 };
 const stallRoundTrips = 4;
 
-/** Progress in this many checks may only be the kernel's buffers filling up. */
+/**
+ * Progress during this many initial polls may only be kernel buffers filling up, so it does not mark a client as slow.
+ */
 const bufferFillPolls = 2;
 
 /** The limit on a connection's pending requests, because other clients' requests queue behind them. */
@@ -101,7 +103,7 @@ export class Client implements Account {
   socket: ClientSocket;
   /** Null until the first bytes show that the client speaks HTTP/2. */
   http2: Connection | null = null;
-  /** The reserve that holds this connection, if it is beyond the limit of connections. */
+  /** The pool of reserved health check connections that this connection uses, or null for a regular connection. */
   reserve: ListenerKind | null = null;
   hasCalled = false;
   /** Whether to close the connection gracefully, so that the client or its load balancer picks another member. */
@@ -134,7 +136,7 @@ export class Client implements Account {
     this.progressMs = nowMs;
   }
 
-  /** The memory that stays as long as the client neither reads nor sends. */
+  /** The memory held by this client's unread responses and incomplete requests. */
   get blockedBytes(): number {
     return this.answers.heldBytes + this.arriving.heldBytes;
   }

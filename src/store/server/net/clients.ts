@@ -19,7 +19,10 @@ const connectionBytes = 2 * guaranteedBytes;
 
 const pollMs = 500;
 
-/** Limits the handshakes that an outage causes, because round-robin clients come back at once. */
+/**
+ * Limits how many clients an out-of-service member disconnects per poll. Round-robin clients reconnect at once, and
+ * each reconnect costs a handshake.
+ */
 const maxReconnectsPerPoll = 50;
 
 /**
@@ -39,7 +42,7 @@ export interface ClientsOptions {
   readonly thresholds: Thresholds;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
-  /** The maximum number of connections in each part of a reserve. */
+  /** The maximum number of new, and of active, connections in each pool reserved for health checks. */
   readonly reservePartSize: number;
   /** Without this, clients are not pinged. */
   readonly keepalive?: Keepalive | null;
@@ -47,13 +50,13 @@ export interface ClientsOptions {
   readonly problems: Pick<Problems, 'note'>;
 }
 
-/** Shared, because a stack trace would be most of the cost of a rejection. */
+/** A shared error instance, because capturing a stack trace would be most of the cost of rejecting a request. */
 const tooManyRequests = apiError('tooManyRequests');
 
 export class Clients {
   readonly #options: ClientsOptions;
   readonly #pools: Pools;
-  /** All open connections, including those in the reserves. */
+  /** All open connections, including those reserved for health checks. */
   readonly #open = new Set<Client>();
   readonly #reserves: Readonly<Record<ListenerKind, Reserve>>;
   #countedMs = Number.NEGATIVE_INFINITY;
@@ -80,7 +83,7 @@ export class Clients {
     return this.#makeRoom(socket) ? this.#add(socket) : null;
   }
 
-  /** Puts a connection that `admit` has refused into a reserve. */
+  /** Accepts a connection beyond the limit, for health checks only. */
   admitToReserve(socket: ClientSocket, kind: ListenerKind): Client {
     const client = this.#add(socket);
     client.reserve = kind;
@@ -136,7 +139,7 @@ export class Clients {
     return Math.min(descriptors(), Math.floor(thresholds.connectionsBytes / connectionBytes));
   }
 
-  /** By how many the connections outside the reserves exceed their limit. */
+  /** The number of regular connections above the limit. Negative if there is room for more. */
   get #excess(): number {
     const { clients, metrics } = this.#reserves;
     return this.#open.size - clients.size - metrics.size - this.#maxConnections;

@@ -14,7 +14,7 @@ interface Report {
 
 /** The process's limit on open files. Call it before opening sockets: `process.report` does DNS lookups for them. */
 export function maxOpenFiles(): number {
-  // Windows has no such limit, and two threads that make a report at once crash the process.
+  // Windows has no open file limit, and concurrent `getReport` calls from two threads crash the process there.
   if (isWindows()) return Number.POSITIVE_INFINITY;
   const limit = (process.report.getReport() as Report).userLimits?.open_files?.soft;
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
@@ -26,11 +26,18 @@ export function maxOpenFiles(): number {
 export const peerConnections = (limit: number): number =>
   Math.min(2048, Math.max(80, Math.floor(limit / 16)));
 
-/** The connection limit of each part of a reserve for probes. There are two reserves of two parts. */
+/**
+ * The size of each of the four groups of connections reserved for health checks: new and active, for clients and
+ * metrics.
+ */
 export const reservePartSize = (limit: number): number =>
   Math.min(32, Math.max(8, Math.floor(limit / 32)));
 
-/** @param tables the number of SSTables. Each stays open, and a merge or snapshot may replace all */
+/**
+ * The number of file descriptors available for client connections.
+ *
+ * @param tables the number of open SSTables. It counts twice, because a merge or snapshot may replace all of them
+ */
 export const descriptorsForClients = (limit: number, tables: number): number =>
   Math.max(
     minClients,

@@ -49,7 +49,9 @@ const orCa = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )?';
 const certificate = (fault: string): RegExp =>
   RegExp(`^(?:its certificate|the certificate of the caller) (?:${fault})`);
 
-/** The first match wins. Patterns that begin with a name come last. */
+/**
+ * Maps rejection messages to codes. The first match wins, so patterns that begin with an arbitrary node name come last.
+ */
 const refusals: readonly (readonly [FaultCode, RegExp])[] = [
   ['noCertificate', /^the caller has no certificate/],
   ['revoked', certificate('is revoked')],
@@ -86,6 +88,6 @@ export function codeOf({ reason, cause }: Fault): FaultCode | null {
 export const isCertificateFault = (code: FaultCode | null): boolean =>
   certificateCodes.some((known) => known === code);
 
-/** The reason, with a name in place of "the caller" if it begins with that or its certificate. */
+/** Replaces "the caller" at the start of a rejection message with the peer's name. */
 export const withCaller = (reason: string, name: string): string =>
   reason.replace(/(?<=^|^the certificate of )the caller/, () => name);

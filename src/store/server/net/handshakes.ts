@@ -11,7 +11,7 @@ import { codeOf, type Fault, type FaultCode } from './fault-codes.ts';
 
 const tool = either({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
 
-/** The kinds of failure and their remedies. Each kind is logged as one problem, however many clients it affects. */
+/** TLS handshake failures and their fixes. Each kind is logged as one warning, however many clients it affects. */
 const kinds: readonly (readonly [kind: string, codes: readonly FaultCode[], remedy: Text])[] = [
   [
     'revoked',
@@ -86,6 +86,8 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault)
   });
 }
 
-/** Node.js closes the socket before it reports a failure. Only the TCP socket below it still has the host. */
+/**
+ * The client's host. It is read from the TCP socket, because Node.js closes the TLS socket before it reports a failure.
+ */
 const hostOf = (socket: TLSSocket): string =>
   remoteHostOf(underlyingSocketOf(socket)) ?? 'an unknown host';

@@ -25,7 +25,7 @@ export interface HttpExchange {
   /** Accepts a WebSocket upgrade. Only present on WebSocket requests. */
   upgrade?(): void;
   begin(status: number, fields: ResponseHeaders): void;
-  /** Writes one chunk or message, or a part of an announced one. */
+  /** Writes a whole HTTP chunk or WebSocket message, or part of one whose length was declared with `announce`. */
   write(text: string): void;
   /**
    * Declares that the next `bytes` written form one message; with null, all remaining writes do. Absent for HTTP/2,
@@ -56,7 +56,7 @@ export const textResponse = (status: number, body: string, type = 'text/plain'):
   body,
 });
 
-/** @param more further headers */
+/** Sends a complete response, with the additional headers in `more`. */
 export function send(
   exchange: HttpExchange,
   { status, fields, body }: HttpResponse,

@@ -20,10 +20,11 @@ const maxOpenRequests = 100;
 
 const serverOptions = {
   maxHeaderSize: 64 * 1024,
-  // As in etcd, idle connections stay open: a client would lose the request that it sends as one closes.
+  // As in etcd, idle connections never time out, because a request sent just as the connection closes would be lost.
   keepAliveTimeout: 0,
-  // Node.js drops what it has read behind a declined upgrade, so `#onUpgrade` parses such a request again. That is not
-  // possible with a body, which Node.js 26 reads itself. Node.js 20 lacks this option, and leaves the body unread.
+  // If this callback declines an upgrade, Node.js discards the bytes that follow the request. So upgrades are accepted
+  // here, and `#onUpgrade` re-parses unwanted ones as plain requests. Requests with a body are declined, because
+  // Node.js 26 consumes the body. Node.js 20 lacks this option, and leaves the body unread.
   shouldUpgradeCallback: ({ headers }: IncomingMessage) => !hasBody(headers),
 };
 

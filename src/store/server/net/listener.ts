@@ -52,7 +52,7 @@ export interface ListenerOptions
 }
 
 export interface Listener {
-  /** 0 for a Unix socket. */
+  /** The port that the listener is bound to; 0 for a Unix socket. */
   readonly port: number;
   /** Uses other certificates for new connections. */
   renewTls(tls: Certificates): void;
@@ -70,8 +70,8 @@ const silenceMs = 30_000;
 const tlsHandshake = 0x16;
 
 /**
- * The error that ends streams. etcd's Go client fails over after UNAVAILABLE, unless it recognises the text: then
- * `KeepAliveOnce` fails.
+ * The error that ends open streams at shutdown. It avoids etcd's own messages, because etcd's Go client fails over
+ * after UNAVAILABLE only for unknown ones. With a known message, `KeepAliveOnce` fails.
  */
 const stopped = new GrpcError(codes.unavailable, 'this member no longer serves clients');
 
@@ -139,7 +139,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
         );
         connections.add(connection);
         connection.receive(chunk);
-        // Otherwise it would accept calls until the grace period ends.
+        // Close a connection that arrives during shutdown, or it would accept calls until the grace period ends.
         if (isClosing) connection.close();
       });
     });
@@ -162,7 +162,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       socket.resume();
     });
   });
-  // Later errors are those of `accept`, which the process logs and survives.
+  // Only a bind error rejects here. Later errors come from `accept`, and are logged without stopping the process.
   await listenAt(tcp, options);
   return {
     port: options.path === undefined ? (tcp.address() as AddressInfo).port : 0,
@@ -184,7 +184,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
 
 function certificateNameOf(socket: Socket): string | undefined {
   const name = socket instanceof TLSSocket ? socket.getPeerCertificate().subject?.CN : undefined;
-  // Of several common names, Go takes the last.
+  // If the certificate has several common names, use the last, as Go does.
   return [name].flat().at(-1);
 }
 
@@ -217,7 +217,7 @@ function serveHttp2(
   onClose: () => void,
 ): Connection {
   const { methods, maxMessageBytes, observer = {}, openStreams } = options;
-  // A spread would give each connection's options a hidden class of their own.
+  // List the fields explicitly, because a spread would create a separate V8 hidden class for each connection.
   const callOptions = {
     methods,
     maxMessageBytes,
@@ -241,7 +241,8 @@ function serveHttp2(
     const path = headerOf(headers, ':path') ?? '';
     const begin = (isProbe: boolean): StreamReceiver | null => {
       if (options.clients.admitCall(client, isProbe)) return serve(stream, headers);
-      // Close before the reset, so that a gRPC client retries even a write, at another member.
+      // Send GOAWAY before resetting the stream, so that a gRPC client retries the call, even a write, on another
+      // member.
       connection.close();
       stream.reset(errors.refusedStream);
       return null;

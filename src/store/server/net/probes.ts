@@ -21,7 +21,7 @@ export const probeMethods: ReadonlySet<string> = new Set([
 const healthRead = rangeRequest.encode({ key: 'health' });
 
 /**
- * Finds out whether a call is a probe, and passes the call on to the receiver that `begin` returns.
+ * Finds out whether a call is a health probe, and passes the call on to the receiver that `begin` returns.
  *
  * @param begin returns null if the call is refused
  */

@@ -13,11 +13,11 @@ import type { Client } from './client.ts';
 const turnMs = 100;
 const clientsPerTurn = 4;
 
-/** A client that has not had its turn after this time is closed, so that it backs off. In milliseconds. */
+/** A client still waiting for the HTTP/2 preface after this many milliseconds is disconnected, so that it backs off. */
 const longestWaitMs = 2000;
 
 export interface ReserveOptions {
-  /** The maximum number of connections in each of the two parts. */
+  /** The maximum number of new connections, and separately of active connections. */
   readonly partSize: number;
   readonly clock: Pick<Clock, 'now' | 'after'>;
   /** Closes a connection, and deletes it from the reserve. */
@@ -26,7 +26,7 @@ export interface ReserveOptions {
 
 export class Reserve {
   readonly #options: ReserveOptions;
-  /** In both parts, the oldest is first. */
+  /** The new and the active connections, each ordered oldest first. */
   readonly #arrived = new Set<Client>();
   readonly #served = new Set<Client>();
   /** The `sendPreface` callback of each client that is waiting for the rate limit. */
@@ -95,7 +95,10 @@ export class Reserve {
     sendPreface?.();
   }
 
-  /** If a part is full, evicts the oldest connection of the host with the most, or an old one that has sent nothing. */
+  /**
+   * If the set is full, evicts a connection. Prefers hosts with many connections, and old connections that sent
+   * nothing.
+   */
   #evictIfFull(part: ReadonlySet<Client>): void {
     const { partSize, close } = this.#options;
     if (part.size < partSize) return;

@@ -19,7 +19,7 @@ export function unary(handle: (request: Buffer, call: UnaryCall) => void): Metho
   };
 }
 
-/** A method that answers a request with a stream. */
+/** Defines a server-streaming RPC. */
 export function streaming(handle: (request: Buffer, call: StreamCall) => void): Method {
   return {
     kind: 'stream',
@@ -30,7 +30,7 @@ export function streaming(handle: (request: Buffer, call: StreamCall) => void): 
   };
 }
 
-/** Ends a call with the error that `action` throws. */
+/** Runs `action`, and fails the call if it throws. */
 export function attempt(call: Pick<UnaryCall, 'fail'>, action: () => void): void {
   try {
     action();
@@ -44,7 +44,7 @@ export function grpcErrorOf(error: unknown): GrpcError {
   if (error instanceof RefusedRequest) return apiError(error.refusal);
   const damage = damageOf(error);
   const fileError = damage === null ? readFailureOf(error)?.message : damageText(damage);
-  // Clients try another member after this code.
+  // Report storage errors as UNAVAILABLE, which makes clients try another member.
   if (fileError) return new GrpcError(codes.unavailable, `${fileError}; ask another member`);
   const isMalformed = error instanceof ProtobufFault;
   const what = isMalformed ? 'grpc: error unmarshalling request' : 'internal error';

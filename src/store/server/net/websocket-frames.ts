@@ -15,7 +15,7 @@ export function frameHead(opcode: number, length: number, isFinal = true): Buffe
 }
 
 export interface FrameEvents {
-  /** A part of a message. A line end follows each message. */
+  /** Called with each chunk of message data, and with a newline after each complete message. */
   readonly onData: (part: Uint8Array) => void;
   readonly onControl: (opcode: number, payload: Buffer) => void;
 }

@@ -41,7 +41,7 @@ export class WebSocketExchange implements HttpExchange {
   #hasEnded = false;
   /** The remaining bytes of the frame that is being written. */
   #leftBytes = 0;
-  /** Whether each write is a fragment of one last message. */
+  /** Whether all remaining writes are sent as fragments of a single WebSocket message. */
   #isInFragments = false;
   /** The payload of the last ping that has no answer yet. */
   #ping: Buffer | null = null;

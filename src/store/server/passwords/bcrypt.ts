@@ -7,10 +7,10 @@ import { realLoop } from '../../../replica/event-loop.ts';
 import { pauses } from '../pauses.ts';
 import { Blowfish } from './blowfish.ts';
 
-/** The version, the binary logarithm of the number of rounds, the salt and the hash. */
+/** Matches a bcrypt hash: its version, cost (log2 of the number of rounds), salt and digest. */
 const pattern = /^\$2[aby]\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/;
 
-/** A check with more rounds would take minutes. */
+/** The highest supported bcrypt cost. Verifying a password at a higher cost would take minutes. */
 export const maxCost = 16;
 
 /** Called between the steps of a long hash. It may throw to end the work. */

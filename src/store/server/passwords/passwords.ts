@@ -22,7 +22,10 @@ function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
   return backgroundIo.run(shortTaskLane, hash);
 }
 
-/** @param bcryptCost above 10, bcrypt takes longer than this scrypt, and is used instead */
+/**
+ * Hashes a password with scrypt, or with bcrypt if `bcryptCost` is above 10, which makes bcrypt the costlier of the
+ * two.
+ */
 export async function hashPassword(
   password: string,
   bcryptCost = 10,

@@ -102,7 +102,8 @@ function changesIn({ success, failure }: Txn, response: TxnResponse | null): Key
   const branch =
     response === null ? [...success, ...failure] : response.succeeded ? success : failure;
   return branch.flatMap(({ read, put, deletion, txn }, at) => {
-    // If an operation has several kinds, the keyspace runs the first.
+    // If a transaction operation sets several request fields, only the first is executed, so check them in the same
+    // order.
     if (read) return [];
     const own = response?.responses[at];
     if (put) return putOf(put);
@@ -120,7 +121,7 @@ export interface KeyList {
   readonly moreKeys: number | undefined;
 }
 
-/** About how many bytes a change takes in a line besides its keys. */
+/** The approximate size of one key change in an audit line, excluding the key itself. */
 const changeBytes = 40;
 
 /** Lists as many of the `count` changes as fit in about `maxBytes`. */

@@ -42,7 +42,7 @@ export interface AuditLogOptions extends AuditFileOptions {
 /** An operation, and the client that requested it. */
 interface Origin {
   readonly operation: string;
-  /** Null: the member acts on its own. */
+  /** The client's call, or null for an operation that the member initiated itself. */
   readonly call: Pick<UnaryCall, 'identity' | 'address'> | null;
 }
 
@@ -87,7 +87,7 @@ export class AuditLog {
   readonly #revocations = new Map<bigint, Set<Revocation>>();
   /** The most recent terms in which this process proposed lease expiries. */
   #ownTerms: readonly number[] = [];
-  /** Null until the member has caught up. */
+  /** Whether the database was within its quota at the last check. Null until the member has caught up. */
   #hasSpace: boolean | null = null;
   #refusals = 0;
   #lostLines = 0;
@@ -129,7 +129,7 @@ export class AuditLog {
       this.#requests.set(call, request);
       return (error) => {
         if (request.commands > 0) return;
-        // A command may still follow after the client has gone, and then gets its own line.
+        // Skip a cancelled call here. If its command is still proposed afterwards, the command's outcome is logged.
         if (hasCommand && (error === null || error === cancellation)) return;
         const isUnknown =
           !hasCommand &&
@@ -140,7 +140,7 @@ export class AuditLog {
     };
   }
 
-  /** See `OnCommand`. */
+  /** Called before a command is proposed. Returns a callback that logs its outcome, or null if it is not audited. */
   onCommand(
     kind: CommandKind,
     bytes: Uint8Array,
@@ -206,7 +206,7 @@ export class AuditLog {
     }
   }
 
-  /** The alarm NOSPACE has no command: each member compares the state with its quota. */
+  /** Audits changes of the NOSPACE alarm. They are not in the Raft log, because each member checks its own quota. */
   #checkSpace(): void {
     const { member, flags } = this.#options;
     const had = this.#hasSpace;

@@ -138,10 +138,10 @@ export const requestSubjects: { readonly [method: string]: SubjectOf } = {
   ),
 };
 
-/** The methods that do their work without a command. */
+/** The audited RPCs that are logged when the call ends, not through a Raft command. */
 export const withoutCommand: readonly string[] = ['MoveLeader', 'Drain', 'Alarm'];
 
-/** The operations of commands that a member submits on its own. */
+/** The audit operation names of commands that a member proposes without a client request. */
 export const ownOperations: ReadonlyMap<CommandKind, string> = new Map([
   [commandKinds.ownCompact, 'AutoCompact'],
   [commandKinds.corrupt, 'AlarmRaise'],
@@ -177,7 +177,7 @@ export function commandSubject(
       return { alarm: 'CORRUPT', targetMember: target(Buffer.from(request).toString()) };
     case commandKinds.renewal: {
       const { node, peerURLs, isReplaced, disarmed } = parseRenewal(request);
-      // The client's call has its own line.
+      // Skip a disarm command, because the client's Alarm call is already audited.
       if (disarmed !== undefined) return null;
       return { targetMember: target(node), peerURLs: peerURLs?.join(), isReplaced };
     }

@@ -6,7 +6,7 @@ import { type KeyFields, keyFields } from './key-fields.ts';
 
 type FindKeys = (start: Buffer) => KeyFields;
 
-/** The available part of the first occurrence of each field that holds bytes or a message, keyed by field number. */
+/** Parses a possibly truncated protobuf message. Maps each length-delimited field's number to its first value. */
 function fieldsIn(bytes: Buffer): Map<number, Buffer> {
   const fields = new Map<number, Buffer>();
   const cursor = { bytes, at: 0 };

@@ -15,7 +15,7 @@ export interface KeyFields {
 /** Longer keys and names are truncated. */
 export const maxNameLength = 4096;
 
-/** The keys are byte strings. An empty `rangeEnd` means one key. */
+/** Converts a key or range, given as byte strings, to log fields. An empty `rangeEnd` means a single key. */
 export function keyFields(key: string, rangeEnd = ''): KeyFields {
   const fields: KeyFields = {};
   add(fields, 'key', key);

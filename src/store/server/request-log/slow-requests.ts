@@ -16,7 +16,7 @@ export interface SlowRequestsOptions {
   };
   readonly problems: Pick<Problems, 'note'>;
   readonly clock: Pick<Clock, 'now'>;
-  /** A request that takes longer is slow. In milliseconds. */
+  /** The duration above which a request is logged as slow, in milliseconds. */
   readonly slowMs: number;
   /** The round trip that a request needs at this member, in milliseconds. */
   readonly roundTripMs: () => number;
@@ -132,7 +132,7 @@ function watcherOf(
         return 'rangeEnd' in keys || 'rangeEndBase64' in keys ? 'range' : 'machine';
       };
       const cause = causeOf();
-      // An election delays all methods at once, and gets one line.
+      // An election delays all RPC methods at once, so log one warning instead of one per method.
       problems.note(cause === 'leader' ? 'slow-request' : `slow-request:${method} ${cause}`, {
         what: 'a request took too long',
         inEtcd: 'request stats',

@@ -8,7 +8,11 @@ import type { Method, OnCallEnd, UnaryCall } from '../../../rpc/grpc/server.ts';
  */
 export type Watcher = (request: Buffer, call: UnaryCall) => OnCallEnd | null;
 
-/** @param watcherOf gets the name of each unary method, such as `Put`. Null: its calls are not watched */
+/**
+ * Adds an interceptor to unary RPCs.
+ *
+ * @param watcherOf returns the interceptor for a method name such as `Put`, or null to leave the method unchanged
+ */
 export function watchCalls(
   methods: ReadonlyMap<string, Method>,
   watcherOf: (name: string) => Watcher | null,

@@ -15,7 +15,7 @@ export interface Candidate {
   readonly revision: number;
 }
 
-/** Called for each file that a restore does not use, although it may be newer. The reason names the file. */
+/** Called with the reason whenever the restore skips a file that may be newer than the chosen backup. */
 export type OnSkipped = (reason: string) => void;
 
 /** A backup that was not made by a schedule. Only its member list identifies its cluster. */
@@ -25,7 +25,7 @@ interface ManualBackup extends Candidate {
 
 interface Cluster {
   readonly isRestored: boolean;
-  /** The newest first. */
+  /** The cluster's backups, newest first. */
   readonly backups: [Candidate, ...Candidate[]];
   readonly members: Set<string>;
 }
@@ -95,8 +95,8 @@ function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): 
 }
 
 /**
- * Puts a file among the backups of the cluster that shares a member with it. The file's time only breaks ties, because
- * copying changes it.
+ * Assigns a manual backup to the cluster with which it shares a member, ordered by revision. The modification time only
+ * breaks ties, because copying a file changes it.
  */
 function assignToCluster(clusters: Map<string, Cluster>, other: ManualBackup): void {
   const { revision, timeMs, members } = other;

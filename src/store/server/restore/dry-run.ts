@@ -125,7 +125,7 @@ function summarizeSource(
           'check a backup of it instead',
       );
     case 'etcd':
-      // A running etcd deletes old segments every 30 s.
+      // Retry once if a file has disappeared, because a running etcd deletes old WAL segments every 30 s.
       return summarizeEtcd().catch((error: unknown) => {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
         return summarizeEtcd();

@@ -1,4 +1,4 @@
-/** Findings about the restored data. A restore and its dry run report the same ones. */
+/** Checks of the restored data, shared by a restore and its dry run. The result of a check is called a finding. */
 
 import { sizeText } from '../../../common/size-text.ts';
 import { root } from '../../mvcc/access.ts';
@@ -13,7 +13,7 @@ export interface Finding {
   readonly topic: 'data' | 'members' | 'directory' | 'quota' | 'users' | 'certificates' | 'flags';
   /** `failure`: the restore, the start or clients would fail. */
   readonly verdict: 'ok' | 'warning' | 'failure';
-  /** Sentences without the last period. Unless the verdict is `ok`, they end with the remedy. */
+  /** The message, without a final period. Unless the verdict is `ok`, it ends with advice for the operator. */
   readonly text: string;
 }
 
@@ -27,7 +27,7 @@ export const finding = (
   text,
 });
 
-/** Findings on the parts of etcd's state that a takeover drops. */
+/** Warns about the parts of etcd's state that the migration drops: learners and v2 keys. */
 export function* lossFindings(
   { learners, hasV2Keys }: EtcdFacts,
   { isContinued }: Plan,
@@ -42,7 +42,7 @@ export function* lossFindings(
   }
 }
 
-/** @param bytes the database size, which may include history that the plan drops */
+/** Checks that the restored database fits in the quota. `bytes` may include history that the restore drops. */
 export function quotaFinding(
   bytes: number,
   plan: Pick<Plan, 'bumpRevision'>,

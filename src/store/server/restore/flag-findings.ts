@@ -12,7 +12,7 @@ import { bindingsOf, hostOf, isSecure, socketAddressOf } from '../config/urls.ts
 import { type Finding, finding } from './findings.ts';
 import { nearestExisting, type Plan } from './plan.ts';
 
-/** Whether this member and the others can reach each other at the addresses of the plan. */
+/** Checks that this member's listen and TLS flags match the peer addresses of the restored cluster. */
 export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): Iterable<Finding> {
   const { name, listenPeerUrls, advertisePeerUrls, peerTls } = flags;
   const verdict = initialCluster.size > 1 ? 'failure' : 'warning';
@@ -84,8 +84,8 @@ function* signingFaults({ signing }: MemberFlags): Iterable<string> {
 }
 
 /**
- * Tests only the hosts, because etcd may still hold the ports. Host names are skipped: a member waits until they
- * resolve.
+ * Checks that this host can bind each listen IP address. Ports are not tested, because etcd may still hold them. Host
+ * names are skipped, because a member waits until they resolve.
  */
 async function listeningFaults(flags: MemberFlags): Promise<string[]> {
   const { listenClientUrls, listenPeerUrls, listenMetricsUrls } = flags;

@@ -27,7 +27,10 @@ import { stateDirectory } from '../directory/state-directory.ts';
 import type { Log } from '../log/logger.ts';
 import { writeInitialState } from './restore.ts';
 
-/** The last two are named like snapshots, so that no version mistakes the directory for an empty one meanwhile. */
+/**
+ * The staging directory's name in each phase. The `.snapshot` suffix keeps all versions from treating the data
+ * directory as empty while its files are replaced.
+ */
 const progressNames = {
   writing: 'new-cluster.tmp',
   complete: 'new-cluster-complete.snapshot',
@@ -66,7 +69,7 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
   });
 }
 
-/** Finishes the work of a start that was interrupted. */
+/** Completes a `--force-new-cluster` operation that was interrupted. */
 export async function finishForcing(dataDir: string): Promise<void> {
   if (!Object.values(progressNames).some((name) => existsSync(join(dataDir, name)))) return;
   await whileLocked(dataDir, () => replaceFiles(dataDir));

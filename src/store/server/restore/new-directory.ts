@@ -80,7 +80,7 @@ export function writeBesideEtcd<Result>(
       removeAll(path, [...storeFilesIn(path), 'restoring', interruptedMarker]);
     return writeFiles(path, async (parts) => {
       const result = await fill(parts);
-      // The member will run as etcd's user.
+      // When running as root, give the files to the owner of etcd's data, because the member will run as that user.
       const { uid, gid } = statSync(join(path, 'member'));
       const names = process.getuid?.() === 0 ? readdirSync(parts, { recursive: true }) : [];
       for (const name of names) lchownSync(join(parts, `${name}`), uid, gid);
@@ -106,7 +106,7 @@ async function writeFiles<Result>(
     const result = await fill(parts);
     const names = readdirSync(parts).filter((name) => name !== identityFile);
     for (const name of [...names, identityFile]) {
-      // The directory may become a log store only when all other files are durable.
+      // Make all other files durable first, because the identity file marks the directory as complete.
       if (name === identityFile) await disk.syncNames();
       renameSync(join(parts, name), join(path, name));
       moved.unshift(name);

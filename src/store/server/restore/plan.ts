@@ -24,7 +24,7 @@ export interface RestoreOptions {
    *
    * - 0 keeps the revision and the history.
    * - Null derives the revision from the clock at the first start.
-   * - Undefined means 0 if all voters of an etcd cluster are taken over, and otherwise null.
+   * - Undefined means 0 if all voters of an etcd cluster are migrated, and otherwise null.
    */
   readonly bumpRevision: number | null | undefined;
   readonly onProgress: OnProgress;
@@ -34,7 +34,7 @@ export interface RestoreOptions {
 
 export interface Plan {
   readonly initialCluster: MemberFlags['initialCluster'];
-  /** See `RestoreOptions`. */
+  /** How much to raise the revision: see `RestoreOptions.bumpRevision`. */
   readonly bumpRevision: number | null;
   /**
    * Whether etcd's membership is kept. Like etcd after its first start, the restore then ignores the token and
@@ -61,7 +61,8 @@ export interface Choice {
 /** @throws DataFault, or the file system's error */
 export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'member' | 'backups' {
   if (source === '-' || !statSync(source).isDirectory()) return 'file';
-  // After a takeover, the files of the store are the newer ones.
+  // A directory migrated from etcd has both kinds of files. Prefer the store's, which are newer, unless migrating in
+  // place.
   if (isEtcdDirectory(source) && (isSameDirectory(source, dataDir) || !hasStore(source)))
     return 'etcd';
   checkNotInterrupted(source);
@@ -87,7 +88,7 @@ export function nearestExisting(path: string): string {
 export function planFromFlags({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
   if (flags.forcesNewCluster) return { initialCluster: clusterOfOne(flags), bumpRevision };
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
-  // Each member would become a cluster of its own.
+  // Reject discovery flags: without the full member list, each member would be restored as a separate cluster.
   throw new DataFault(
     'a restore cannot use discovery for its members: name them in --initial-cluster',
   );

@@ -42,17 +42,21 @@ export interface RestoreReport extends Plan {
   readonly etcd?: EtcdFacts & Pick<EtcdState, 'refused'>;
   /** Defined if the source was a directory of backups. */
   readonly choice?: Choice;
-  /** Findings about the restored data. */
+  /** The results of the checks on the restored data. */
   readonly findings: readonly Finding[];
 }
 
-/** @throws DataFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
+/**
+ * Restores a member's data directory. On failure, no new files remain.
+ *
+ * @throws DataFault, a disk error, or an error from `onProgress`
+ */
 export async function restore(
   requested: RestoreOptions,
   flags: MemberFlags,
 ): Promise<RestoreReport> {
   const { dataDir } = flags;
-  // The system's directory for temporary files may be in memory.
+  // Keep temporary files on the data disk, because the system's temporary directory may be in memory.
   const scratchDirectory = nearestExisting(dataDir);
   const onProgress = withSpaceCheck(scratchDirectory, requested.onProgress);
   const options = { ...requested, scratchDirectory, onProgress };
@@ -133,11 +137,12 @@ export async function writeInitialState(
   const { initialCluster, bumpRevision, isContinued, hasAddressesOfEtcd } = plan;
   const { revision: from, databaseBytes } = machine.keyspace;
   const to = from + (bumpRevision ?? 0);
-  // If there is a history, the member's garbage collection deletes it.
+  // Raising the revision marks all history as compacted. The member's garbage collection deletes it later.
   if (bumpRevision !== 0) machine.keyspace.restore(to, to);
   const pending = { raisesRevision: bumpRevision === null };
   machine.beginRestore(access, pending);
-  // A member that was restored with other options would have a different state at the same log index.
+  // Derive the cluster name from all restore options, so that members with different initial states cannot form a
+  // cluster.
   const members = [...initialCluster.keys()].sort();
   const origin = [source, bumpRevision, members, pending];
   const cluster = restoredCluster(isContinued ? null : flags.clusterToken, origin);

@@ -1,6 +1,6 @@
 /**
  * Scripts restore a backup with `etcdutl snapshot restore`, and then start etcd. In such a directory, no member has
- * acknowledged anything yet, so the store takes it over without asking.
+ * acknowledged anything yet, so the store migrates it automatically.
  */
 
 import type { MemberFlags } from '../config/flags.ts';

@@ -32,11 +32,11 @@ export class DiskSpace implements Owner {
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
   #polling: Promise<void> | null = null;
-  /** Cancels the wait between two checks. Null during a check. */
+  /** Cancels the timer for the next free space check. Null while a check is running. */
   #cancelTimer: Cancel | null = () => {};
   readonly #running = new Set<Action | 'merge'>();
   #workedMs = Number.NEGATIVE_INFINITY;
-  /** The snapshot that a new one should replace, and when that was first and last asked for. */
+  /** The index of the snapshot to replace, and the times of the first and last request for a new snapshot. */
   #snapshotRequest = { index: -1, firstMs: 0, lastMs: 0 };
   /** The revision of the last compaction whose garbage was removed from the tables. */
   #thinnedRevision = -1;
@@ -53,7 +53,7 @@ export class DiskSpace implements Owner {
     this.intake = new Intake(options);
   }
 
-  /** Starts to check the volumes. This object must already be their owner. */
+  /** Starts polling free space. This object must already be registered as the volumes' `Owner`. */
   begin(): void {
     this.#step();
     this.pollSoon();
@@ -77,7 +77,7 @@ export class DiskSpace implements Owner {
     return isRecent && !this.volumes.some(({ isStalled }) => isStalled);
   }
 
-  /** Whether compacted versions stay on the disk, because their tombstones do not fit. */
+  /** Whether garbage collection is blocked, because there is no disk space for its tombstones. */
   get holdsCollector(): boolean {
     const { garbage, volumes } = this.#options;
     return garbage.isRunning && volumes.data.roomFor('thinning') < 0;
@@ -104,13 +104,13 @@ export class DiskSpace implements Owner {
     member.replica.preferSnapshot(asNodeId(from));
   }
 
-  /** Stops the checks, and ends the waits of stalled writes. */
+  /** Stops polling, and releases the writes that are waiting for disk space. */
   async close(): Promise<void> {
     this.isClosed = true;
     await this.#polling?.catch(() => {});
   }
 
-  /** Requests a check. Checks never overlap, because they would pile up on a stalled disk. */
+  /** Schedules a free space check. Checks never overlap, because they would pile up on a stalled disk. */
   readonly pollSoon = (): void => {
     if (this.#cancelTimer === null) return;
     this.#cancelTimer();
@@ -220,7 +220,7 @@ export class DiskSpace implements Owner {
     const { spaceWaitMs, onMode } = member.thresholds;
     const { snapshotIndex: index, lastIndex } = member.replica.status();
     const nowMs = clock.now();
-    // Followers still get these entries from memory.
+    // Delete the on-disk log up to the snapshot. Lagging followers can still be served from the in-memory log.
     logStore.compact(index);
     if (index !== this.#snapshotRequest.index)
       this.#snapshotRequest = { index, firstMs: nowMs, lastMs: -repeatMs };
@@ -228,7 +228,8 @@ export class DiskSpace implements Owner {
     if (nowMs - this.#snapshotRequest.lastMs < repeatMs) return;
     this.#snapshotRequest.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
-    // Add an entry only if needed: it must be written too, and so would trigger another snapshot.
+    // A snapshot needs a new log entry. Add one only if there is none, because writing it could trigger yet another
+    // snapshot.
     if (lastIndex === index && this.intake.lack === null) member.renewSnapshot(true);
     else member.replica.snapshotSoon(true);
   }
@@ -240,7 +241,8 @@ export class DiskSpace implements Owner {
     const waitForPoll = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
     thresholds.onMode?.('tables are thinned');
     await state.thin();
-    // Larger tables may fit once a snapshot has released those that were replaced.
+    // Retry after a snapshot has released the replaced SSTables, because there may then be space to rewrite larger
+    // ones.
     let beforeBytes = Number.POSITIVE_INFINITY;
     while (state.tables?.waitsForSpace && state.diskBytes < beforeBytes) {
       beforeBytes = state.diskBytes;
@@ -260,7 +262,7 @@ export class DiskSpace implements Owner {
   holdCollector(): Promise<void> | null {
     const { member, volumes, clock } = this.#options;
     if (volumes.data.roomFor('merges') >= 0) return null;
-    // Report at once, so that puts after a compaction wait for the space instead of failing.
+    // Report at once that space is being freed, so that puts after a compaction wait instead of failing.
     if (!this.isFreeing) clock.after(0, () => this.#step());
     if (!decide(this.#measure(volumes.data), member.thresholds).actions.holdCollector) return null;
     member.thresholds.onMode?.('the collector waits for space');
@@ -281,7 +283,7 @@ export class DiskSpace implements Owner {
       if (node !== member.node) tell(node, Buffer.from(text));
   }
 
-  /** This member's report. Null if its disks are not under pressure. */
+  /** The free space report that this member sends to its peers. Null if it has plenty of space. */
   #ownReport(): SpaceReport | null {
     const { member, volumes } = this.#options;
     const { bytes, databaseBytes, copyBytes, isDeletionPostponed } = member.machine.size;
@@ -292,9 +294,11 @@ export class DiskSpace implements Owner {
       const available = this.volumes.map((volume) => volume.roomFor(work));
       return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...available));
     };
-    // A deletion that is not deferred may copy the whole state, with each key several times.
+    // Omit the report only if even the worst range deletion fits: it may copy the whole state, with each key several
+    // times.
     if (this.#hasNoPressure && minAvailable('puts') > Math.min(copyBytes, 3 * bytes)) return null;
-    // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
+    // Tombstones at the compacted revision can only be dropped by compacting a later revision, so allow a put to create
+    // one.
     const needsPut = (isDeletionPostponed || databaseBytes === 0) && revision === compactRevision;
     const allowsOnePut = needsPut && !isBehind && intake.roomFor('entries') > 0;
     return {

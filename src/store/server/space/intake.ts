@@ -24,7 +24,7 @@ export interface IntakeOptions {
   readonly state: Omit<MemberState, 'machine'>;
 }
 
-/** A flush and a merge may each prepare a manifest, and a snapshot has a copy. */
+/** The number of manifest copies to leave space for: one each for a flush, a merge and a snapshot. */
 export const manifestCopies = 3;
 
 /**
@@ -41,7 +41,7 @@ export class Intake {
   readonly #options: IntakeOptions;
   /** The snapshot that most recently began to arrive, and its size without the tables. */
   #snapshot = { index: 0, bytes: 0 };
-  /** The space needed by the last ignored message, and the last log index at that time. */
+  /** The space needed by the last Raft message dropped for lack of space, and the last log index at that time. */
   #ignored: (Shortfall & { readonly lastIndex: number }) | null = null;
 
   constructor(options: IntakeOptions) {
@@ -67,7 +67,7 @@ export class Intake {
     return Math.min(data.roomFor('entries'), log.roomFor('entries'));
   }
 
-  /** See `ReplicaOptions`. */
+  /** Whether there is enough disk space to accept this Raft message: see `ReplicaOptions`. */
   hasRoomFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
     // Members running 0.3.0 or older forward commands without checking for space first.
     if (message.kind === 'forwardRequest') return this.#fits('entries', costOf(message.command));

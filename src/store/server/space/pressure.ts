@@ -13,9 +13,9 @@ export interface Measurements {
   readonly reserveBytes: number;
   /** The bytes that the member has accepted and must still write. */
   readonly debtBytes: number;
-  /** The free bytes and the reserve, minus `debtBytes` and the space reserved for merges. */
+  /** The free space plus the ballast files, minus `debtBytes` and the space reserved for merges. */
   readonly availableBytes: number;
-  /** The size of the member's files, without the reserve. */
+  /** The size of the member's files, without the ballast files that reserve space. */
   readonly ownBytes: number;
   readonly dataBytes: number;
   readonly largestTableBytes: number;
@@ -23,25 +23,28 @@ export interface Measurements {
   readonly leasedBytes: number;
   /** The mean size of a table's line in the manifest, which has its first and last key. */
   readonly boundsBytes: number;
-  /** Old segments and replaced tables that only a new snapshot releases. */
+  /** The size of the old WAL segments and replaced SSTables that a new snapshot would allow to be deleted. */
   readonly releasableBytes: number;
-  /** Changes that are not flushed yet. They take less space in a table. */
+  /** The size of the unflushed changes, which shrink when they are written to an SSTable. */
   readonly unwrittenBytes: number;
   /** The bytes written since the last space-reclaiming compaction. */
   readonly dirtyBytes: number;
   readonly hasReplacedTables: boolean;
   readonly isThinning: boolean;
-  /** The state of the last compaction's garbage. */
+  /**
+   * How far the last compaction's garbage has been removed. `thinned` means that the SSTables were rewritten without
+   * it.
+   */
   readonly garbage: 'collecting' | 'collected' | 'thinned';
   /**
-   * The member that lags for lack of space: this member, or a follower that would have space for this member's tables
-   * without their garbage.
+   * Which member cannot catch up for lack of disk space, if any. `follower` means that a follower could install this
+   * leader's SSTables if their garbage were removed.
    */
   readonly behind: 'self' | 'follower' | null;
   readonly wasShort: boolean;
   /** The space left under a limit that the file system does not report. Infinite if no limit is known. */
   readonly allowedBytes: number;
-  /** The time since a file has last grown, and since the file system has last refused a call. */
+  /** The time since a file last grew. `sinceRefusalMs` is the time since the last disk-full error. */
   readonly idleMs: number;
   readonly sinceRefusalMs: number;
 }
@@ -64,14 +67,14 @@ export type Floors = Readonly<
 
 export interface Decision {
   readonly pressure: Pressure;
-  /** The safety margin, from which all floors are derived. */
+  /** The safety margin, from which the free space thresholds in `floors` are derived. */
   readonly marginBytes: number;
   readonly floors: Floors;
   /** The size of new segments, memtables and tables, unless their thresholds are lower. */
   readonly fileBytes: number;
-  /** The space that the reserve leaves free, for small files and for rounding to whole blocks. */
+  /** The space that the ballast files leave free, for small files and for rounding to whole blocks. */
   readonly cushionBytes: number;
-  /** The next change to the reserve. A number is the size of a new piece. */
+  /** The next change to the ballast files that reserve disk space. A number is the size of a file to add. */
   readonly reserve: number | 'shrink' | 'keep';
   readonly actions: Readonly<Record<Action, boolean>>;
 }
@@ -104,33 +107,38 @@ export const nothingMeasured: Measurements = {
 
 /** New files shrink on a small or nearly full disk, so that space is allocated and freed in small steps. */
 const fileSize = {
-  /** At least this many files fit in the member's share. */
+  /** At least this many files fit in the member's share of the disk (its own files plus free and reserved space). */
   shareDivisor: 64,
-  /** At least this many more files fit in the writable space. */
+  /** At least this many more files fit in the free and reserved space. */
   writableDivisor: 8,
 } as const;
 
 /** Caps on the safety margin, so that it stays in proportion on a small disk and for a small database. */
 const marginCap = {
-  /** The margin is at most 1/8 of the member's share. */
+  /** The safety margin is at most 1/8 of the disk space that the member uses or could use. */
   shareDivisor: 8,
-  /** The margin exceeds the data by at most this many minimum-size files: 1 MiB by default. */
+  /** The safety margin exceeds the data size by at most this many minimum-size files: 1 MiB by default. */
   extraFiles: 16,
 } as const;
 
-/** The space kept for rewriting the largest table is capped at 1/3 of the share, in case that table is very large. */
+/**
+ * The space kept free for rewriting the largest SSTable is capped at 1/3 of the space that the member uses or could
+ * use.
+ */
 const rewriteShareDivisor = 3;
 
 /** Very long keys inflate every copy of the manifest, so puts leave space for this many more manifest lines. */
 const spareManifestLines = 32;
 
 /**
- * Each floor includes the margin divided by one of these. A larger divisor gives a lower floor, so as the disk fills,
- * work stops in the order listed, after merges and puts.
+ * Each kind of work stops at a free space threshold (its floor), which includes the safety margin divided by one of
+ * these. As the disk fills, merges and puts stop first, and then the other work in the order listed.
  */
 const floorMarginDivisor = {
   deletions: 3,
-  /** Below the floor for deletions, so that a follower can still append the deletions that the cluster admitted. */
+  /**
+   * Log appends stop later than deletions, so that a follower can still append the deletions that the cluster accepted.
+   */
   entries: 6,
   /** Work that frees space when it completes: rewriting a table, or replacing all tables with the leader's. */
   reclaiming: 16,
@@ -142,24 +150,26 @@ const floorMarginDivisor = {
  */
 const putMarginFraction = { stop: 0.5, resume: 0.55 } as const;
 
-/** Freeing space becomes urgent this fraction of the margin above the floor for puts, before any put is rejected. */
+/** Freeing space becomes urgent when the space left for puts falls below this fraction of the safety margin. */
 const urgentMarginFraction = 0.5;
 
-/** In each turn, the garbage collector's tombstones may fill 1/4 of the space that a table rewrite does not need. */
+/** Between two SSTable rewrites, garbage collection may fill 1/4 of the spare disk space with tombstones. */
 const collectorTurnDivisor = 4;
 
 /** `Decision.cushionBytes` is the size of four minimum-size files, plus 1/16 of the margin. */
 const cushion = { files: 4, marginDivisor: 16 } as const;
 
-/** How much releasable or unflushed data justifies an early snapshot. Under `tight` pressure, one file's worth does. */
+/**
+ * How much space a snapshot must free to be taken early. Under `tight` disk pressure, the size of one file is enough.
+ */
 const snapshotTrigger = {
-  /** When space is needed urgently, 1/4 of a file is enough. */
+  /** When space is needed urgently, take a snapshot if it frees 1/4 of the size of a new file. */
   urgentFileDivisor: 4,
-  /** Below `tight` pressure, it takes 1/16 of the member's share. */
+  /** Under low disk pressure, take a snapshot if it frees 1/16 of the space that the member uses or could use. */
   relaxedShareDivisor: 16,
 } as const;
 
-/** Computes the pressure level, the floors and the next actions for one file system. */
+/** Computes the pressure level, the free space thresholds and the next actions for one file system. */
 export function decide(measured: Measurements, thresholds: Thresholds): Decision {
   const { leastFileBytes, reserveBytes, plentyBytes } = thresholds;
   const { availableBytes, releasableBytes, hasReplacedTables, garbage } = measured;
@@ -184,7 +194,7 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
     merges: puts + marginBytes,
     puts,
     deletions,
-    // A snapshot needs a new entry, so the space that the snapshot would release counts as available.
+    // Log appends may use the space that a snapshot would free, because taking that snapshot requires a new log entry.
     entries: Math.max(0, rewriteBytes + marginBytes / floorMarginDivisor.entries - releasableBytes),
     tables: marginBytes / floorMarginDivisor.reclaiming,
     // A rewrite may use the last free space only after previously replaced tables have been deleted.
@@ -224,11 +234,17 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
 }
 
 const leaderTransfer = {
-  /** The leader stays while its space for puts exceeds 1/8 of the maximum margin: 8 MiB by default. */
+  /**
+   * Leadership is not transferred while the leader's space for puts exceeds 1/8 of the maximum safety margin (8 MiB by
+   * default).
+   */
   ampleMarginDivisor: 8,
-  /** A successor needs this many times the leader's space for puts. */
+  /** The new leader must have this many times as much disk space for puts as the current leader. */
   spaceFactor: 4,
-  /** A successor also needs 1/4 of the leader's margin, or all of it while the leader is still freeing space. */
+  /**
+   * The new leader also needs extra space: 1/4 of the current leader's safety margin, or the whole margin while the
+   * current leader is still freeing space.
+   */
   extraMarginDivisor: 4,
 } as const;
 
@@ -252,13 +268,16 @@ export function successorBytes(
 const reserveTuning = {
   /** The member counts as idle when no file has grown for this many poll intervals. */
   idlePolls: 5,
-  /** The reserve shrinks only above this multiple of its target size, so that it does not oscillate. */
+  /** Ballast files are deleted only when their total exceeds this multiple of the target size, to avoid oscillation. */
   shrinkFactor: 1.5,
-  /** A piece is at most 1/16 of the target size, so that the reserve can be released gradually. */
+  /** A ballast file is at most 1/16 of the target total, so that reserved space can be released gradually. */
   pieceTargetDivisor: 16,
-  /** A piece is also at most half the size of a new file. */
+  /** A ballast file is also at most half of `Decision.fileBytes`. */
   pieceFileDivisor: 2,
-  /** A new piece must leave this many cushions free, because pieces are released again below one cushion. */
+  /**
+   * A new ballast file must leave this multiple of `cushionBytes` free, because below `cushionBytes` it is deleted
+   * again.
+   */
   freeCushions: 2,
 } as const;
 
@@ -278,8 +297,8 @@ function nextReserveStep(
   const pieceBytes = Math.min(wantedBytes / pieceTargetDivisor, fileBytes / pieceFileDivisor);
   const bytes = Math.floor(Math.max(leastFileBytes, pieceBytes));
   const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + freeCushions * cushionBytes;
-  // Only a write can show whether a hidden limit was raised. That write competes with others,
-  // so a busy member tries only once it refuses puts.
+  // Probe with a ballast file whether an unreported disk quota was raised, because only a write can show that. The
+  // probe competes with real writes, so a busy member probes only once it is rejecting puts.
   const floorBytes = isIdle ? floors.merges : floors.puts;
   const isProbe = allowedBytes < 0 || (hasLimit && measured.availableBytes < floorBytes);
   return isDue || isProbe ? bytes : 'keep';

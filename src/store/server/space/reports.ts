@@ -11,16 +11,18 @@ import type { Member } from '../member/member.ts';
 import { successorBytes } from './pressure.ts';
 import type { SizeEstimate } from './size-estimate.ts';
 
-/** The message, in JSON. 0.4.0 sends and reads the same fields, except the last. Sizes are in bytes. */
+/**
+ * A member's free space report, sent as JSON. Version 0.4.0 knows all fields except `tableBytes`. Sizes are in bytes.
+ */
 export interface SpaceReport {
   /** The space available for puts; `deletionBytes` is the same for deletions. Negative if there is a shortfall. */
   readonly putBytes: number;
   readonly deletionBytes: number;
   /** The maximum number of bytes that range deletions write at once. */
   readonly copyBytes: number;
-  /** See `Decision.marginBytes`. */
+  /** The member's disk space safety margin: see `Decision.marginBytes`. */
   readonly reserveBytes: number;
-  /** Only 0.4.0 reads this field. */
+  /** The database size. Only version 0.4.0 reads this field. */
   readonly databaseBytes: number;
   /** Whether space may become free soon. */
   readonly isFreeing: boolean;
@@ -29,16 +31,17 @@ export interface SpaceReport {
 }
 
 /**
- * A received report. `countedBytes` is the estimated size of this member's writes that had completed when it arrived.
+ * A received free space report. `countedBytes` is the estimated total size of the writes that this member had admitted
+ * and completed when the report arrived.
  */
 type ReceivedReport = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
 
 type Call = { readonly isOver: boolean };
 
-/** Ordered from worst to best. */
+/** The admission decisions for a write, ordered from worst to best. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
-/** A report is resent after `repeatMs`, and expires after `validMs`. All versions use the same values. */
+/** A free space report is resent after `repeatMs`, and expires after `validMs`. All versions use the same values. */
 export const repeatMs = 1000;
 const validMs = 5 * repeatMs;
 
@@ -64,7 +67,7 @@ export class SpaceReports {
     this.#status = options.member.replica.status();
   }
 
-  /** @param report null for a member without pressure */
+  /** Records a member's free space report. Null means that the member has plenty of space. */
   note(node: string, report: SpaceReport | null): void {
     const { member, clock } = this.#options;
     const atMs = clock.now();
@@ -96,7 +99,7 @@ export class SpaceReports {
       if (sinceMs === null) return Math.min(...ofVoters.map(valueIn));
       const report = this.known.get(voter);
       if (report !== undefined) return valueIn(report);
-      // The first report of a voter that has just connected may still come.
+      // A voter that has just connected may not have reported yet, so assume that it is as full as the fullest voter.
       const alike = sinceMs < 2 * repeatMs ? ofVoters : [];
       return Math.min(...alike.map((it) => valueIn({ ...it, isFreeing: true })));
     });
@@ -114,7 +117,8 @@ export class SpaceReports {
   }
 
   /**
-   * Decides whether to admit a write. On `pass`, its estimated size is reserved until the reports include the write.
+   * Decides whether there is disk space for a write. On `pass`, the write's estimated size stays reserved until the
+   * members' free space reports reflect it.
    */
   ask(estimate: SizeEstimate, hasPut: boolean, call: Call): number {
     let bytes = 0;
@@ -122,13 +126,14 @@ export class SpaceReports {
       const neededBytes = estimate.bytes + Math.min(estimate.rangeBytes, report.copyBytes);
       if (neededBytes > availableBytes) return report.isFreeing ? verdicts.wait : verdicts.refuse;
       bytes = Math.max(bytes, neededBytes);
-      // Each other voter may have admitted as many bytes as this member.
+      // Other voters admit writes concurrently, so assume that each has admitted as many unreported bytes as this
+      // member.
       const uncountedBytes = this.#passedBytes - report.countedBytes;
       const fits =
         this.#status.membership.voters.length * uncountedBytes + neededBytes <= availableBytes;
       return fits ? verdicts.pass : verdicts.wait;
     };
-    // Let the last put overshoot the floor, so that all members see the shortage for which the next put is rejected.
+    // Let the last put exceed the limit slightly, so that all members report NOSPACE by the time a put is rejected.
     const forPuts = (it: ReceivedReport): number =>
       it.putBytes > 0 ? it.putBytes + it.reserveBytes / 2 : 0;
     const leader = this.#leader;
@@ -145,7 +150,7 @@ export class SpaceReports {
 }
 
 /**
- * Parses a report. Returns null if it withdraws the previous one, and undefined for the other messages that 0.4.0
+ * Parses a free space report. Returns null if it withdraws the previous one, and undefined for the other messages that 0.4.0
  * sends.
  */
 export function parseReport(bytes: Uint8Array): SpaceReport | null | undefined {

@@ -3,7 +3,7 @@
 import type { Disk } from '../../../persistence/index.ts';
 import type { Host } from '../host.ts';
 
-/** A piece's file name consists of a random number and its size. */
+/** A ballast file's name consists of a random number and the file's size. */
 const pieceName = /^\d+-(\d+)$/;
 
 const draft = 'next';
@@ -13,7 +13,7 @@ export class Reserve {
   bytes = 0;
   readonly #disk: Disk;
   readonly #host: Pick<Host, 'files' | 'randomBytes'>;
-  /** The length of each piece, by its name. */
+  /** The size of each ballast file, by name. */
   readonly #pieces = new Map<string, number>();
 
   constructor(disk: Disk, host: Pick<Host, 'files' | 'randomBytes'>) {
@@ -27,7 +27,7 @@ export class Reserve {
     else this.#pieces.delete(name);
   }
 
-  /** Finds the pieces, which an operator may have deleted. */
+  /** Rescans the ballast files, because an operator may have deleted some. */
   async load(): Promise<void> {
     const { size } = this.#pieces;
     const names = await this.#disk.list().catch(({ code }) => (code === 'ENOENT' ? [] : null));
@@ -36,14 +36,14 @@ export class Reserve {
     for (const name of names) this.#set(name, Number(pieceName.exec(name)?.[1] ?? 0));
   }
 
-  /** Adds a piece. Only one call may be under way. @throws the disk's error */
+  /** Adds a ballast file. Calls must not overlap. @throws the disk's error */
   async grow(bytes: number): Promise<void> {
     const { files, randomBytes } = this.#host;
     const name = `${randomBytes(4).readUInt32BE()}-${bytes}`;
     await files.createDirectory(this.#disk.path);
     const file = await this.#disk.open(draft);
     try {
-      // Zeros would take no blocks on a file system that compresses.
+      // Write random bytes, because zeros would use no space on a compressing file system.
       for (let at = 0; at < bytes; at += chunkBytes)
         await file.write(randomBytes(Math.min(chunkBytes, bytes - at)), at);
       await file.sync();
@@ -57,7 +57,7 @@ export class Reserve {
     this.#set(name, bytes);
   }
 
-  /** Deletes one piece. `bytes` decreases immediately, before the file is gone. */
+  /** Deletes one ballast file. `bytes` decreases immediately, before the file is gone. */
   async releasePiece(): Promise<void> {
     const [name] = this.#pieces.keys();
     if (name === undefined) return;

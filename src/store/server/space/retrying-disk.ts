@@ -1,4 +1,4 @@
-/** A disk that retries a call that failed for lack of space, after releasing a piece of the reserve or waiting. */
+/** Wraps a disk to retry operations that fail for lack of space, after deleting a ballast file or waiting for space. */
 
 import { finished } from '../../../common/finished.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
@@ -11,7 +11,7 @@ export function retryingDisk(disk: Disk, volume: Volume): Disk {
     acquire: () => withRetry(volume, () => disk.acquire()),
     open: async (name) => retryingFile(await withRetry(volume, () => disk.open(name)), volume),
     rename: (from, to) => withRetry(volume, () => disk.rename(from, to)),
-    // Btrfs and ZFS need space for a removal.
+    // On Btrfs and ZFS, even deleting a file can fail for lack of space.
     remove: (name) => withRetry(volume, () => disk.remove(name)),
     syncNames: () => disk.syncNames().catch((error) => failSync(error, volume)),
     ...(link && { link: (from, to) => withRetry(volume, () => link.call(disk, from, to)) }),

@@ -9,7 +9,7 @@ import { type Operation, rangeOf } from '../../mvcc/requests.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { lengthOf, type VersionsView } from '../../mvcc/versions.ts';
 
-/** Write amplification: a request is written to the log, and its keys to three maps. */
+/** Write amplification: a request is written to the Raft log, and its keys to three maps in the storage engine. */
 export const requestCopies = 4;
 
 export interface Write {
@@ -26,7 +26,7 @@ export interface SizeEstimate {
   rangeBytes: number;
 }
 
-/** The operations of all branches. */
+/** Flattens a transaction into the operations of both branches, including nested ones. */
 export function operationsIn(operation: Partial<Operation> = {}): Partial<Operation>[] {
   if (operation.requestTxn === undefined) return [operation];
   const { success, failure } = operation.requestTxn;
@@ -48,7 +48,8 @@ export function* estimateSize(
   for (const { requestPut: put, requestDeleteRange: deletion } of operationsIn(operation)) {
     if (put !== undefined) {
       const before = yield* valueAt(state.live, put.key);
-      // Even a new key may have a version that a deferred deletion has not copied yet.
+      // A key that appears absent may be covered by a deferred range deletion, and its old value must then still be
+      // copied.
       const inlineBytes = before === undefined ? state.thresholds.apartBytes : 0;
       estimate.bytes += copyBytesOf(before ?? { key: put.key, value: '' }) + inlineBytes;
       if (put.ignoreValue) estimate.bytes += lengthOf(before?.value ?? 0);

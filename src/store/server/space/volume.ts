@@ -1,4 +1,6 @@
-/** One file system of a member: its free space, and its reserve. All sizes are in bytes. */
+/**
+ * Tracks the free space on one of a member's file systems, and the ballast files that reserve some. Sizes are in bytes.
+ */
 
 import { join } from 'node:path';
 import { type SpaceClaim, unlimitedSpace } from '../../../lsm/space.ts';
@@ -20,7 +22,7 @@ import {
 } from './pressure.ts';
 import { Reserve } from './reserve.ts';
 
-/** The running member. */
+/** The running member, through which a volume learns how much space is used and how much must still be written. */
 export interface Owner {
   ownBytes(volume: Volume): number;
   debtBytes(volume: Volume): number;
@@ -30,12 +32,12 @@ export interface Owner {
 
 type FindOwner = () => Owner | undefined;
 
-/** Both are the same volume, unless the log is on another file system. */
+/** The volumes of the data and WAL directories. They are the same object if both are on one file system. */
 export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
 
 type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
 
-/** Changes no file, because another process may own the directories. */
+/** Measures the data and WAL file systems. Writes nothing, because another process may hold the directories. */
 export async function openVolumes(
   flags: Flags,
   host: Host,
@@ -67,7 +69,7 @@ export class Volume implements StateSpace {
   /** The total file growth of all started writes, and the part that is still in progress. */
   #grownBytes = 0;
   #writingBytes = 0;
-  /** Resolves when all released pieces of the reserve have been deleted. */
+  /** Resolves when all released ballast files have been deleted. */
   #removal = Promise.resolve();
   #writtenSincePoll = 0;
   #grownMs = Number.NEGATIVE_INFINITY;
@@ -89,7 +91,9 @@ export class Volume implements StateSpace {
     this.#thresholds = thresholds;
   }
 
-  /** Null while the member starts or stops. Then no merge begins, and no write waits. */
+  /**
+   * The running member, or null during startup and shutdown, when merges do not start and writes do not wait for space.
+   */
   get #owner(): Owner | null {
     const owner = this.#findOwner();
     return owner === undefined || owner.isClosed ? null : owner;
@@ -110,7 +114,7 @@ export class Volume implements StateSpace {
     return this.decision.fileBytes;
   }
 
-  /** Whether a write waits, because the reserve is gone. */
+  /** Whether a write is blocked, because the disk is full and all ballast files have been deleted. */
   get isStalled(): boolean {
     return this.#host.clock.now() - this.#stalledMs < 5 * this.#thresholds.spaceLookMs;
   }
@@ -153,10 +157,10 @@ export class Volume implements StateSpace {
     await this.reserve.load();
     const reportedBytes = (await this.#reportedFreeBytes()) - (this.#grownBytes - seenBytes);
     const allowedBytes = this.#limitBytes - this.#heldBytes;
-    // The limit was raised, or never existed.
+    // Usage is well above the inferred disk quota, so that quota was raised or never existed.
     if (allowedBytes < -this.decision.marginBytes) this.#host.diskLimits.delete(this.path);
     const freeBytes = Math.max(0, Math.min(reportedBytes, allowedBytes));
-    // The measurement may be from before a piece of the reserve was deleted.
+    // The measurement may be from before a ballast file was deleted.
     this.freeBytes = removal === this.#removal ? freeBytes : Math.max(freeBytes, this.freeBytes);
   }
 
@@ -178,7 +182,8 @@ export class Volume implements StateSpace {
       this.#claimedBytes -= released;
     };
     const use = (used: number): void => {
-      // Another program has taken the space. The engine deletes what this work has written, and waits.
+      // Fail the merge if another program has used up its space. The storage engine deletes the partial output, and
+      // waits.
       if (this.availableBytes < 0) this.#fail('a merge loses its space');
       release(Math.min(used, leftBytes));
     };
@@ -196,7 +201,7 @@ export class Volume implements StateSpace {
   }
 
   /**
-   * Runs a write that extends a file. The reserve is released beforehand if needed, because some file systems report
+   * Runs a write that extends a file. Ballast is deleted beforehand if needed, because some file systems report
    * ENOSPC only at fsync, which cannot be retried.
    */
   async grow(bytes: number, write: () => Promise<void>): Promise<void> {
@@ -220,13 +225,13 @@ export class Volume implements StateSpace {
     this.freeBytes += bytes - this.reserve.bytes;
   }
 
-  /** Records that a call failed for lack of space. Resolves to whether a piece of the reserve could be released. */
+  /** Records that a disk operation failed for lack of space. Resolves to whether a ballast file could be deleted. */
   async noteDiskFull(): Promise<boolean> {
     const { clock, diskLimits } = this.#host;
     const { leastFileBytes, hiddenLimitMs } = this.#thresholds;
     this.#refusedMs = clock.now();
     const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
-    // Some file systems keep a few blocks that they report as free.
+    // Some file systems refuse writes while they still report a few free blocks. Do not mistake that for a disk quota.
     const keptBytes = this.decision.cushionBytes + 16 * leastFileBytes;
     if (this.#owner !== null && (await this.#reportedFreeBytes()) > keptBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
@@ -240,7 +245,7 @@ export class Volume implements StateSpace {
     return hasPiece;
   }
 
-  /** Handles ENOSPC by releasing part of the reserve or waiting. Resolves to whether to retry the call. */
+  /** Handles ENOSPC by deleting a ballast file or waiting. Resolves to whether to retry the call. */
   async freeOrAwaitSpace(): Promise<boolean> {
     if (await this.noteDiskFull()) return true;
     if (this.#owner === null) return false;
@@ -250,7 +255,7 @@ export class Volume implements StateSpace {
     return true;
   }
 
-  /** Resolves to whether the reserve has grown by a piece. */
+  /** Adds or deletes a ballast file, as last decided. Resolves to true if one was added. */
   async adjustReserve(): Promise<boolean> {
     const step = this.decision.reserve;
     if (step === 'shrink') this.#releasePiece();
@@ -274,7 +279,7 @@ export class Volume implements StateSpace {
     let maxBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);
     for (const part of parts) {
       if (part.length > maxBytes) this.#fail('results beyond the reserve fail a snapshot');
-      // Only the first part has results.
+      // Only the snapshot's first part contains session results, so later parts are not limited.
       maxBytes = Number.POSITIVE_INFINITY;
       yield part;
     }

@@ -34,7 +34,7 @@ export class ClientPorts {
     if (hasAnyPort(url) && port > 0) this.#chosen.set(url, port);
   }
 
-  /** Lets the system choose the ports now, for a member that will listen later. */
+  /** Picks free ports now for URLs with port 0, although the member starts listening only later. */
   async choose(): Promise<void> {
     for (const { url, address } of this.#bindings) {
       if (!hasAnyPort(url) || this.#chosen.has(url)) continue;

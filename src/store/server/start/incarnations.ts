@@ -1,4 +1,4 @@
-/** Runs a member in the life cycle of startup/life-cycle.ts. */
+/** Runs a member, and restarts it in-process after a repair or a disk problem: see startup/life-cycle.ts. */
 
 import { messageOf } from '../../../common/message-of.ts';
 import { phrase } from '../../../common/phrase.ts';
@@ -25,11 +25,14 @@ export interface IncarnationsOptions
   extends RepairRequesterOptions,
     Pick<LifeCycleOptions, 'onRepairRequest'> {
   readonly log: Log;
-  /** Whether a program waits for the first start. That start then fails on a full disk. Default: false. */
+  /**
+   * Whether an embedding program awaits the first start, which then fails on a full disk instead of waiting. Default:
+   * false.
+   */
   readonly isAwaited?: boolean;
-  /** @param callers additional addresses to query for the cluster, besides those in the flags */
+  /** Starts the member once. `callers` are peer addresses to query in addition to those in the flags. */
   readonly start: (callers: readonly string[], log: Log) => Promise<Running>;
-  /** Deletes the files of a member that holds nothing of value. @param next replaces its bootstrap */
+  /** Deletes the member's files, so that it can bootstrap again. `next`, if given, becomes the new members.json. */
   readonly discard: (next?: Bootstrap) => void;
 }
 
@@ -37,8 +40,8 @@ export interface Incarnations {
   /** The running incarnation, or the last one. */
   readonly running: Running;
   /**
-   * Resolves when the member has ended permanently, with the reason if it was a failure that is logged. Rejects when it
-   * cannot start again.
+   * Resolves when the member has stopped permanently, with the already logged reason if it failed. Rejects if a restart
+   * fails.
    */
   readonly ended: Promise<string | null>;
   stop(waitMs?: number): Promise<void>;
@@ -135,7 +138,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
 
 function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
   const { segmentBytes, memtableBytes } = flags.thresholds;
-  // The current segment, the next one, and a table.
+  // A start needs space for two WAL segments and one SSTable.
   const needed = sizeText(2 * segmentBytes + memtableBytes);
   return {
     what: 'the member waits for disk space',

@@ -47,7 +47,7 @@ export function checkMemberCertificates(flags: MemberFlags): RankedProblem[] {
     ['client', flags.clientTls, flags.advertiseClientUrls],
   ] as const) {
     if (given === null) continue;
-    // The member generates a self-signed certificate at its start.
+    // Skip a self-signed certificate, because the member generates it only at startup.
     const files = given.own === null ? given : { ...given, pair: null };
     try {
       const certificates = readCertificates(files);
@@ -60,7 +60,7 @@ export function checkMemberCertificates(flags: MemberFlags): RankedProblem[] {
       unusable.push({ what: 'a certificate cannot be used', cause, remedy });
     }
   }
-  // Members and clients may share files.
+  // Remove duplicates, because the peer and client ports may use the same files.
   const fatal = new Map(unusable.map((problem) => [problem.cause, { ...problem, isFatal: true }]));
   return [...fatal.values(), ...allProblems(uses, timeOfDayMs())];
 }

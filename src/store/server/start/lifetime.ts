@@ -13,7 +13,7 @@ import type { Setup } from './setup.ts';
 /** These components stop first, in this order and without waiting for each other. Then the client frontend closes. */
 const workers = ['services', 'peers', 'timers'] as const;
 
-/** These components are then closed sequentially. */
+/** These components are closed one by one, after the client frontend has closed. */
 const resources = [
   'space',
   'scrub',
@@ -28,7 +28,7 @@ const resources = [
 type Part = (typeof workers)[number] | 'replica' | 'front' | (typeof resources)[number];
 
 export class Lifetime {
-  /** The clock of all background tasks. An error in one of them becomes a problem. */
+  /** The clock for background tasks. It catches their errors, and logs them as warnings. */
   readonly tasks: Clock;
   /** Like `tasks`, but its timers end with the member. */
   readonly timers: Clock;
@@ -38,7 +38,7 @@ export class Lifetime {
     readonly callers: readonly string[];
     readonly next: Bootstrap | undefined;
   } | null = null;
-  /** The step that follows this incarnation in the life cycle. */
+  /** What the member does after this shutdown, such as stop permanently or repair its files. */
   next: Step = { kind: 'stop' };
   /** The first failure passed to `noteFailure`. */
   failure: Failure | null = null;
@@ -99,7 +99,7 @@ export class Lifetime {
     await this.#close('front');
   }
 
-  /** Closes every part that was opened. Later calls only wait for the first one. */
+  /** Closes all open components. Repeated calls wait for the same shutdown. */
   async end(): Promise<void> {
     if (!this.isEnding) {
       const closings = resources.map((part) => async () => this.#close(part));

@@ -40,7 +40,7 @@ import { createFileWatch } from './scrubbing.ts';
 import type { LateBoundServices, Serving, Setup } from './setup.ts';
 import { stopGracefully, transferLeadership } from './stopping.ts';
 
-/** What each phase returns. */
+/** What each startup phase returns. */
 interface Parts {
   readonly monitors: {
     readonly metrics: StoreMetrics;
@@ -68,7 +68,7 @@ interface Parts {
   readonly serving: Serving;
 }
 
-/** Phase 1: the metrics, and the observers of the disk. */
+/** Startup phase 1: creates the metrics and the WAL disk monitor. */
 export function createMonitors({ host, registry }: Setup): Parts['monitors'] {
   return {
     logDisk: new LogDisk(host.clock),
@@ -76,7 +76,7 @@ export function createMonitors({ host, registry }: Setup): Parts['monitors'] {
   };
 }
 
-/** Phase 2: the state and the log store. Phase 4 loads them. */
+/** Startup phase 2: creates the state storage and the log store, without loading them yet. */
 export async function createStorage(
   setup: Setup,
   lifetime: Lifetime,
@@ -94,7 +94,8 @@ export async function createStorage(
     const volume = path === dataDir || path === tablesDir ? volumes.data : volumes.log;
     return retryingDisk(flags.isWithoutSync ? withoutSync(disk) : disk, volume);
   };
-  // The engine always fsyncs on other threads, so `neverWaits` is off to keep its fast reads on this one.
+  // Allow fast SSTable reads to block this thread. This is safe because the storage engine always fsyncs on other
+  // threads.
   const state = new MemberState(diskOf(tablesDir, metrics.tables, false), {
     ...thresholds,
     loop: host.loop,
@@ -249,7 +250,7 @@ const withFittingSnapshots = ({
     logStore.saveSnapshotParts(meta, volumes.data.ifFitting(parts), done),
 });
 
-/** Phase 5: the services. */
+/** Startup phase 5: creates the gRPC services and their background tasks. */
 export function buildServices(
   setup: Setup,
   lifetime: Lifetime,
@@ -296,7 +297,7 @@ export function buildServices(
     onMembers: () => peers.followRoster(),
     clusterName: bootstrap.cluster,
     tell: raft.tell,
-    // A drained member still takes part in Raft.
+    // Draining disconnects clients, but the member keeps voting and replicating.
     drain: async () => {
       log('info', 'this member is drained: it transfers leadership, and disconnects its clients');
       isDrained = true;

@@ -30,7 +30,11 @@ export interface Running
   stop(waitMs?: number): Promise<void>;
 }
 
-/** @throws Error when an address or the data cannot be used. All that was opened is then closed */
+/**
+ * Starts a member. On failure, closes everything that it has opened.
+ *
+ * @throws Error when a listen address or the data directory cannot be used
+ */
 export async function startMember(setup: Setup): Promise<Running> {
   const lifetime = new Lifetime(setup);
   try {
@@ -38,7 +42,7 @@ export async function startMember(setup: Setup): Promise<Running> {
   } catch (error) {
     lifetime.stopReplica();
     await lifetime.end();
-    // If the shutdown began during a phase, that phase may have opened more parts since.
+    // If the shutdown began during a startup phase, stop the components that the phase opened afterwards.
     await lifetime.endServing();
     throw error;
   }

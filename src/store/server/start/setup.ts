@@ -17,19 +17,19 @@ import type { Clients } from '../net/clients.ts';
 import type { Services } from '../services.ts';
 import type { KeyMaterial } from './key-material.ts';
 
-/** The layers of a member above the machine and the replica. */
+/** The layers of a member above the state machine and the replica. */
 export interface Serving {
   readonly member: Member;
   readonly services: Services;
-  /** See `stopGracefully`. */
+  /** Shuts the member down gracefully: see `stopGracefully`. */
   readonly stop: (waitMs?: number) => Promise<void>;
   /** The maximum size of a client message, in bytes. */
   readonly maxMessageBytes: number;
 }
 
 /**
- * Gives the lower layers their only access to the services. The machine and the replica must run before the services
- * can be built. Until then this returns null, and their events are dropped.
+ * Gives the lower layers their only access to the services, which are built after the state machine and the replica
+ * have started. Until then this returns null, and events for the services are dropped.
  */
 export type LateBoundServices = () => Serving | null;
 
@@ -38,7 +38,7 @@ export interface FrontendContext extends Serving {
   /** Only for the simulator, which inspects and damages the keyspace. */
   readonly machine: StoreMachine;
   readonly clients: Clients;
-  /** Resolves when calls may begin. */
+  /** Resolves when the member may start accepting gRPC calls. */
   readonly ready: Promise<void>;
   readonly metrics: StoreMetrics;
   readonly peers: Pick<Peers, 'renewTls'>;
@@ -48,7 +48,7 @@ export interface FrontendContext extends Serving {
   readonly hasFailed: () => boolean;
 }
 
-/** Delivers the calls of clients to a member, from sockets or from a simulation. */
+/** Delivers client calls to a member, from real sockets or from a simulation. */
 export interface Frontend {
   /** Resolves to the URLs at which clients reach the member. */
   open(context: FrontendContext): Promise<readonly string[]>;

@@ -16,7 +16,7 @@ interface Parts extends Pick<Setup, 'front'> {
 /** How often to check whether the snapshot is durable. */
 const pollMs = 5;
 
-/** @param waitMs shortens the wait for each of the three steps */
+/** Transfers leadership, finishes open calls, takes a snapshot, and stops. `waitMs` caps the wait for each step. */
 export async function stopGracefully(
   { member, services, front, lifetime: life }: Parts,
   waitMs?: number,
@@ -45,8 +45,8 @@ export async function transferLeadership(
 }
 
 /**
- * Takes a snapshot, so that the next start has no entries to apply. If the disk is too slow or too full, the log still
- * has them.
+ * Takes a snapshot, so that the next start has no log entries to replay. Gives up after `timeoutMs`, which is safe
+ * because the entries remain in the log.
  */
 async function takeSnapshot({ replica }: Member, clock: Clock, timeoutMs: number): Promise<void> {
   const { appliedIndex } = replica.status();

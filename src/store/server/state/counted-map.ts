@@ -24,7 +24,7 @@ export class CountedMap extends EngineMap<Version> {
     this.counts.note(key, 1);
   }
 
-  /** The key must exist. */
+  /** Deletes a key, which must exist, or the key count becomes wrong. */
   override delete(key: string): void {
     super.delete(key);
     this.#keys.delete(key);

@@ -12,9 +12,9 @@ import { Scratch } from './scratch.ts';
 
 const keyMemory = new Scratch();
 
-/** The engine, as its maps use it. */
+/** The storage engine operations that an `EngineMap` needs. */
 export interface SharedEngine extends Pick<StoredView, 'get'> {
-  /** Copies the key and the value. Undefined deletes the key. */
+  /** Writes a key, copying both buffers. An undefined value deletes the key. */
   write(key: Uint8Array, value: Uint8Array | undefined): void;
 }
 
@@ -59,7 +59,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   }
 }
 
-/** One map in a view of the engine. */
+/** A read-only view of one `EngineMap` in a storage engine snapshot. */
 export class MapView<Value> implements View<Value> {
   readonly #map: EngineMap<Value>;
   readonly #view: StoredView;

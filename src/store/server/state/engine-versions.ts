@@ -21,13 +21,15 @@ interface SharedViews extends Views {
 }
 
 export class EngineVersions implements Versions, SharedEngine {
-  /** The keys of `live`. */
+  /** The current keys without their values, for fast counting. */
   readonly keys: EngineMap<true> = new EngineMap(this, 'k', keyFormat);
   readonly live: CountedMap;
   readonly old: EngineMap<Version> = new EngineMap(this, 'o', oldFormat);
   readonly changes: EngineMap<ChangeRecord> = new EngineMap(this, 'c', changeFormat);
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
-  /** This map has the last prefix. So new values sort after all other keys, and the engine need not merge them. */
+  /**
+   * Separately stored values. Their prefix sorts last, so new values are appended and their SSTables need no merging.
+   */
   readonly values: EngineMap<Bytes> = new EngineMap(this, 'v', valueFormat);
   /** The bytes written since the last space-reclaiming compaction. */
   dirtyBytes = 0;
@@ -69,8 +71,8 @@ export class EngineVersions implements Versions, SharedEngine {
   }
 
   /**
-   * Called when a snapshot replaces these versions. Their final state stays readable, and keeps its tables on the disk,
-   * until the returned function is called and all views are released.
+   * Freezes this state when a Raft snapshot replaces it. It stays readable, and pins its SSTables, until the returned
+   * function is called and all views are released.
    */
   end(): () => void {
     this.#sharedViews();
@@ -87,7 +89,7 @@ export class EngineVersions implements Versions, SharedEngine {
   }
 
   write(key: Uint8Array, value: Uint8Array | undefined): void {
-    // Ignore late writes to replaced versions, such as those of garbage collection.
+    // After a snapshot has replaced this state, ignore late writes, such as those from garbage collection.
     if (this.#hasEnded) return;
     this.#unshare();
     this.#files.engine.write([[key, value]]);
@@ -99,7 +101,7 @@ export class EngineVersions implements Versions, SharedEngine {
     return { live, old, changes, values, release: uses.add() };
   }
 
-  /** A view of any one map. */
+  /** Returns a point-in-time view of one map. The caller must release it. */
   viewOf<Value>(map: EngineMap<Value>): Releasable & { readonly view: View<Value> } {
     const { stored, uses } = this.#sharedViews();
     return { view: new MapView(map, stored), release: uses.add() };
@@ -134,7 +136,7 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#releaseShared();
   }
 
-  /** Returns the list and drops it, because it is needed only once and may be long. */
+  /** Returns the leased keys loaded at startup, and frees the list, which is needed only once and may be long. */
   leasedKeys(): readonly LeasedKey[] {
     return this.#leasedKeys.splice(0);
   }

@@ -5,7 +5,7 @@ import type { Clock } from '../../../replica/index.ts';
 import { type Pause, stepByStep } from '../../mvcc/steps.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 
-/** How soon a pass that has failed is tried again, in milliseconds. */
+/** The delay before a failed garbage collection pass is retried, in milliseconds. */
 const retryMs = 10_000;
 
 interface GarbageCollectionOptions {
@@ -29,7 +29,8 @@ export class GarbageCollection {
   constructor(options: GarbageCollectionOptions) {
     this.#options = options;
     options.clock.every(retryMs, () => {
-      // Writes into the range of a deferred deletion can make it due.
+      // Writes into a range whose deletion was deferred can make that deletion due without a compaction, so poll for
+      // it.
       if (options.machine.keyspace.deferred.isDue) this.start();
       const failure = this.#failure;
       if (failure === null) return;
@@ -43,7 +44,7 @@ export class GarbageCollection {
     return this.#pass !== null;
   }
 
-  /** Collects in the background, and then reclaims the space. */
+  /** Deletes compacted key versions in the background, and then reclaims their disk space. */
   start(): void {
     this.collect().then(this.#options.reclaim).catch(this.#noteFailure);
   }
@@ -69,7 +70,10 @@ export class GarbageCollection {
     this.#pass = null;
   }
 
-  /** The error is reported later, because a member that stops closes its tables during a pass. */
+  /**
+   * Saves an error for the next timer to report. That hides errors caused by shutdown, which closes the tables
+   * mid-pass.
+   */
   readonly #noteFailure = (error: unknown): void => {
     this.#failure = { error };
   };

@@ -29,10 +29,10 @@ export class KeyCounts {
   readonly #keys: ViewKeys;
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
-  /** Maps the first key of each part to the number of keys in that part. */
+  /** Maps the first key of each keyspace partition to the number of keys in that partition. */
   readonly #parts = new MemoryMap<number>();
   #state: 'new' | 'begun' | 'complete' = 'new';
-  /** The changes since the count of a part began; null when no part is being counted. */
+  /** The keys added or deleted since the scan of a partition began; null when no scan is running. */
   #since: CountChange[] | null = null;
 
   constructor(keys: ViewKeys, thresholds: Thresholds, loop: EventLoop) {
@@ -52,7 +52,9 @@ export class KeyCounts {
     void this.#divide('');
   }
 
-  /** Call this after the key was added or deleted. Otherwise a part that is divided now would miss the change. */
+  /**
+   * Updates the key count. Call it after the key was added or deleted, or a scan that starts now would miss the change.
+   */
   note(key: string, change: number): void {
     if (this.#state === 'new') return;
     this.#since?.push([key, change]);
@@ -67,14 +69,14 @@ export class KeyCounts {
     const [part] = this.#parts.read({ from: '', to: `${key}\0` }, 1, true);
     const [from, before] = part ?? ['', 0];
     const count = before + change;
-    // An empty part merges into the previous one, unless a part is being counted.
+    // Merge an empty partition into the previous one, unless a scan is running.
     const isNeeded = count > 0 || from === '' || this.#since !== null;
     if (isNeeded) this.#parts.set(from, count);
     else this.#parts.delete(from);
     return [from, count];
   }
 
-  /** Counts a part key by key, and divides it into smaller parts. */
+  /** Scans the keyspace partition that begins at `from`, and splits it into smaller partitions. */
   async #divide(from: string): Promise<void> {
     const since: CountChange[] = [];
     this.#since = since;
@@ -88,7 +90,8 @@ export class KeyCounts {
     try {
       for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
         const entries: Entries<unknown> = await keys.read(rest, countedKeys, false, stepBytes);
-        // An empty part after the last key could begin where the next part does, and replace its count.
+        // Never create an empty trailing partition: it could start at the same key as the next partition, and overwrite
+        // its count.
         if (part[1] >= countedKeys && entries.length > 0) {
           part = [rest.from, 0];
           found.push(part);
@@ -98,7 +101,7 @@ export class KeyCounts {
         await pause();
       }
     } catch {
-      // The disk could not be read. The next count, or the next change of this part, tries again.
+      // The disk read failed. The scan is retried at the next count request, or the next change to this partition.
       if (this.#state === 'begun') this.#state = 'new';
       this.#since = null;
       return;
@@ -113,7 +116,7 @@ export class KeyCounts {
     this.#state = 'complete';
   }
 
-  /** Returns a function that counts the current `keys`, even when it is called later. */
+  /** Returns a function that counts the keys in a range, as of the time of this call. */
   view(keys: View<unknown>): View<unknown>['count'] {
     const parts = this.#state === 'complete' ? this.#parts.view() : null;
     return (range) => {
@@ -138,7 +141,7 @@ function countByParts(
   whole -= last[1];
   const ends = [
     ...(from < first[0] ? [keys.count({ from, to: first[0] })] : []),
-    // The last part may extend beyond the range.
+    // Scan the last partition, because it may extend beyond the range.
     ...(to === null ? [] : [keys.count({ from: last[0], to })]),
   ];
   if (ends.every((end) => typeof end === 'number')) return ends.reduce((a, b) => a + b, whole);

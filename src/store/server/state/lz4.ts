@@ -23,7 +23,7 @@ const lastLiterals = 5;
 /** Extra buffer space: word-sized copies may overrun their end, and incompressible input grows by 1 byte in 255. */
 const slackBytes = 512;
 
-/** The result is valid until the next call. */
+/** Compresses the input to an LZ4 block. The returned buffer is reused by the next call. */
 export const compress: (input: string | Uint8Array) => Uint8Array = createCompression();
 
 /** @throws Error unless `block` is valid, and decompresses to at most `maxInputBytes` */
@@ -51,14 +51,14 @@ function createCompression(): (input: string | Uint8Array) => Uint8Array {
     return end - start;
   };
 
-  /** Writes the part of a length that its four bits cannot hold. Returns the position after it. */
+  /** Writes the extension bytes of a length that does not fit in the token's four bits. Returns the next position. */
   const writeRest = (start: number, length: number): number => {
     let at = start;
     for (let rest = length - 15; rest >= 0; rest -= 255) packed[at++] = Math.min(rest, 255);
     return at;
   };
 
-  /** Writes a sequence up to its distance. Returns the position after it. */
+  /** Writes the token and literals of an LZ4 sequence. Returns the position for the match distance. */
   const writeLiterals = (start: number, from: number, to: number, matchCode: number): number => {
     const length = to - from;
     packed[start] = (Math.min(length, 15) << 4) | Math.min(matchCode, 15);
@@ -89,7 +89,7 @@ function createCompression(): (input: string | Uint8Array) => Uint8Array {
       const earlier = positions[hash] as number;
       positions[hash] = at;
       if (plainWords.getInt32(earlier, true) !== word) {
-        // The longer nothing matches, the more is skipped. So random bytes cost little.
+        // Skip further ahead the longer no match is found, so that incompressible input is processed quickly.
         at += 1 + ((at - literalsFrom) >> 5);
         continue;
       }

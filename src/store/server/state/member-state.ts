@@ -27,16 +27,21 @@ import { EngineVersions } from './engine-versions.ts';
 import { type StateSpace, type StateTables, unlimitedStateSpace } from './state-space.ts';
 
 /**
- * A client's write needs several turns of the event loop. If background work ran in every turn, the write would take
- * several times as long.
+ * Throttles the storage engine's background work while clients write. A write needs several event loop turns, and would
+ * take several times as long if background work ran in each of them.
  */
 const inBackground: Pace = { workMs: 1, restMs: 9 };
 
-/** The pace when no command has arrived for `quietMs`, when there is a backlog, or during a long purge. */
+/**
+ * The pace of background work when no command has arrived for `quietMs`, when there is a backlog, or during a long
+ * purge.
+ */
 const unthrottled: Pace = { workMs: 1, restMs: 0 };
 const quietMs = 10;
 
-/** A purge is no longer throttled after this time, so that its space is reclaimed within a minute. In milliseconds. */
+/**
+ * After this many milliseconds, purging garbage from SSTables is unthrottled, so that space is freed within a minute.
+ */
 const throttledPurgeMs = 5000;
 
 /** The minimum time for which the old tables stay readable after a snapshot is installed, in milliseconds. */
@@ -74,7 +79,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #areCommandsWaiting = false;
   #lastCommandMs = 0;
   #purgingSinceMs = Number.POSITIVE_INFINITY;
-  /** The pause between steps, timed from the start of the current commands. */
+  /** Yields to the event loop when the commands being applied have used up their time slice. */
   #pauseCommands: () => Promise<void> | null;
 
   constructor(
@@ -135,7 +140,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#engine?.diskBytes ?? 0;
   }
 
-  /** See `Engine.replacedBytes`. */
+  /** The size of replaced SSTables that are still on disk: see `Engine.replacedBytes`. */
   get replacedBytes(): number {
     return this.#engine?.replacedBytes ?? 0;
   }
@@ -155,8 +160,8 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * The maximum bytes that the deletion of all keys with leases writes. It copies each key, with its value if that is
-   * small.
+   * An upper bound on the bytes written if all leases expired. Deleting a key copies it to the history, with its value
+   * if that is small.
    */
   get leasedBytes(): number {
     const { leases, leasedValueBytes, databaseBytes } = this.machine.keyspace;
@@ -170,19 +175,19 @@ export class MemberState implements KeyStorage, MachineFiles {
     return missing.reduce((sum, { bytes, from }) => sum + bytes - from, 0);
   }
 
-  /** Called when another snapshot begins to arrive. */
+  /** Forgets the snapshot transfer in progress, because the leader has begun to send a different snapshot. */
   forgetReceiving(): void {
     this.#receiving = null;
   }
 
   async open(manifest: Uint8Array | null): Promise<StateFiles> {
-    // Readers use the previous state until the machine's part of the snapshot is restored.
+    // Readers use the previous state until the state machine's part of the snapshot is restored.
     const release = this.#engine === null ? null : this.#versions.end();
     this.#isOpening = true;
     this.#receiving = null;
     const snapshot = await this.#files.open(manifest);
     this.#engine = this.#files.engine;
-    // The first time, the machine keeps the versions with which it was created.
+    // On the first open, keep the `EngineVersions` that the state machine was constructed with.
     if (release !== null)
       this.#versions = new EngineVersions(this.#files, this.#thresholds, this.#loop);
     await stepByStep(this.#versions.begin(), pauses(this.#loop));
@@ -191,7 +196,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return snapshot;
   }
 
-  /** Calls `action` when the machine has had its new keyspace for a while, so that steps on the old one have ended. */
+  /** Calls `action` a grace period after a snapshot was installed, when operations on the old keyspace have ended. */
   #afterRestore(action: () => void, isRestored = false): void {
     if (this.#isClosed) return;
     if (isRestored) return action();
@@ -210,7 +215,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     if (room === null) return null;
     this.#thresholds.onMode?.('commands wait for the engine');
     this.#areCommandsWaiting = true;
-    // Tables are written in the background, so the disk may work again by now.
+    // Retry a failed flush once. It failed earlier in the background, and the disk may have recovered since.
     const retry = async (error: unknown): Promise<void> => {
       if (!(error instanceof EngineFault && error.problem === 'failed')) throw error;
       await engine.flush();
@@ -264,7 +269,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#isCurrent(keyspace);
   }
 
-  /** See `Engine.thin`. */
+  /** Frees disk space by rewriting SSTables one at a time without their garbage: see `Engine.thin`. */
   async thin(): Promise<void> {
     this.machine.keyspace.collectedBytes = 0;
     if (!this.#isOpening) await this.#files.engine.thin();
@@ -280,7 +285,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return !this.#isOpening && versions === this.#versions;
   }
 
-  /** See `Engine.scrub`. */
+  /** Checks the SSTables for corruption: see `Engine.scrub`. */
   scrub(stepBytes: number): AsyncIterable<ScrubStep> {
     return this.#files.engine.scrub(stepBytes);
   }

@@ -13,9 +13,9 @@ import type { ChangeRecord, Version } from '../../mvcc/versions.ts';
 import { compress, decompress, maxInputBytes } from './lz4.ts';
 import { Scratch } from './scratch.ts';
 
-/** Writes and reads the values of a map. `key` is the one in the map. */
+/** Encodes and decodes the values of an `EngineMap`. `key` is given without the map's prefix. */
 export interface RecordFormat<Value> {
-  /** The result is valid until the next call for any format. */
+  /** Encodes a value into a shared buffer, which the next `encode` call of any format overwrites. */
   encode(value: Value): Uint8Array;
   decode(key: string, bytes: Uint8Array): Value;
 }
@@ -69,7 +69,7 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
     const key = bytes.toString('latin1', reader.at, end);
     const isDeletion = (flags & isDeleted) !== 0;
     if ((flags & hasHidden) === 0) return { key, replaced, isDeletion };
-    // A hidden version always has its value.
+    // The cast is safe, because a key version embedded in a change record always has its value inline.
     return { key, replaced, isDeletion, hidden: decodeVersion(key, bytes, end) as KeyValue };
   },
 };

@@ -11,7 +11,7 @@ export class Scratch {
   readonly #byLength = new Array<Buffer | null>(shortBytes).fill(null);
   #long = this.#short;
 
-  /** The result is valid until the next call. */
+  /** Returns a buffer of this length, which is valid only until the next call. */
   take(length: number): Buffer {
     if (length < shortBytes) {
       this.#byLength[length] ??= this.#short.subarray(0, length);

@@ -1,4 +1,4 @@
-/** The interfaces between the state and its volume: see ../space. */
+/** The interfaces between the member's state storage and the disk space management in ../space. */
 
 import type { Engine, EngineSpace } from '../../../lsm/index.ts';
 import { unlimitedSpace } from '../../../lsm/space.ts';

@@ -8,7 +8,7 @@ import type { EtcdFacts } from './etcd-directory.ts';
 
 type Cluster = MemberFlags['initialCluster'];
 
-/** The address that etcd records if it is not given one. */
+/** The default peer URL, which etcd stores if none was configured. */
 const placeholder = 'http://localhost:2380';
 
 /**

@@ -40,7 +40,10 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
   );
 }
 
-/** An outvoted member gets its state from the others. An interrupted takeover may have left a damaged file. */
+/**
+ * Whether this member discarded its migrated etcd state in order to fetch the majority's. False if members.json is
+ * unreadable, as it may be after an interrupted migration.
+ */
 function isOutvoted(flags: MemberFlags): boolean {
   try {
     return readBootstrap(flags)?.isOutvoted === true;
@@ -68,11 +71,14 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
       remedy: "move etcd's files to another directory. If you need their data, restore that",
     });
   } catch {
-    // The member needs no access to the files of etcd.
+    // Skip the warning if etcd's files are unreadable. The member does not need them.
   }
 }
 
-/** The command needs no addresses or certificates, because the members are in etcd's data. */
+/**
+ * Builds the `restore` command line that migrates this etcd directory. It needs no address flags, because etcd's data
+ * lists the members.
+ */
 function commandFor(directory: string, flags: MemberFlags): Text {
   const { walDir, name, clusterToken, forcesNewCluster } = flags;
   const words = [

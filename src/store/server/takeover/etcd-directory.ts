@@ -84,7 +84,7 @@ export async function readEtcdDirectory<Result>(
         const records = { snapDirectory, log, database, applied, minorVersion };
         return use({ facts: await factsOf(records), records, isRunning, checkIsStopped });
       }
-      // etcd has received a snapshot, and has not yet made it its database.
+      // etcd stopped after receiving a snapshot but before installing it, so read the received file instead.
       const received = join(snapDirectory, `${paddedHex(log.snapshot.index)}.snap.db`);
       if (file !== received && existsSync(received)) return read(received);
       throw new DataFault(`${file} is older than the snapshot in etcd's log. ${otherSource}`);

@@ -38,7 +38,9 @@ export function partsOf({ data }: EtcdEntry): Parts {
   return parts;
 }
 
-/** The write of a v2 request, or null. Up to 3.5, etcd also publishes the names of its members in this way. */
+/**
+ * Extracts the path and value of a v2 API write, or returns null. Up to 3.5, etcd publishes member names as v2 writes.
+ */
 export function v2WriteOf(parts: Parts): { readonly path: string; readonly value: string } | null {
   const [method, path = '', value = ''] = [2, 3, 4].map((field) => parts.get(field));
   const isWrite = method !== undefined && ['PUT', 'POST'].includes(`${method}`);

@@ -21,9 +21,9 @@ export interface Position {
 }
 
 export interface EtcdEntry extends Position {
-  /** 0 for a request, 1 for a change of members. */
+  /** 0 for a request, 1 for a membership change. */
   readonly type: number;
-  /** Empty for the first entry of a leader. */
+  /** The entry's payload. Empty for the no-op entry that starts a leader's term. */
   readonly data: string;
 }
 
@@ -65,7 +65,7 @@ interface LogRecord extends VerifiedRecord {
 }
 
 export class EtcdLog {
-  /** The IDs of the member that has written it, and of its cluster. */
+  /** The IDs of the etcd member that wrote this log, and of its cluster. */
   owner: { readonly member: bigint; readonly cluster: bigint } = { member: 0n, cluster: 0n };
   /** The newest snapshot that is committed. */
   snapshot: Position = { term: 0, index: 0 };
@@ -82,7 +82,7 @@ export class EtcdLog {
   readonly #isGrowing: () => boolean;
   /** The log truncations: at each `place`, the entries from `index` onwards were dropped. */
   readonly #truncations: { readonly place: number; readonly index: number }[] = [];
-  /** The entries that have data, as runs of one term. */
+  /** The index ranges of consecutive non-empty entries with the same term. */
   #runs: { readonly term: number; readonly first: number; index: number }[] = [];
 
   private constructor(
@@ -96,7 +96,9 @@ export class EtcdLog {
   }
 
   /**
-   * @param isGrowing whether etcd runs. Then an unreadable record in the last segment is one that etcd is writing
+   * Scans and verifies etcd's WAL segments.
+   *
+   * @param isGrowing whether etcd is running, in which case the last segment may end in a partly written record
    * @throws DataFault or ProtobufFault when the log is damaged
    */
   static async read(
@@ -115,7 +117,7 @@ export class EtcdLog {
     return { term, index };
   }
 
-  /** The index of the last entry with data, up to a given one. */
+  /** The index of the last non-empty entry at or before `index`. */
   lastChangeUntil(index: number): number {
     return Math.min(index, this.#runs.findLast(({ first }) => first <= index)?.index ?? 0);
   }
@@ -170,8 +172,8 @@ export class EtcdLog {
   }
 
   /**
-   * The entries after an index, up to the last. The commit index does not limit them, because etcd acknowledges a write
-   * before it has stored that the write is committed.
+   * Yields all entries after `index`, including those beyond the stored commit index, because etcd acknowledges a write
+   * before it persists the new commit index.
    *
    * @throws MissingEntry
    */
@@ -228,7 +230,7 @@ export class EtcdLog {
 
 export class MissingEntry extends DataFault {}
 
-/** The remedy for a directory that cannot be taken over. */
+/** Advice for the operator when an etcd directory cannot be migrated. */
 export const otherSource: string =
   'You can also use the directory of another member, or a backup. If you can accept the loss of the last writes, restore ' +
   'member/snap/db with --skip-hash-check';
@@ -239,7 +241,10 @@ const damaged = (path: string, offset: number): DataFault =>
       `failure, start etcd once, so that it repairs its log. ${otherSource}`,
   );
 
-/** @param before the checksum so far; null at the first record */
+/**
+ * Decodes a WAL record, or returns null if it is corrupt. `before` is the rolling checksum so far, or null at the
+ * start.
+ */
 function verifyRecord(encoded: Buffer, before: number | null): VerifiedRecord | null {
   try {
     const { type, crc, data: text } = record.decode(encoded);
@@ -253,7 +258,7 @@ function verifyRecord(encoded: Buffer, before: number | null): VerifiedRecord | 
   }
 }
 
-/** A file that is read from its start to its end. */
+/** A buffered reader for one of etcd's WAL segments. */
 class Segment {
   readonly descriptor: number;
   readonly bytes: number;
@@ -265,7 +270,7 @@ class Segment {
     this.bytes = fstatSync(this.descriptor).size;
   }
 
-  /** Returns fewer bytes at the end of the file. */
+  /** Reads `length` bytes at `offset`, or fewer at the end of the file. */
   read(offset: number, length: number): Buffer {
     if (offset < this.#partOffset || offset + length > this.#partOffset + this.#part.length) {
       const part = Buffer.allocUnsafe(Math.max(length, partBytes));
@@ -284,8 +289,8 @@ class Segment {
   }
 
   /**
-   * Whether the data ends within this record, as after an interrupted write. etcd also accepts a hole before more data,
-   * but such a hole may be damage, and the data after it may hold acknowledged writes.
+   * Whether this record is a torn write at the end of the log. This is stricter than etcd, which also accepts a zeroed
+   * gap followed by more data. Such a gap may be corruption, and the data after it may hold acknowledged writes.
    */
   endsWithin(from: number, to: number): boolean {
     if (to > this.bytes) return to - from < maxRecordBytes;

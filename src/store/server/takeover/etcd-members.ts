@@ -31,7 +31,11 @@ export interface EtcdRecords {
   readonly minorVersion: number;
 }
 
-/** @throws DataFault when the records contradict each other, and the one that etcd uses is lost */
+/**
+ * Determines the etcd cluster's members.
+ *
+ * @throws DataFault when the snapshot that etcd would use is lost, and the database's member lists disagree
+ */
 export async function membersOf(records: EtcdRecords): Promise<MemberList> {
   const { snapDirectory, log, database, applied, minorVersion } = records;
   const configuration = configurationIn(database);
@@ -77,7 +81,7 @@ function withDatabase(list: MemberList, database: Backup): MemberList {
 }
 
 function withSnapshot(list: MemberList, snapshot: EtcdSnapshot): MemberList {
-  // A voter counts even if it is missing from the v2 tree.
+  // Include every voter in the Raft configuration, even if the snapshot's v2 store does not list it.
   for (const id of snapshot.voters) {
     list.members.set(id.toString(16), { name: '', peerURLs: [], role: 'voter' });
   }
@@ -97,7 +101,7 @@ function roleIn({ voters, learners }: Configuration, id: string): 'voter' | 'lea
   return learners.some(isIt) ? 'learner' : 'none';
 }
 
-/** etcd 3.4 stores no configuration. `JSON.parse` would round the IDs. */
+/** Reads the Raft configuration from etcd's database (empty for 3.4). Avoids `JSON.parse`, which rounds 64-bit IDs. */
 function configurationIn(database: Backup): Configuration {
   const json = database.meta.get(metaKeys.configuration)?.toString() ?? '';
   const idsOf = (list: RegExp): bigint[] => list.exec(json)?.[1]?.match(/\d+/g)?.map(BigInt) ?? [];

@@ -42,7 +42,7 @@ const accessMethods: { readonly [field: number]: string } = {
   1204: 'RoleRevokePermission',
 };
 
-/** The requests that a takeover skips: reads, logins, lease checkpoints, the addresses of members, and downgrades. */
+/** The request types that the migration skips: reads, logins, lease checkpoints, member addresses, and downgrades. */
 const withoutEffect = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1301, 1302, 9900];
 
 interface Sender {
@@ -82,13 +82,13 @@ export class EtcdRequests {
   /** The highest auth revision that etcd is known to have reached, from its database or from a request header. */
   #confirmed: number;
   /**
-   * The auth revision that etcd must have reached to justify all requests dropped as stale, and the index of the
-   * request that requires it.
+   * The minimum auth revision that etcd must have reached if this replay was right to drop requests as having a stale
+   * auth revision, and the log index of the request that sets this minimum.
    */
   #dropped = { index: 0, revision: 0 };
 
   /**
-   * Must be called after the events of the database have been read.
+   * Construct this only after the key history in etcd's database has been read.
    * @param leases the leases of the keyspace that receives the commands
    */
   constructor({ database, log, minorVersion }: EtcdRecords, leases: Leases) {
@@ -114,10 +114,10 @@ export class EtcdRequests {
   }
 
   /**
-   * Call after the last entry. If this replay accepted an auth change that etcd rejected, it would wrongly drop all
-   * later writes as stale.
+   * Checks, after the last entry, that requests dropped for a stale auth revision really were stale. If this replay
+   * accepted an auth change that etcd rejected, it would wrongly drop all later writes.
    *
-   * @throws UncertainEntry when no sender has seen the revision for which a request was dropped
+   * @throws UncertainEntry when no request header confirms that etcd reached the newer auth revision
    */
   checkDropped(): void {
     const { index, revision } = this.#dropped;
@@ -168,7 +168,7 @@ export class EtcdRequests {
     return null;
   }
 
-  /** The command, or why etcd refuses the request before it looks at the keys. */
+  /** Converts an etcd request to a command, or returns the reason why etcd would reject it without executing it. */
   #validate(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | Reason {
     const full = this.#hasAlarm(noSpace) ? 'noSpace' : null;
     const denial = (check: (rights: Authorizer) => void) => this.#denial(sender, index, check);
@@ -254,7 +254,7 @@ export class EtcdRequests {
     } else if (method === 'UserChangePassword') {
       const user = passwordRequest.decode(request);
       const hasPassword = access.find(user.name)?.password !== '';
-      // A client can send a hash of its own.
+      // Validate the hash, because a client can supply its own instead of a password.
       if (hasPassword && !isBase64(user.hashedPassword)) return 'invalidAuthManagement';
       const hash = hasPassword ? await hashOf(user) : '';
       change = () => access.changePassword(user.name, hash);
@@ -265,7 +265,10 @@ export class EtcdRequests {
     return reason;
   }
 
-  /** etcd replaces only the first permission with the same key. Otherwise it adds one, also for the same range. */
+  /**
+   * Grants a permission as etcd does: it compares only the first permission with the same start key, and so may add a
+   * duplicate range.
+   */
   #grant(request: Buffer): void {
     const { name, perm } = grantPermissionRequest.decode(request);
     const granted = perm && toPermission(perm);

@@ -31,7 +31,7 @@ export async function loadState(
   options: Omit<LoadOptions, 'newestOnly'>,
 ): Promise<EtcdState> {
   const { database, log, applied } = records;
-  // A transaction in the log may read the history.
+  // Load the full key history, because a transaction in etcd's log may read old revisions.
   const loaded = await loadBackup(database, { ...options, newestOnly: false });
   const state = new MemberState(nodeDisk(options.directory), engineOptions);
   try {
@@ -43,7 +43,7 @@ export async function loadState(
       requests.noteRefusal(decodeResult(result).refusal);
     });
     checkNotCorrupt(requests);
-    // A follower may apply an entry before it has written it to its log.
+    // The database may be ahead of the log, because an etcd follower can apply an entry before persisting it.
     const { term, index } =
       applied > log.last.index ? { ...log.last, index: applied } : log.lastChange;
     // Include the revision, because etcdutl writes identical logs for different backups.
@@ -66,7 +66,7 @@ export async function loadState(
 /**
  * Runs the checks of `loadState` without building a keyspace, so each logged write is counted at its full size.
  *
- * @param isRunning if true, uncertain entries are ignored, because etcd will apply them before the takeover
+ * @param isRunning if true, uncertain entries are ignored, because etcd will apply them before the migration
  * @throws DataFault
  */
 export async function summarizeState(

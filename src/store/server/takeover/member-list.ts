@@ -28,7 +28,7 @@ const publication = new MessageType<{ member: bigint; attributes: { name: string
   attributes: message(2, () => attributes),
 });
 
-/** A member in the database, in a snapshot, or in a change. */
+/** etcd's JSON form of a member, as found in its database, snapshots and membership changes. */
 interface MemberJson extends Omit<EtcdMember, 'role'> {
   readonly isLearner: boolean;
   readonly isPromote: boolean;
@@ -55,7 +55,7 @@ export class MemberList {
   readonly removed: Set<string> = new Set();
   /** The members whose addresses an applied entry has changed. */
   readonly updated: Set<string> = new Set();
-  /** The learners that etcd may list as voters: in most releases, `member update` has that effect. */
+  /** Learners that etcd may wrongly list as voters, which most releases do after a `member update`. */
   readonly misnamed: Set<string> = new Set();
   /** Whether a client has written keys through the v2 API. */
   hasV2Keys = false;
@@ -85,7 +85,7 @@ export class MemberList {
     }
   }
 
-  /** Ignores a member that is not in the list. */
+  /** Updates a member's fields. Does nothing if the member is unknown. */
   set(id: string, changed: Partial<EtcdMember>): void {
     const known = this.members.get(id);
     if (known !== undefined) this.members.set(id, { ...known, ...changed });

@@ -12,7 +12,10 @@ type FileId = Pick<BigIntStats, 'dev' | 'ino'>;
 export interface LockedFiles {
   readonly database: FileId | undefined;
   readonly segment: FileId | undefined;
-  /** The files prepared as the next segment. One is in use, and another may be left from a crash. */
+  /**
+   * The temporary files that etcd preallocates for its next WAL segment. One is in use; another may be left from a
+   * crash.
+   */
   readonly spares: readonly FileId[];
 }
 
@@ -33,8 +36,8 @@ export function watchEtcd(database: string, segment: string): () => boolean {
 
 /**
  * Whether etcd holds a lock on its files. On overlayfs and Btrfs, /proc/locks shows a different device than `stat`, so
- * two inode numbers must match instead. The database cannot be one of the two, because Linux hides its type of lock if
- * the owner is in another PID namespace.
+ * the inode numbers of both the WAL segment and the preallocated next segment must match instead. The database is not
+ * used for this, because Linux hides its lock if etcd runs in another PID namespace.
  *
  * @param locks the text of /proc/locks
  * @param mounts the text of /proc/self/mountinfo

@@ -39,7 +39,7 @@ const dateText = (ms: number): string => new Date(ms).toISOString().replace('.00
 export const validUntil = ({ toMs }: Certificate): string => dateText(toMs);
 
 /**
- * The worst problem of each file. Members and clients may share files.
+ * Returns the worst problem of each certificate file, even if the peer and client ports share the file.
  *
  * @param nowMs the wall-clock time
  */
@@ -51,7 +51,7 @@ export function certificateProblems(
   return new Map(findings.map(({ file, problem }) => [file, problem]));
 }
 
-/** Each problem once, the worst first. */
+/** Returns all certificate problems without duplicates, worst first. */
 export function allProblems(uses: readonly CertificateUse[], nowMs: number): RankedProblem[] {
   const findings = uses.flatMap((use) => findingsOf(use, nowMs)).sort((a, b) => a.rank - b.rank);
   const ranked = findings.map(({ problem, rank }) => ({
@@ -67,7 +67,8 @@ function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
   if (side === 'peer' && files.own !== null) return [];
   const verdicts = needed.map((purpose) => verify(chain, { authorities, purpose, nowMs }));
   const inUse = new Set(verdicts.flatMap(({ path }) => path));
-  // Also check the dates of a separate client CA, which is on none of these paths.
+  // If no trusted CA is in this member's own chain, also check the dates of the CA that expires last, which signs for
+  // clients.
   const [latest] = authorities;
   if (files.ca && latest && !authorities.some((it) => inUse.has(it) || isSame(it, chain[0]))) {
     inUse.add(latest);
@@ -111,7 +112,8 @@ function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: numb
     };
     return [{ file, rank: ranks.invalid, problem }];
   }
-  // Tools renew short-lived certificates when a third of their time is left. A renewal shows that there is such a tool.
+  // Warn at least 14 days ahead, unless a renewal has been seen. That implies automation, which renews short-lived
+  // certificates when a third of their lifetime is left.
   const soonMs = Math.max(
     Math.min(30 * dayMs, (toMs - fromMs) / 4),
     use.isRenewed ? 0 : 14 * dayMs,
@@ -154,7 +156,7 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
     const file = fileOf(use, path.at(-1) ?? path[0]);
     return [refusal(file, `${cert} ${fault.text}`, replace(use, file, 'one without this problem'))];
   }
-  // The CAs that clients trust are unknown.
+  // Only a peer certificate can be reported as untrusted, because the CAs that clients trust are unknown.
   if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
   const remedy = `append its intermediate CAs to ${cert}, or add its CA to ${files.ca} at all members`;
   return [likelyRejection(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
@@ -178,7 +180,10 @@ function revocationProblems(use: CertificateUse): Finding[] {
   return fault === null ? [] : [refusal(cert, `${cert} ${fault.text}`, remedy)];
 }
 
-/** Go ignores the key usage. OpenSSL does not sign with such a key in TLS 1.2. */
+/**
+ * Reports an ECDSA certificate without the digitalSignature key usage. Go accepts it, but OpenSSL cannot use it in TLS
+ * 1.2.
+ */
 function signingProblems(use: CertificateUse): Finding[] {
   const { files, cert, chain, needed } = use;
   const [{ key, keyUsage }] = chain;
@@ -186,7 +191,7 @@ function signingProblems(use: CertificateUse): Finding[] {
   if (!cannotSign || !needed.includes('serverAuth')) return [];
   const { minVersion, maxVersion } = files.protocol;
   const isOnlyVersion = maxVersion === 'TLSv1.2';
-  // Members choose the newest TLS version.
+  // Peers negotiate TLS 1.3, so they are affected only if it is disabled.
   if (minVersion === 'TLSv1.3' || (use.side === 'peer' && !isOnlyVersion)) return [];
   const problem = {
     what: 'a certificate does not work with TLS 1.2',

@@ -15,7 +15,7 @@ import { sharedCaProblem } from './shared-ca.ts';
 
 type SideConfig = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
 
-/** The certificates for members, or those for clients. */
+/** The TLS configuration of either the peer port or the client port. */
 export interface WatchedSide extends SideConfig {
   /** The certificates that are in use. */
   readonly certificates: Certificates;

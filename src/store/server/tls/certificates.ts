@@ -43,9 +43,9 @@ export interface Protocol {
   readonly ciphers?: string;
 }
 
-/** The settings of TLS for clients, or for members. */
+/** The TLS settings of either the client port or the peer port. */
 export interface CertificateFiles {
-  /** Null for a member that dials https addresses, but listens on none. */
+  /** The certificate and key files. Null for a member that dials https addresses, but listens on none. */
   readonly pair: KeyPair | null;
   /** Presented instead of `pair` when this member dials a peer. */
   readonly clientPair: KeyPair | null;
@@ -53,7 +53,7 @@ export interface CertificateFiles {
   readonly requiresClientCert: boolean;
   /** The file of the trusted CAs. */
   readonly ca: string | null;
-  /** Whether the system CAs are trusted instead of that file. */
+  /** Whether the system CAs are trusted instead of the `ca` file. */
   readonly trustsSystem: boolean;
   /** The file of the revoked certificates. */
   readonly crl: string | null;
@@ -83,7 +83,7 @@ export interface Certificates extends Partial<Identity>, Protocol {
 
 /** File contents that were read in advance, because a running member must not block on a file. */
 export interface Renewal {
-  /** Keyed by file. A truncated text is refused, because the file may still be being written. */
+  /** The contents of each file, by path. Truncated PEM is rejected, because the file may still be being written. */
   readonly texts: ReadonlyMap<string, string>;
   readonly revocations: RevocationList | undefined;
 }
@@ -146,7 +146,7 @@ function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
   const chain = read(files.cert, certificatesIn);
   const [own] = chain;
   const pair = { cert: certOption(chain), key: read(files.key, checkedKey) };
-  // Node.js notices this only if both are of the same type.
+  // Check explicitly that key and certificate match. Node.js detects a mismatch only if both use the same algorithm.
   if (!own.x509.checkPrivateKey(createPrivateKey(pair.key))) {
     throw new Error(`the key in ${files.key} does not match the certificate in ${files.cert}`);
   }

@@ -68,7 +68,7 @@ export function verifierOf(
       return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(leaf)}`;
     },
     ofCalled(socket, host) {
-      // This check is synchronous, so a new revocation list applies only to the next attempt.
+      // This check is synchronous, so a new revocation list applies only to the next connection.
       void list?.refresh();
       const expectedHost = rules.checksCalledHost ? host : null;
       const fault = peerChains.faultOf(socket, (presented) => {

@@ -36,7 +36,7 @@ function time(ms: number): Buffer {
   return digits < '2050' ? der(0x17, Buffer.from(digits.slice(2))) : der(0x18, Buffer.from(digits));
 }
 
-/** The bytes of an address as URLs write it, such as ::1. */
+/** Converts an IPv6 address such as ::1 to its 16 bytes. */
 function ipv6Bytes(address: string): Buffer {
   const [before = [], after = []] = address
     .split('::')
@@ -46,7 +46,7 @@ function ipv6Bytes(address: string): Buffer {
   return Buffer.from(groups.join(''), 'hex');
 }
 
-/** @param host a name, 10.0.0.1 or ::1 */
+/** Encodes a host name or IP address as a subject alternative name. */
 function alternativeName(host: string): Buffer {
   if (isIPv6(host)) return der(0x87, ipv6Bytes(host));
   if (isIPv4(host)) return der(0x87, Buffer.from(host.split('.').map(Number)));

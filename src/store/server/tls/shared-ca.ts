@@ -13,7 +13,7 @@ export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number):
   if (commonNames.length > 0 || hosts.length > 0) return null;
 
   const verifyOptions = { authorities: peer.authorities, purpose: 'clientAuth', nowMs } as const;
-  // A client can send intermediates that link its CA to one of the peer port.
+  // Include intermediate CAs, which a client could send to chain its certificate to a CA that the peer port trusts.
   const intermediates = [...client.authorities, ...uses.flatMap(({ chain }) => chain.slice(1))];
   const opensPeerPort = (ca: Certificate): boolean =>
     peer.authorities.some((it) => isSameCa(it, ca)) ||
@@ -26,7 +26,7 @@ export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number):
   return {
     what: 'client certificates are accepted at the peer port',
     cause: `both ports trust the CA ${titleOf(shared.x509)}, so a client can act as a member and bypass all permissions`,
-    // `startStore` has one CA for both ports.
+    // Do not suggest a separate peer CA to users of `startStore`, which takes one CA for both ports.
     remedy: either({ operator: phrase`${restrict}, or ${separate}`, programmer: restrict }),
   };
 }

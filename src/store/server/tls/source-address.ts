@@ -31,7 +31,7 @@ export async function mayConnectFrom(
       .filter((name) => !name.startsWith('*.'))
       .map(async (name) => (await resolver.addressesOf(name)).includes(address)),
   ];
-  // The first name that matches decides, because other names may take long to fail.
+  // Accept as soon as one DNS lookup matches, because the others may take long to fail.
   const fits = attempts.map(async (attempt) => (await attempt) || Promise.reject());
   return Promise.any(fits).catch(() => false);
 }

@@ -28,7 +28,7 @@ export function systemCas(): readonly Certificate[] {
   return known;
 }
 
-/** Go is stricter with these files than etcd is with its own. */
+/** Whether Go would load this PEM block as a system CA. That rule is stricter than etcd's rule for its own CA files. */
 const isPlain = ({ label, headers }: Block): boolean =>
   label === 'CERTIFICATE' && headers.length === 0;
 

@@ -27,7 +27,7 @@ interface Kept {
 export class KeptHistory {
   readonly #clock: Pick<Clock, 'after'>;
   readonly #thresholds: Thresholds;
-  /** The oldest first. Each view reaches at least to the compacted revision of the next. */
+  /** Keyspace views from before recent compactions, oldest first. Together they cover the history without gaps. */
   readonly #kept: Kept[] = [];
 
   constructor(clock: Pick<Clock, 'after'>, thresholds: Thresholds) {
@@ -54,7 +54,7 @@ export class KeptHistory {
     this.#kept.push({ view, uses, release: uses.add(), writtenBytes, cancelTimer });
   }
 
-  /** A view that has this revision, and as much after it as possible. The caller releases it. */
+  /** Returns the newest keyspace view that still contains `revision`. The caller must release it. */
   viewFrom(revision: number, keyspace: WatchedKeys): KeyspaceView {
     const kept = this.#kept.findLast(({ view }) => view.compactRevision <= revision);
     if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.view();

@@ -33,7 +33,7 @@ import { KeptHistory, type WatchedKeys } from './kept-history.ts';
 import { WatchIndex } from './watch-index.ts';
 
 export interface Watch extends KeyRange {
-  /** Nothing before this revision is sent. */
+  /** The first revision whose events the watch still needs. */
   next: number;
   isWanted(event: KeyEvent): boolean;
   /** The data that this watch needs from the history. Default: the event. */
@@ -42,9 +42,9 @@ export interface Watch extends KeyRange {
   readonly groupKey?: string;
   /** Whether the client currently cannot accept events of this size (backpressure). */
   isFull(bytes: number): boolean;
-  /** Does most of the work of `deliver` in steps, if there are many events. */
+  /** Encodes a large event list in small steps ahead of `deliver`, so that it does not block the event loop. */
   prepare?(events: readonly KeyEvent[]): Steps<void>;
-  /** Sends events of one or more revisions, as of a revision of the keyspace. */
+  /** Sends the events of one or more revisions, with `revision` in the response header. */
   deliver(revision: number, events: readonly KeyEvent[]): void;
   /** Called when the watch's next revision was compacted. The watch has ended. */
   compacted(compactRevision: number): void;
@@ -61,14 +61,17 @@ export interface WatchHubOptions {
   readonly onTooLarge?: (watch: Watch, revision: number) => void;
 }
 
-/** When to try again to send to slow readers, in milliseconds. */
+/** The delay before retrying delivery to slow watch clients, in milliseconds. */
 const slowReaderMs = 50;
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
   readonly #live = new WatchIndex<Watch>();
   readonly #behind = new Set<Watch>();
-  /** The size of the events that a watch could not accept. They are read again only once it can. */
+  /**
+   * The size of the last batch that each watch had no room for. The batch is reread only when the watch has that much
+   * room.
+   */
   readonly #refusedBytes = new WeakMap<Watch, number>();
   readonly #thresholds: Thresholds;
   readonly #kept: KeptHistory;
@@ -131,7 +134,7 @@ export class WatchHub {
     });
   }
 
-  /** Called before a compaction, so that a watch that is only a few steps behind is not cancelled. */
+  /** Preserves the history before a compaction, so that slightly lagging watches are not cancelled. */
   beforeCompaction(): void {
     this.advance();
     if (this.#behind.size > 0) this.#kept.keep(this.#keyspace);
@@ -157,7 +160,8 @@ export class WatchHub {
     const state = this.#keyspace.view();
     const interest = this.#interestOf(this.#live);
     for (const { revision, changes } of recent) {
-      // Null if a previous value must come from the disk, or the events take too much memory.
+      // `events` is null if building them needs a disk read or too much memory. The watches then catch up
+      // asynchronously.
       const events = tryRunSync(eventsOf(state, revision, changes, interest));
       if (events === null) {
         this.#moveAllBehind(revision);
@@ -171,7 +175,10 @@ export class WatchHub {
     state.release();
   }
 
-  /** Gives each change an equal share of `liveEvents`. So the watches of less popular keys stay live. */
+  /**
+   * Limits synchronous delivery to about `liveEvents` events. Watches on heavily watched keys catch up asynchronously
+   * instead, so that they do not delay other watches.
+   */
   #limitFanOut(recent: readonly RevisionChanges[]): void {
     const changeCount = recent.reduce((sum, { changes }) => sum + changes.length, 0);
     const maxWatches = Math.ceil(this.#thresholds.liveEvents / changeCount);
@@ -190,7 +197,7 @@ export class WatchHub {
     return { wants, maxBytes: this.#thresholds.revisionBytes };
   }
 
-  /** The watches that want some of these events, with the events. */
+  /** Maps each watch to the events that match it. */
   *#matchWatches(
     index: WatchIndex<Watch>,
     revision: number,
@@ -225,7 +232,7 @@ export class WatchHub {
     for (const watch of this.#live.all()) this.#moveBehind(watch, revision);
   }
 
-  /** Moves a live watch to those that are behind. It continues at `revision`. */
+  /** Switches a watch from live delivery to catching up from the history, starting at `revision`. */
   #moveBehind(watch: Watch, revision: number): void {
     this.#live.delete(watch);
     watch.next = Math.max(watch.next, revision);
@@ -331,7 +338,7 @@ export class WatchHub {
     const { eventsByWatch, postponed, next } = read;
     const known = next === null ? revision : next - 1;
     this.advance();
-    // Watches without events go first, so that they become live before a pause lets new revisions in.
+    // Handle watches without events first, so that they become live before this loop yields and new revisions arrive.
     const groups = [...alike].sort(
       ([a], [b]) => Number(eventsByWatch.has(a)) - Number(eventsByWatch.has(b)),
     );
@@ -343,15 +350,15 @@ export class WatchHub {
       for (const watch of group) {
         const pausing = events && pause();
         if (pausing) await pausing;
-        // Meanwhile, it may have been cancelled, or its reader may have become slow.
+        // During the pause, the watch may have been cancelled, or its client may have fallen behind.
         if (!this.#behind.has(watch)) continue;
         this.#refusedBytes.set(watch, bytes);
         if (watch.isFull(bytes)) continue;
         this.#refusedBytes.delete(watch);
         if (events !== undefined) this.#send(watch, revision, events);
-        // A watch that begins later, or has missed nothing, just becomes live again.
+        // Never move `next` backwards, because the watch may start after the revisions just read.
         watch.next = Math.max(watch.next, known + 1);
-        // The watch may have ended with these events.
+        // Make a caught-up watch live, unless delivering the events has cancelled it.
         if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
       }
     }
@@ -415,7 +422,7 @@ export class WatchHub {
 /** A part of the history, for a group of watches. */
 interface HistoryBatch {
   readonly eventsByWatch: ReadonlyMap<Watch, KeyEvent[]>;
-  /** The watches that must wait, because the events of others have used up the memory of this step. */
+  /** The watches deferred to the next batch, because other watches' events have used up this batch's memory limit. */
   readonly postponed: ReadonlySet<Watch>;
   readonly next: number | null;
 }

@@ -41,7 +41,7 @@ export class WatchIndex<Watch extends KeyRange> {
     return true;
   }
 
-  /** Null for ranges that are neither one key nor a prefix. */
+  /** The map that indexes this watch, or null if its range is neither a single key nor a prefix. */
   #groupOf({ from, to }: Watch): Map<string, Set<Watch>> | null {
     if (to === `${from}\0`) return this.#byKey;
     return from !== '' && afterPrefix(from) === to ? this.#byPrefix : null;

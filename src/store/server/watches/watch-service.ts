@@ -80,12 +80,13 @@ class WatchStream implements MessageReceiver {
     if (createRequest !== undefined) this.#create(createRequest);
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== undefined) {
-      // The client may be asking about a write that this member has not applied yet.
+      // Apply this member's acknowledged writes first, so that the progress notification covers the client's own
+      // writes.
       this.#member.queryOwn(() => this.#sendProgress(), Number.POSITIVE_INFINITY);
     }
   }
 
-  /** Many clients send one request, close their side of the stream, and keep listening. */
+  /** Keeps the watches running, because many clients close their side of the stream after one request. */
   onEnd(): void {}
 
   #close(): void {
@@ -177,14 +178,14 @@ class WatchStream implements MessageReceiver {
   isFull(bytes: number): boolean {
     const { waitingBytes, account } = this.#call;
     const { freeReadBytes, unreadBytes } = this.#member.thresholds;
-    // A few events do not wait behind the large responses of other calls.
+    // Use the allowance for small responses, so that a few events do not wait for memory held by large responses.
     if (waitingBytes + bytes <= freeReadBytes) return !account.answers.hasRoomForSmall(bytes);
-    // The events of one revision must be sent together, even if they are more than the pool ever has free.
+    // Cap the memory required, because one revision's events cannot be split and might otherwise never fit.
     const neededBytes = Math.min(bytes, account.answers.pool.limitBytes / 4);
     return waitingBytes > unreadBytes || !account.answers.hasRoom(neededBytes);
   }
 
-  /** This many events are joined into one part of a message. */
+  /** The number of encoded events that are concatenated into one buffer per step. */
   get joinedEvents(): number {
     return this.#member.thresholds.stepEntries;
   }
@@ -277,7 +278,7 @@ class StreamWatch implements Watch {
     this.#stream.sendParts(revision, [this.#encodedId, ...last]);
   }
 
-  /** The events of one message, or of several if the client takes fragments. */
+  /** Encodes events for one response, or for several if the client accepts fragments. */
   *#encode(events: readonly KeyEvent[]): Steps<Encoded[]> {
     const { prevKv, fragment } = this.#request;
     const maxBytes = fragment ? this.#stream.maxFragmentBytes : Number.POSITIVE_INFINITY;
@@ -315,7 +316,7 @@ class StreamWatch implements Watch {
 /** The tag of `events` in a response: field 11, with a length. */
 const eventsTag = 11 * 8 + 2;
 
-/** Encoded events, without and with the previous pair. They are cached, because many watches get the same event. */
+/** Encoded events, without and with `prevKv`. They are cached, because many watches get the same event. */
 const encodings = [new WeakMap<KeyEvent, Buffer>(), new WeakMap<KeyEvent, Buffer>()] as const;
 
 function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {

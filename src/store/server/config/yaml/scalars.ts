@@ -21,7 +21,7 @@ function plainPatterns(stops: string): { first: RegExp; next: RegExp } {
 const inBlock = plainPatterns('');
 const inBrackets = plainPatterns(String.raw`,[\]{}?`);
 
-/** A key of a block, with its colon. */
+/** Matches a block mapping key and its colon. */
 export const blockKey: RegExp = new RegExp(
   String.raw`(?:"(?:[^"\\\n]|\\.)*"|'(?:[^'\n]|'')*'|${inBlock.first.source})[ \t]*:[ \t\n]`,
   'y',
@@ -84,7 +84,7 @@ export function readQuoted(cursor: Cursor): string {
   });
 }
 
-/** The lines below `|` or `>`. */
+/** Reads a block scalar, which starts with `|` or `>`. */
 export function readBlockText(cursor: Cursor, indent: number): string {
   const [style, ending] = cursor.take(/[|>][+-]?/y) ?? '';
   cursor.endLine();

@@ -36,7 +36,7 @@ const nothing: Scalar = { kind: 'scalar', text: '', isPlain: true };
 const maxDepth = 32;
 const dash = /-(?=[ \t\n])/y;
 
-/** YAML forbids these, or its versions disagree on whether they end a line. */
+/** Characters that YAML forbids, or that only some YAML versions treat as line breaks. */
 const forbidden = /(?![\t\n])[\p{Cc}\u2028\u2029\ufeff]/u;
 
 /**
@@ -51,7 +51,7 @@ export function readYaml(text: string): Mapping {
   throw new YamlFault(line, `delete the invisible character U+${code}`);
 }
 
-/** `indent` is the column of the key or dash that a value belongs to, and null inside brackets. */
+/** The YAML parser. In its methods, `indent` is the column of the value's key or dash, or null inside brackets. */
 class Reader {
   readonly #cursor: Cursor;
   readonly #anchors = new Map<string, YamlNode>();
@@ -200,7 +200,7 @@ class Reader {
   #anchored(read: () => YamlNode): YamlNode {
     const name = this.#cursor.take(/&[\w-]+(?=[ \t\n])/y)?.slice(1);
     if (name === undefined) throw this.#cursor.unexpected();
-    // A value cannot contain itself.
+    // Undefine the anchor while its value is parsed, so that the value cannot refer to itself.
     this.#anchors.delete(name);
     const node = this.#nested(read);
     if (!this.#anchors.has(name)) this.#anchors.set(name, node);
